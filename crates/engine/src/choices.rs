@@ -5,14 +5,15 @@ use crate::random::StreamKey;
 use crate::script::{ActiveScript, NodeDraw};
 
 /// The source behind [`crate::Context::choose`].
-#[derive(Clone, Debug)]
-pub(crate) enum ChoiceSource {
-    /// The node's random stream. Each choice advances the counter by one.
-    Drawn { key: StreamKey, node: u32, counter: u32 },
-    /// Like `Drawn`, but the run's script may override or record each choice.
-    Planned { script: Box<ActiveScript>, key: StreamKey, node: u32, counter: u32 },
-    /// Answers dictated by exploration, which enumerates all combinations.
-    Scripted(ChoiceScript),
+pub(crate) struct ChoiceSource<'a> {
+    /// The key of the random streams.
+    pub(crate) key: &'a StreamKey,
+    /// The position in the node's random stream. Each choice that is drawn advances it by one.
+    pub(crate) counter: &'a mut u32,
+    /// The run's script, which may override or record each choice that is drawn.
+    pub(crate) active_script: Option<&'a mut ActiveScript>,
+    /// Answers dictated by exploration, which enumerates all combinations. Nothing is drawn then.
+    pub(crate) exploration_script: Option<&'a mut ChoiceScript>,
 }
 
 /// Predetermined answers to a handler's choices, in the order in which it makes them. Any further choice is answered with 0.
@@ -48,29 +49,36 @@ impl ChoiceScript {
         answers.resize(self.bounds.len(), 0);
         answers
     }
+
+    fn next_answer(&mut self, bound: u64) -> u64 {
+        let answer = self.answers.get(self.bounds.len()).copied().unwrap_or(0);
+        self.bounds.push(bound);
+        assert!(answer < bound, "the script answers {answer}, but the choice has only {bound} options");
+        answer
+    }
 }
 
-impl ChoiceSource {
+impl ChoiceSource<'_> {
     #[inline]
-    pub(crate) fn choose(&mut self, bound: u64) -> u64 {
+    pub(crate) fn choose(&mut self, node: NodeId, bound: u64) -> u64 {
         assert!(bound > 0, "a choice needs at least one option");
-        match self {
-            ChoiceSource::Drawn { key, node, counter } => {
-                let answer = key.below(*node, *counter, bound);
-                *counter = counter.wrapping_add(1);
-                answer
-            }
-            ChoiceSource::Planned { script, key, node, counter } => {
-                let drawn = key.below(*node, *counter, bound);
-                *counter = counter.wrapping_add(1);
-                script.decide(NodeDraw::Choice, NodeId(*node), drawn, 0..=bound - 1)
-            }
-            ChoiceSource::Scripted(script) => {
-                let answer = script.answers.get(script.bounds.len()).copied().unwrap_or(0);
-                script.bounds.push(bound);
-                assert!(answer < bound, "the script answers {answer}, but the choice has only {bound} options");
-                answer
-            }
+        if let Some(script) = &mut self.exploration_script {
+            return script.next_answer(bound);
+        }
+        let drawn = self.key.below(node.0, *self.counter, bound);
+        *self.counter = self.counter.wrapping_add(1);
+        match &mut self.active_script {
+            None => drawn,
+            Some(script) => script.decide(NodeDraw::Choice, node, drawn, 0..=bound - 1),
+        }
+    }
+
+    pub(crate) fn reborrow(&mut self) -> ChoiceSource<'_> {
+        ChoiceSource {
+            key: self.key,
+            counter: self.counter,
+            active_script: self.active_script.as_deref_mut(),
+            exploration_script: self.exploration_script.as_deref_mut(),
         }
     }
 }
@@ -84,12 +92,10 @@ mod tests {
         // A handler that chooses one of 2 and then, for the first answer only, one of 3.
         let mut combinations = Vec::new();
         let mut next_script = Some(ChoiceScript::default());
-        while let Some(script) = next_script {
-            let mut choices = ChoiceSource::Scripted(script);
-            let first = choices.choose(2);
-            let second = if first == 0 { choices.choose(3) } else { 9 };
+        while let Some(mut script) = next_script {
+            let first = script.next_answer(2);
+            let second = if first == 0 { script.next_answer(3) } else { 9 };
             combinations.push((first, second));
-            let ChoiceSource::Scripted(script) = choices else { unreachable!() };
             next_script = script.successor();
         }
         assert_eq!(combinations, [(0, 0), (0, 1), (0, 2), (1, 9)]);

@@ -85,7 +85,7 @@ pub struct Context<'a, A: Actor> {
     pub(crate) disk_is_new: bool,
     pub(crate) restarts: u32,
     pub(crate) options: &'a A::Options,
-    pub(crate) choices: &'a mut ChoiceSource,
+    pub(crate) choices: ChoiceSource<'a>,
     pub(crate) signatures: &'a mut Signatures,
     pub(crate) effects: &'a mut Vec<Effect<A>>,
 }
@@ -160,7 +160,7 @@ impl<'a, A: Actor> Context<'a, A> {
     /// If `bound` is 0.
     #[inline]
     pub fn choose(&mut self, bound: u64) -> u64 {
-        self.choices.choose(bound)
+        self.choices.choose(self.node, bound)
     }
 
     /// Sends a message to one replica. A node's messages to itself are free, immediate and never lost. If the recipient is not a
@@ -307,7 +307,7 @@ impl<'a, A: Actor> Context<'a, A> {
             disk_is_new: self.disk_is_new,
             restarts: self.restarts,
             options: A::inner_options(self.options),
-            choices: self.choices,
+            choices: self.choices.reborrow(),
             signatures: self.signatures,
             effects: &mut effects,
         });

@@ -1,34 +1,45 @@
-//! Log-linear histograms of durations, with 16 buckets per power of two. They use constant memory and integer arithmetic. Counts
-//! are exact, and values are accurate to 6.25 %.
+//! Log-linear histograms of durations, with 16 buckets per power of two. They take at most 8 KiB. Counts are exact,
+//! and values are accurate to 6.25 %.
 
 use crate::time::Nanos;
 
-/// 16 buckets for each of 61 powers of two, rounded up to a power of two so that `% BUCKETS` removes the bounds check.
-const BUCKETS: usize = 1_024;
+/// A histogram grows by this many buckets at a time.
+const BUCKETS_PER_STEP: usize = 64;
 
 /// A histogram of durations in ns.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Histogram {
-    buckets: Box<[u64; BUCKETS]>,
+    // Invariant: ends with the step that contains the highest bucket in use. An unused histogram therefore allocates nothing, and
+    // the derived `Eq` compares the counts.
+    buckets: Vec<u64>,
     longest: Nanos,
 }
 
 impl Histogram {
     pub fn new() -> Histogram {
-        Histogram { buckets: Box::new([0; BUCKETS]), longest: 0 }
+        Histogram { buckets: Vec::new(), longest: 0 }
     }
 
     #[inline]
     pub fn record(&mut self, value: Nanos) {
-        self.buckets[bucket_of(value) % BUCKETS] += 1;
-        // A rarely taken branch is cheaper than the unconditional store of `max`.
-        if value > self.longest {
-            self.longest = value;
+        match self.buckets.get_mut(bucket_of(value)) {
+            Some(count) if value <= self.longest => *count += 1,
+            _ => self.record_longest(value),
         }
     }
 
+    #[cold]
+    #[inline(never)]
+    fn record_longest(&mut self, value: Nanos) {
+        let bucket = bucket_of(value);
+        self.buckets.resize((bucket + 1).next_multiple_of(BUCKETS_PER_STEP), 0);
+        self.buckets[bucket] += 1;
+        self.longest = value;
+    }
+
     pub fn add(&mut self, other: &Histogram) {
-        self.buckets.iter_mut().zip(&*other.buckets).for_each(|(total, count)| *total += count);
+        self.buckets.resize(self.buckets.len().max(other.buckets.len()), 0);
+        self.buckets.iter_mut().zip(&other.buckets).for_each(|(total, count)| *total += count);
         self.longest = self.longest.max(other.longest);
     }
 
@@ -83,6 +94,16 @@ impl Default for Histogram {
 /// The index of a value's bucket. Each value below 16 has its own bucket.
 #[inline]
 fn bucket_of(value: Nanos) -> usize {
+    if (16..1 << f64::MANTISSA_DIGITS).contains(&value) {
+        // The conversion is exact, and it is faster than `ilog2` on x86-64. The top 16 bits of the result are the exponent, biased
+        // by 1023, and the first four bits of the fraction.
+        return ((value as i64 as f64).to_bits() >> 48) as usize - (1023 + 3) * 16;
+    }
+    bucket_by_logarithm(value)
+}
+
+#[cold]
+fn bucket_by_logarithm(value: Nanos) -> usize {
     if value < 16 {
         return value as usize;
     }
@@ -107,9 +128,24 @@ mod tests {
     fn the_upper_bound_of_a_bucket_is_within_a_sixteenth_of_its_values() {
         let values = (0..64).flat_map(|bit| [1u64 << bit, (1u64 << bit) - 1, (1u64 << bit) | 5]).chain([u64::MAX]);
         for value in values {
+            assert_eq!(bucket_of(value), bucket_by_logarithm(value), "{value}");
             let end = upper_bound(bucket_of(value));
             assert!(end >= value && end - value <= value / 16, "{value} falls into a bucket that ends at {end}");
         }
+    }
+
+    #[test]
+    fn equal_contents_make_equal_histograms() {
+        let histogram_of = |values: &[Nanos]| {
+            let mut histogram = Histogram::new();
+            values.iter().for_each(|value| histogram.record(*value));
+            histogram
+        };
+        let mut sum = histogram_of(&[0, 900]);
+        sum.add(&histogram_of(&[u64::MAX, 5]));
+        sum.add(&Histogram::new());
+        assert_eq!(sum, histogram_of(&[u64::MAX, 900, 5, 0]));
+        assert_eq!((sum.count(), Histogram::new().quantile(0.5)), (4, None));
     }
 
     #[test]

@@ -257,6 +257,14 @@ impl Ledger {
         self.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client).map(|(_, counts)| counts).sum()
     }
 
+    /// [`MessageCounts::sent`] of [`Ledger::between_replicas`], without the cost of adding up the other counts.
+    pub(crate) fn sent_between_replicas(&self) -> u64 {
+        let by_kind = self.kinds.iter().zip(self.counts_by_kind_and_class.chunks_exact(self.classes.len()));
+        let of_replicas = by_kind.filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
+        // The first class is `LinkClass::LOCAL`.
+        of_replicas.flat_map(|(_, by_class)| &by_class[1..]).map(|counts| counts.sent).sum()
+    }
+
     #[inline]
     fn counts_mut(&mut self, kind: usize, class: LinkClass) -> &mut MessageCounts {
         &mut self.counts_by_kind_and_class[kind * self.classes.len() + usize::from(class.0)]

@@ -17,7 +17,8 @@ pub(crate) struct Partitions {
     /// The class of each node, including clients.
     classes: Vec<u8>,
     /// Bit `b` of `blocked[a]` is set if messages from class `a` to class `b` are lost.
-    blocked: Vec<u64>,
+    blocked: [u64; PARTITION_CLASSES_MAX],
+    class_count: usize,
     /// A bitmask of the classes whose nodes reach fewer than half of the members. See [`Partitions::update_isolated`].
     isolated: u64,
     active: Vec<ActivePartition>,
@@ -42,7 +43,8 @@ impl Partitions {
         Partitions {
             any_active: false,
             classes: vec![0; node_count],
-            blocked: Vec::new(),
+            blocked: [0; PARTITION_CLASSES_MAX],
+            class_count: 1,
             isolated: 0,
             active: Vec::new(),
             start_count: 0,
@@ -52,7 +54,9 @@ impl Partitions {
     /// Whether a partition currently blocks messages from `from` to `to`.
     #[inline]
     pub(crate) fn blocks(&self, from: NodeId, to: NodeId) -> bool {
-        self.any_active && self.blocked[usize::from(self.classes[from.index()])] >> self.classes[to.index()] & 1 != 0
+        // The modulo never changes a class. It lets the compiler remove the bounds check.
+        let class_of = |node: NodeId| usize::from(self.classes[node.index()]) % PARTITION_CLASSES_MAX;
+        self.any_active && self.blocked[class_of(from)] >> class_of(to) & 1 != 0
     }
 
     /// Whether partitions let the node reach fewer than half of the members, itself included, as of the last
@@ -67,7 +71,7 @@ impl Partitions {
         if !self.any_active {
             return;
         }
-        let mut class_sizes = vec![0; self.blocked.len()];
+        let mut class_sizes = vec![0; self.class_count];
         members.iter().for_each(|node| class_sizes[usize::from(self.classes[node.index()])] += 1);
         let is_blocked = |one: usize, other: usize| (self.blocked[one] >> other | self.blocked[other] >> one) & 1 != 0;
         for class in 0..class_sizes.len() {
@@ -162,7 +166,8 @@ impl Partitions {
         };
         let is_blocked = |from: usize, to: usize| self.active.iter().any(|active| blocks(active, from, to));
         let blocked_from = |from| (0..class_sets.len()).fold(0, |bits, to| bits | u64::from(is_blocked(from, to)) << to);
-        self.blocked = (0..class_sets.len()).map(blocked_from).collect();
+        self.blocked = std::array::from_fn(|from| if from < class_sets.len() { blocked_from(from) } else { 0 });
+        self.class_count = class_sets.len();
         self.any_active = !self.active.is_empty();
         Ok(())
     }

@@ -106,7 +106,7 @@ fn pack(operation: OpId, number: u32) -> u64 {
 
 impl<M> TimedSchedule<M> {
     /// Removes the next entry. [`TimedSchedule::unpack`] gives its event.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop(&mut self) -> Option<Entry> {
         self.wheel.pop()
     }
@@ -138,16 +138,9 @@ impl<M> TimedSchedule<M> {
         })
     }
 
-    /// A counter that changes whenever [`TimedSchedule::upcoming_destinations`] has new entries.
-    #[inline]
-    pub(crate) fn buckets_opened(&self) -> u64 {
-        self.wheel.buckets_opened()
-    }
-
-    /// The destination nodes of the upcoming entries that the wheel has already sorted, in order.
-    #[inline]
-    pub(crate) fn upcoming_destinations(&self) -> impl Iterator<Item = u32> {
-        self.wheel.open_entries().iter().rev().map(|entry| entry.destination)
+    /// See [`Wheel::prefetch_from`].
+    pub(crate) fn prefetch_from<T>(&mut self, nodes: &[T]) {
+        self.wheel.prefetch_from(nodes);
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -156,17 +149,6 @@ impl<M> TimedSchedule<M> {
 
     pub(crate) fn footprint_bytes(&self) -> usize {
         self.wheel.footprint_bytes() + self.messages.footprint_bytes()
-    }
-}
-
-impl<M> Drop for TimedSchedule<M> {
-    fn drop(&mut self) {
-        // A payload that is never taken would leak its message.
-        if std::mem::needs_drop::<M>() {
-            while let Some(entry) = self.wheel.pop() {
-                drop(self.unpack(entry.tag, entry.payload));
-            }
-        }
     }
 }
 

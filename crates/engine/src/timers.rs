@@ -2,8 +2,9 @@
 //! requeued when it is popped. A timeout that every message resets therefore costs one store per message instead of one queue
 //! entry.
 
-/// The state of one timer of one node.
+/// The state of one timer of one node. Packed into 20 bytes, so that a node with a tiny actor and one timer fits a cache line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(Rust, packed(4))]
 pub struct TimerSlot {
     /// The true time at which the timer is due, in ns; `u64::MAX` if it is not armed.
     pub(crate) deadline: u64,

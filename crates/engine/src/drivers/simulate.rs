@@ -56,10 +56,6 @@ pub struct Simulation<A: Actor, O: Observer> {
     converged_at: Option<(Time, u64)>,
     /// The events so far, if they are recorded for a replay.
     steps: Option<Vec<Step>>,
-    /// Whether the nodes are too large for the processor's caches.
-    should_prefetch: bool,
-    /// The value of [`TimedSchedule::buckets_opened`] at the last event.
-    buckets_opened: u64,
 }
 
 /// A handled event, recorded for replay.
@@ -76,9 +72,6 @@ pub(crate) enum StepKind {
     EventHandled { to: NodeId, depth: u16, event: Event },
     TimelineEvent(TimelineEvent),
 }
-
-/// The number of events by which prefetching runs ahead of the current event.
-const PREFETCH_DISTANCE: usize = 16;
 
 /// Prefetching is enabled if the nodes together exceed this size. Smaller systems fit in the processor's cache.
 const PREFETCH_BYTES_MIN: usize = 512 << 10;
@@ -98,17 +91,13 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         workload: impl Into<Workload<A::Request>>,
         selection: Option<TraceSelection>,
     ) -> Simulation<A, O> {
-        let mut world = World::new(setup, options, workload.into());
+        let mut world = World::<A, O, TimedSchedule<A::Message>>::new(setup, options, workload.into());
         world.recorder = Recorder::new(selection);
-        world.start();
-        Simulation {
-            should_prefetch: size_of_val(world.nodes.as_slice()) > PREFETCH_BYTES_MIN,
-            world,
-            stop_reason: None,
-            converged_at: None,
-            steps: None,
-            buckets_opened: 0,
+        if size_of_val(world.nodes.as_slice()) > PREFETCH_BYTES_MIN {
+            world.schedule.prefetch_from(&world.nodes);
         }
+        world.start();
+        Simulation { world, stop_reason: None, converged_at: None, steps: None }
     }
 
     pub(crate) fn start_recording(&mut self) {
@@ -139,29 +128,16 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let setup = &self.world.setup;
         let checks_convergence =
             setup.until == StopCondition::Converged || !self.world.timeline.is_empty() || !setup.populations.is_empty();
-        let mut popped_entries = 0u64;
+        let mut entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
         let (mut last_time, mut events_at_this_time) = (Time::ZERO, 0);
         while self.stop_reason.is_none() && self.world.events < limit {
-            let Some(entry) = self.world.schedule.pop() else {
-                self.handle_empty_schedule();
-                continue;
-            };
-            // The horizon is the time of the next timeline event or the end of the run; either precedes this entry.
-            if entry.key.time() >= self.world.timeline.horizon() {
-                self.world.schedule.put_back(entry);
-                self.process_timeline();
-            } else {
-                self.world.now = Time(entry.key.time());
-                self.process_entry(entry);
-            }
-            if checks_convergence {
-                self.check_convergence();
-            }
+            let entries = entries_until_check.min(limit - self.world.events);
+            entries_until_check -= self.process_entries(entries, checks_convergence);
             if self.world.error.is_some() {
                 break;
             }
-            popped_entries += 1;
-            if popped_entries.is_multiple_of(EVENTS_PER_LIVELOCK_CHECK) {
+            if entries_until_check == 0 {
+                entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
                 events_at_this_time =
                     if last_time == self.world.now { events_at_this_time + EVENTS_PER_LIVELOCK_CHECK } else { 0 };
                 last_time = self.world.now;
@@ -171,27 +147,42 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.world.error.clone().map_or(Ok(self.stop_reason.is_some()), Err)
     }
 
-    #[inline]
-    fn process_entry(&mut self, entry: Entry) {
-        let world = &mut self.world;
-        if self.should_prefetch {
-            let mut destinations = world.schedule.upcoming_destinations();
-            // Normally, prefetch one node `PREFETCH_DISTANCE` events ahead. In a newly opened bucket, nothing has been prefetched
-            // yet, so fetch all nodes up to that distance.
-            if world.schedule.buckets_opened() == self.buckets_opened {
-                destinations.nth(PREFETCH_DISTANCE).iter().for_each(|node| prefetch(&world.nodes, *node as usize));
-            } else {
-                self.buckets_opened = world.schedule.buckets_opened();
-                destinations.take(PREFETCH_DISTANCE + 1).for_each(|node| prefetch(&world.nodes, node as usize));
+    /// The main loop. Pops up to `count` entries, and returns how many it popped. Returns early whenever the run may have ended.
+    #[inline(never)]
+    fn process_entries(&mut self, count: u64, checks_convergence: bool) -> u64 {
+        for popped in 0..count {
+            let Some(entry) = self.world.schedule.pop() else {
+                self.handle_empty_schedule();
+                return popped;
+            };
+            // The horizon is the time of the next timeline event or the end of the run; either precedes this entry.
+            if entry.key.time() >= self.world.timeline.horizon() {
+                self.world.schedule.put_back(entry);
+                self.process_timeline();
+                if checks_convergence {
+                    self.check_convergence();
+                }
+                return popped + 1;
+            }
+            self.world.now = Time(entry.key.time());
+            self.process_entry(entry);
+            if checks_convergence && self.check_convergence() || self.world.error.is_some() {
+                return popped + 1;
             }
         }
+        count
+    }
+
+    #[inline(always)]
+    fn process_entry(&mut self, entry: Entry) {
+        let world = &mut self.world;
         let to = NodeId(entry.destination);
         let depth = entry.tag.depth();
         match world.schedule.unpack(entry.tag, entry.payload) {
             DueEvent::Message(class, message) => {
                 let from = NodeId(world.ranks.id(entry.key.rank()));
-                world.handle_arrival(Envelope { key: entry.key, class, origin: from, message }, to, depth);
                 self.record_step(|| StepKind::Arrive { from, to, sequence: entry.key.sequence() });
+                self.world.handle_arrival(Envelope { key: entry.key, class, origin: from, message }, to, depth);
             }
             DueEvent::Event(Event::Timer(timer)) => {
                 if world.handle_timer_entry(entry.key, to, timer) {
@@ -199,8 +190,8 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
                 }
             }
             DueEvent::Event(event) => {
-                world.handle_event(to, depth, event);
                 self.record_step(|| StepKind::EventHandled { to, depth, event });
+                self.world.handle_event(to, depth, event);
             }
         }
     }
@@ -208,7 +199,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     #[inline]
     fn record_step(&mut self, kind: impl FnOnce() -> StepKind) {
         if let Some(steps) = &mut self.steps {
-            steps.push(Step { at: self.world.now, kind: kind() });
+            push_step(steps, self.world.now, kind());
         }
     }
 
@@ -231,22 +222,24 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.stop_reason = Some(reason);
     }
 
-    /// Records the message count at the moment of convergence, and stops the run if convergence is its stop condition.
+    /// Records the message count at the moment of convergence, and stops the run if convergence is its stop condition. Returns
+    /// whether it stopped the run.
     #[inline]
-    fn check_convergence(&mut self) {
+    fn check_convergence(&mut self) -> bool {
         let converged = self.world.convergence.has_converged();
         if converged != self.converged_at.is_some() {
-            let sent = self.world.observer.ledger().map_or(0, |ledger| ledger.between_replicas().sent);
+            let sent = self.world.observer.ledger().map_or(0, Ledger::sent_between_replicas);
             self.converged_at = converged.then_some((self.world.now, sent));
         }
-        let may_end = converged && self.world.setup.until == StopCondition::Converged;
-        if may_end
+        let ends = self.world.setup.until == StopCondition::Converged
+            && converged
             && self.world.timeline.is_empty()
             && self.world.open_operation_count == 0
-            && self.world.scheduled_operation_count == 0
-        {
+            && self.world.scheduled_operation_count == 0;
+        if ends {
             self.stop(StopReason::Converged);
         }
+        ends
     }
 
     /// Reports a livelock if more than 64 events per node and pending event have happened at a single instant.
@@ -312,7 +305,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         drop(std::mem::replace(&mut self.world.schedule, TimedSchedule::new()));
         let convergence = self.world.convergence.finish();
         let accesses = std::mem::take(&mut self.world.operations.accesses);
-        let World { now, nodes, observer, .. } = &self.world;
+        let (now, nodes) = (&self.world.now, &self.world.nodes);
         let totals_of = |index: usize| {
             let node = &nodes[index];
             NodeTotals { sent: node.sent, received: node.received, bytes: Ledger::node_totals(&node.observer_state).bytes }
@@ -326,7 +319,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             ended: *now,
             stop_reason: self.stop_reason.unwrap_or(StopReason::Duration),
             events: self.world.events,
-            ledger: observer.clone(),
+            ledger: self.world.observer,
             busiest: (NodeId(busiest as u32), totals_of(busiest)),
             link_waits: self.world.links.queueing_times().clone(),
             host_waits: self.world.hosts.waits.clone(),
@@ -356,26 +349,18 @@ impl<A: Actor> Simulation<A, Ledger> {
         Run { outcome, replicas, exchanges, facts, fact_depths, monitor }
     }
 
+    /// The counts so far.
+    pub fn ledger(&self) -> &Ledger {
+        &self.world.observer
+    }
+
     pub(crate) fn replicas(&self) -> impl Iterator<Item = (&A, NodeStatus)> {
         self.world.nodes.iter().map(|node| (&node.actor, node.status))
     }
 }
 
-/// Prefetches an element of a slice. This affects only speed.
-#[inline]
-fn prefetch<T>(slice: &[T], index: usize) {
-    #[cfg(target_arch = "x86_64")]
-    if let Some(element) = slice.get(index) {
-        use std::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
-        let start = std::ptr::from_ref(element).cast::<i8>();
-        // SAFETY: both addresses lie within a live element, and a prefetch neither reads nor writes.
-        unsafe {
-            _mm_prefetch::<_MM_HINT_T0>(start);
-            if size_of::<T>() > 64 {
-                _mm_prefetch::<_MM_HINT_T0>(start.add(size_of::<T>() - 1));
-            }
-        }
-    }
-    #[cfg(not(target_arch = "x86_64"))]
-    let _ = (slice, index);
+#[cold]
+#[inline(never)]
+fn push_step(steps: &mut Vec<Step>, at: Time, kind: StepKind) {
+    steps.push(Step { at, kind });
 }

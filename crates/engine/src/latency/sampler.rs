@@ -121,8 +121,9 @@ impl Mixture {
 /// Maps `draw` onto `0..=span` as `draw` * (`span` + 1) / 2^64, without overflow. The bias is at most 2^-64.
 #[inline]
 fn scale(draw: u64, span: u64) -> u64 {
-    let product = u128::from(draw) * u128::from(span) + u128::from(draw);
-    (product >> 64) as u64
+    let product = u128::from(draw) * u128::from(span);
+    let (_, carry) = (product as u64).overflowing_add(draw);
+    (product >> 64) as u64 + u64::from(carry)
 }
 
 #[cfg(test)]

@@ -31,10 +31,10 @@ const HOME_TO_REPLICA_LANE: u32 = 1 << 16;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Links {
-    /// The latency sampler for all messages. Set only for a full mesh of identical links that have no effect but latency.
-    fast_path: Option<Sampler>,
+    /// Set only for a full mesh of identical links that keep no state, such as a queue or a burst of losses.
+    fast_path: Option<FastPath>,
     /// Holds `fast_path` while every message has to be inspected.
-    paused_fast_path: Option<Sampler>,
+    paused_fast_path: Option<FastPath>,
     /// One entry for each link definition in the setup.
     kinds: Arc<[LinkKind]>,
     client_delay: Option<Sampler>,
@@ -86,6 +86,25 @@ struct LinkKind {
     bandwidth: Option<setup::Bandwidth>,
 }
 
+/// Decides the fate of those messages between replicas that the link only delays.
+#[derive(Clone, Debug)]
+pub(crate) struct FastPath {
+    latency: Sampler,
+    /// `None` if the link has no effect but latency.
+    rules: Option<Box<LinkRules>>,
+}
+
+impl FastPath {
+    /// The delay of the message with this draw; `None` if anything else happens to the message.
+    #[inline(always)]
+    pub(crate) fn delay(&self, draw: u64) -> Option<Nanos> {
+        match &self.rules {
+            Some(rules) if rules.affect_message(draw) => None,
+            _ => Some(self.latency.sample(draw)),
+        }
+    }
+}
+
 /// How a message crosses a link.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Transit {
@@ -135,7 +154,7 @@ impl Links {
         let queues = Queues::new(setup);
         let kinds = network.prepared.get_or_build(&network.links);
         let fast_path = match &kinds[..] {
-            [only] if only.has_only_latency() && graph.is_none() && !queues.has_interfaces() => Some(only.delay.clone()),
+            [only] if graph.is_none() && !queues.has_interfaces() => only.fast_path(),
             _ => None,
         };
         Ok(Links {
@@ -160,9 +179,8 @@ impl Links {
         Links::new(&Setup { network, ..setup.clone() }).expect("a mesh always fits")
     }
 
-    /// The latency sampler for all messages between replicas, if the fast path applies.
     #[inline]
-    pub(crate) fn fast_path_latency(&self) -> Option<&Sampler> {
+    pub(crate) fn fast_path(&self) -> Option<&FastPath> {
         self.fast_path.as_ref()
     }
 
@@ -340,8 +358,10 @@ impl LinkKind {
         }
     }
 
-    fn has_only_latency(&self) -> bool {
-        self.rules.is_noop() && self.packets.is_none() && self.bandwidth.is_none()
+    fn fast_path(&self) -> Option<FastPath> {
+        let rules = (!self.rules.is_noop()).then(|| Box::new(self.rules.clone()));
+        let applies = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none();
+        applies.then(|| FastPath { latency: self.delay.clone(), rules })
     }
 }
 

@@ -87,6 +87,19 @@ impl LinkRules {
             && self.extra_delay.is_none()
     }
 
+    pub(super) fn has_bursts(&self) -> bool {
+        self.bursts.is_some()
+    }
+
+    /// Whether [`LinkRules::apply`] may have any effect on the message with this draw, apart from bursts.
+    pub(super) fn affect_message(&self, draw: u64) -> bool {
+        self.loss.happens(lane(draw, LOSS_LANE))
+            || self.duplication.happens(lane(draw, DUPLICATION_LANE))
+            || self.reordering.as_ref().is_some_and(|(probability, _)| probability.happens(lane(draw, REORDERING_LANE)))
+            || self.extra_delay.is_some()
+            || self.draw_corruption(draw).is_some()
+    }
+
     /// Draws the effects on a message from one node to another; `None` if it is lost.
     pub(super) fn apply(&self, from: NodeId, to: NodeId, draw: u64, burst_states: &mut BurstStates) -> Option<MessageEffects> {
         let lost_in_burst =

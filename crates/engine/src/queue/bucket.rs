@@ -33,14 +33,24 @@ impl Bucket {
     }
 
     /// Inserts an entry at its sorted position. Shifts all earlier entries, so use it only on small buckets.
+    #[inline(always)]
     pub(super) fn insert(&mut self, entry: Entry) {
-        let index = self.entries().partition_point(|other| other.key > entry.key);
         if self.remaining == self.entries.len() {
-            self.entries.resize((2 * self.remaining).max(CHUNK_ENTRIES), Entry::FILLER);
+            self.grow();
         }
-        self.entries.copy_within(index..self.remaining, index + 1);
-        self.entries[index] = entry;
+        let entries = &mut self.entries[..=self.remaining];
+        let mut index = self.remaining;
+        while index > 0 && entries[index - 1].key < entry.key {
+            entries[index] = entries[index - 1];
+            index -= 1;
+        }
+        entries[index] = entry;
         self.remaining += 1;
+    }
+
+    #[cold]
+    fn grow(&mut self) {
+        self.entries.resize((2 * self.entries.len()).max(16), Entry::FILLER);
     }
 
     /// The entry that will be popped `distance` pops from now; 0 is the next entry.
@@ -50,6 +60,7 @@ impl Bucket {
     }
 
     /// The remaining entries, latest first.
+    #[inline]
     pub(super) fn entries(&self) -> &[Entry] {
         &self.entries[..self.remaining]
     }

@@ -8,10 +8,13 @@ use super::chunks::{Bag, Chunks};
 
 const LEVELS: usize = 16;
 const SLOTS_PER_LEVEL: usize = 256;
+/// The lowest level whose digit lies entirely within the time.
+const FIRST_TIME_LEVEL: u32 = 8;
 
 #[derive(Clone, Debug)]
 pub(super) struct Levels {
-    slots: Box<[Bag; LEVELS * SLOTS_PER_LEVEL]>,
+    /// Empty until the first push.
+    slots: Vec<Bag>,
     // Occupancy bitmaps. Invariant: a slot's bit is set iff the slot is non-empty, and a level's bit iff it has such a slot.
     slots_used: [[u64; SLOTS_PER_LEVEL / 64]; LEVELS],
     levels_used: u32,
@@ -24,9 +27,8 @@ pub(super) struct Levels {
 
 impl Levels {
     pub(super) fn new(align: u32) -> Self {
-        let slots = vec![Bag::EMPTY; LEVELS * SLOTS_PER_LEVEL].into_boxed_slice();
         Self {
-            slots: slots.try_into().expect("the box has this length"),
+            slots: Vec::new(),
             slots_used: [[0; SLOTS_PER_LEVEL / 64]; LEVELS],
             levels_used: 0,
             align,
@@ -47,20 +49,43 @@ impl Levels {
         self.align + 8 * level
     }
 
+    /// The common case of a push, in 64-bit arithmetic: a digit of the entry's time is after the cursor's, and the slot has room.
+    /// Returns whether it added the entry.
+    #[inline(always)]
+    pub(super) fn try_push_by_time(&mut self, cursor_time: u64, entry: Entry) -> bool {
+        let (digits, cursor_digits) = (entry.key.time() >> self.align, cursor_time >> self.align);
+        if digits <= cursor_digits {
+            return false;
+        }
+        let time_level = (digits ^ cursor_digits).ilog2() / 8;
+        match self.slots.get_mut(Self::index(FIRST_TIME_LEVEL + time_level, (digits >> (8 * time_level)) as u8)) {
+            Some(bag) if !bag.is_full() => {
+                self.chunks.push(bag, entry);
+                true
+            }
+            _ => false,
+        }
+    }
+
     #[inline(always)]
     pub(super) fn push(&mut self, level: u32, entry: Entry) {
-        let digit = (entry.key.0 >> self.bits_below(level)) as u8;
-        let bag = &mut self.slots[Self::index(level, digit)];
-        if bag.is_full() {
-            return self.push_growing(level, digit, entry);
+        let digit = match level.checked_sub(FIRST_TIME_LEVEL) {
+            Some(time_level) => (entry.key.time() >> self.bits_below(time_level)) as u8,
+            None => (entry.key.0 >> self.bits_below(level)) as u8,
+        };
+        match self.slots.get_mut(Self::index(level, digit)) {
+            Some(bag) if !bag.is_full() => self.chunks.push(bag, entry),
+            _ => self.push_growing(level, digit, entry),
         }
-        self.chunks.push(bag, entry);
     }
 
     /// The slow path of `push`, for a slot that needs a new chunk.
     #[cold]
     #[inline(never)]
     fn push_growing(&mut self, level: u32, digit: u8, entry: Entry) {
+        if self.slots.is_empty() {
+            self.slots = vec![Bag::EMPTY; LEVELS * SLOTS_PER_LEVEL];
+        }
         self.levels_used |= 1 << level;
         self.slots_used[level as usize][usize::from(digit) / 64] |= 1 << (digit % 64);
         let bag = &mut self.slots[Self::index(level, digit)];
@@ -160,7 +185,6 @@ impl Levels {
 
     #[inline]
     fn index(level: u32, digit: u8) -> usize {
-        // The modulo never changes the level, which is at most 15. It lets the compiler remove the bounds check.
-        level as usize % LEVELS * SLOTS_PER_LEVEL + usize::from(digit)
+        level as usize * SLOTS_PER_LEVEL + usize::from(digit)
     }
 }

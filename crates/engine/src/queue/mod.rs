@@ -7,12 +7,13 @@
 //! | file | content |
 //! |---|---|
 //! | `entry` | [`Key`], [`Tag`], [`Entry`]: the entries and their order |
-//! | `payload` | [`Payload`], [`Store`]: the message of an entry, inline or in a slab; the only `unsafe` code |
+//! | `payload` | [`Payload`], [`Store`]: the message of an entry, inline or in a slab |
 //! | `wheel` | [`Wheel`]: the queue |
 //! | `levels` | the wheel's slots and their bitmaps, one level per digit of the key |
 //! | `chunks` | the memory behind the slots |
 //! | `bucket` | the open bucket: sorted entries, ready to pop |
 //! | `tick` | adapts the width of buckets to the observed entries |
+//! | `prefetch` | loads the destinations of a bucket into the processor's cache |
 //! | `hold` | [`Hold`]: the classic benchmark of event queues, for the wheel and for std's heap |
 
 mod bucket;
@@ -21,6 +22,7 @@ mod entry;
 mod hold;
 mod levels;
 mod payload;
+mod prefetch;
 #[cfg(test)]
 mod tests;
 mod tick;

@@ -1,5 +1,4 @@
-//! The message of an entry: stored inline if it fits into eight bytes, otherwise in a slab. This is the only `unsafe` code of the
-//! queue.
+//! The message of an entry: stored inline if it fits into eight bytes, otherwise in a slab.
 //!
 //! Entries are copied bitwise, both between slots and when the queue is cloned. A message is therefore stored inline only if it
 //! is small *and* has no destructor. Stale slab handles are not detected, because a payload carries no generation counter.
@@ -61,17 +60,9 @@ impl<M> Store<M> {
             unsafe { raw.as_mut_ptr().cast::<M>().write(message) };
             return Payload(raw);
         }
-        let index = match self.free_indices.pop() {
-            Some(index) => {
-                self.slab[index as usize] = Some(message);
-                index
-            }
-            None => {
-                let index = u32::try_from(self.slab.len()).expect("at most 2^32 messages in flight");
-                self.slab.push(Some(message));
-                index
-            }
-        };
+        let index = self.free_indices.pop().unwrap_or_else(|| self.add_slot());
+        // The slot is free, so there is nothing to drop.
+        std::mem::forget(self.slab[index as usize].replace(message));
         Payload(MaybeUninit::new(u64::from(index)))
     }
 
@@ -97,6 +88,13 @@ impl<M> Store<M> {
     /// Bytes allocated by the store itself, not counting what its messages own.
     pub fn footprint_bytes(&self) -> usize {
         self.slab.capacity() * size_of::<Option<M>>() + self.free_indices.capacity() * size_of::<u32>()
+    }
+
+    #[cold]
+    fn add_slot(&mut self) -> u32 {
+        let index = u32::try_from(self.slab.len()).expect("at most 2^32 messages in flight");
+        self.slab.push(None);
+        index
     }
 
     #[inline]

@@ -256,7 +256,7 @@ fn entries_of_uneven_density_are_popped_in_order() {
 }
 
 #[test]
-fn peek_opened_iter_and_clone_agree_with_pop() {
+fn peek_iter_and_clone_agree_with_pop() {
     let mut wheel = Wheel::new();
     let mut draws = Draws(6);
     for number in 0..3_000 {
@@ -273,18 +273,13 @@ fn peek_opened_iter_and_clone_agree_with_pop() {
         }
     }
     let mut copy = wheel.clone();
-    let openings = wheel.buckets_opened();
+    // Most destinations lie beyond this table, as those of clients do.
+    copy.prefetch_from(&[0_u64; 10]);
     while let Some(entry) = wheel.pop() {
         assert_eq!(copy.pop().map(|entry| entry.key), Some(entry.key));
-        // The heap is empty before the next bucket is opened.
-        if wheel.buckets_opened() > openings
-            && let Some(next_entry) = wheel.open_entries().last().copied()
-        {
-            assert_eq!(wheel.peek(), Some(next_entry.key), "without pushes, the open bucket has the next entry");
-        }
+        assert_eq!(wheel.peek(), wheel.iter().map(|entry| entry.key).min());
     }
-    assert!(wheel.buckets_opened() > openings + 10, "the test must cover several buckets");
-    assert!(copy.is_empty() && copy.open_entries().is_empty());
+    assert!(copy.is_empty());
 }
 
 #[test]

@@ -6,14 +6,17 @@
 //! first occupied slot of the lowest level becomes the open bucket, and the slot's last key becomes the cursor. A slot that is
 //! too large to sort, or that spans more than one [`Tick`], first cascades to a lower level.
 //!
+//! A new queue has its cursor at the greatest key, so it is just a sorted bucket. It needs slots only once that bucket is full.
+//!
 //! There is no decrease-key and no removal: see [`super`].
 
 use super::bucket::Bucket;
 use super::chunks::Bag;
 use super::entry::EarliestFirst;
 use super::levels::Levels;
+use super::prefetch::DestinationTable;
 use super::tick::Tick;
-use super::{Entry, Key};
+use super::{Entry, Key, Payload, Tag};
 use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
 use std::fmt;
@@ -48,7 +51,9 @@ pub struct Wheel {
     tick: Tick,
     /// The number of late entries since the last opening whose keys fall in the middle of the open bucket.
     crowding_entries: usize,
-    buckets_opened: u64,
+    destinations: Option<DestinationTable>,
+    /// Whether the queue has ever outgrown a single bucket.
+    uses_slots: bool,
 }
 
 impl Default for Wheel {
@@ -58,18 +63,19 @@ impl Default for Wheel {
 }
 
 impl Wheel {
-    /// Creates an empty queue. The slots take 32 KiB, but a short queue touches little of that memory.
+    /// Creates an empty queue, without allocating.
     pub fn new() -> Self {
         let tick = Tick::new();
         Self {
             open_bucket: Bucket::new(),
             late_entries: BinaryHeap::new(),
-            cursor: 0,
+            cursor: u128::MAX,
             len: 0,
             levels: Levels::new(tick.bit() % 8),
             tick,
             crowding_entries: 0,
-            buckets_opened: 0,
+            destinations: None,
+            uses_slots: false,
         }
     }
 
@@ -90,23 +96,19 @@ impl Wheel {
     #[inline(always)]
     pub fn push(&mut self, entry: Entry) {
         self.len += 1;
-        if entry.key.0 > self.cursor {
-            self.place_after_cursor(entry);
-        } else {
-            self.push_late(entry);
+        if !self.levels.try_push_by_time(Key(self.cursor).time(), entry) {
+            self.push_slow_path(entry.key, entry.destination, entry.tag, entry.payload);
         }
     }
 
     /// Removes the entry with the smallest key.
-    #[inline]
+    #[inline(always)]
     pub fn pop(&mut self) -> Option<Entry> {
-        if self.late_entries.is_empty()
-            && let Some(entry) = self.open_bucket.pop()
-        {
-            self.len -= 1;
-            return Some(entry);
+        if (!self.late_entries.is_empty() || self.open_bucket.len() == 0) && !self.move_earliest_to_bucket() {
+            return None;
         }
-        self.pop_slow_path()
+        self.len -= 1;
+        self.open_bucket.pop()
     }
 
     /// The smallest pending key. Needs `&mut self`, because it may have to open the next bucket.
@@ -120,16 +122,9 @@ impl Wheel {
         first_open.into_iter().chain(first_late).min()
     }
 
-    /// The number of buckets opened so far. When it changes, [`Wheel::open_entries`] has new entries.
-    #[inline]
-    pub fn buckets_opened(&self) -> u64 {
-        self.buckets_opened
-    }
-
-    /// The entries of the open bucket, latest first. They are popped next, unless earlier entries are pushed in the meantime.
-    #[inline]
-    pub fn open_entries(&self) -> &[Entry] {
-        self.open_bucket.entries()
+    /// From now on, loads `table[entry.destination]` into the processor's cache shortly before an entry is popped.
+    pub fn prefetch_from<T>(&mut self, table: &[T]) {
+        self.destinations = Some(DestinationTable::new(table));
     }
 
     /// All pending entries, in no particular order.
@@ -150,8 +145,16 @@ impl Wheel {
         self.levels.push(level, entry);
     }
 
-    /// Adds an entry that belongs at or before the cursor, to the open bucket or to the heap.
+    /// Takes the entry's fields in registers. An `Entry` would be written to the stack field by field and then read in two wide
+    /// loads, which stalls the processor, and the compiler would do so on the fast path too.
     #[inline(never)]
+    fn push_slow_path(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
+        let entry = Entry { key, destination, tag, payload };
+        if key.0 > self.cursor { self.place_after_cursor(entry) } else { self.push_late(entry) }
+    }
+
+    /// Adds an entry that belongs at or before the cursor, to the open bucket or to the heap.
+    #[inline(always)]
     fn push_late(&mut self, entry: Entry) {
         if self.late_entries.is_empty() && self.open_bucket.len() < INSERT_MAX {
             if self.open_bucket.nth_next(0).is_some_and(|first| first.key < entry.key) {
@@ -160,6 +163,11 @@ impl Wheel {
             return self.open_bucket.insert(entry);
         }
         self.late_entries.push(EarliestFirst(entry));
+        if !std::mem::replace(&mut self.uses_slots, true) {
+            // The insertions so far say nothing about the width of buckets.
+            self.tick = Tick::new();
+            return self.spill_open_bucket();
+        }
         // An entry that precedes the whole bucket, such as a zero-delay event, needs the heap at any tick, so it is not counted.
         if self.open_bucket.nth_next(0).is_some_and(|first| first.key < entry.key) {
             self.tick.record_late_entry();
@@ -170,22 +178,14 @@ impl Wheel {
         }
     }
 
-    /// Pops the earliest entry of the heap and the open bucket together. If both are empty, opens the next bucket first.
+    /// Makes the earliest entry the first of the open bucket. Returns `false` if the queue is empty.
     #[inline(never)]
-    fn pop_slow_path(&mut self) -> Option<Entry> {
-        if let Some(first_late) = self.late_entries.peek_mut() {
-            self.len -= 1;
-            if self.open_bucket.nth_next(0).is_some_and(|first| first.key < first_late.0.key) {
-                drop(first_late);
-                return self.open_bucket.pop();
-            }
-            return Some(PeekMut::pop(first_late).0);
+    fn move_earliest_to_bucket(&mut self) -> bool {
+        let Some(first_late) = self.late_entries.peek_mut() else { return self.open_next_bucket() };
+        if self.open_bucket.nth_next(0).is_none_or(|first| first_late.0.key <= first.key) {
+            self.open_bucket.insert(PeekMut::pop(first_late).0);
         }
-        if !self.open_next_bucket() {
-            return None;
-        }
-        self.len -= 1;
-        self.open_bucket.pop()
+        true
     }
 
     /// Opens the next bucket; the current bucket and the heap must be empty. Returns `false` if the queue is empty.
@@ -225,9 +225,12 @@ impl Wheel {
     fn open_slot(&mut self, bag: Bag, level: u32, counts_for_tick: bool) {
         let count = bag.count();
         let bits = self.levels.bits_below(level);
+        if let Some(table) = self.destinations {
+            // Sorting takes long enough for the loads to complete.
+            self.levels.chunks.iter(bag).for_each(|entry| table.prefetch(entry.destination));
+        }
         self.cursor = self.open_bucket.fill(&mut self.levels.chunks, bag, bits).0;
         self.crowding_entries = 0;
-        self.buckets_opened += 1;
         if counts_for_tick {
             // A small bucket cannot be too wide, so its distinct times need not be counted.
             let times = if count <= 64 { count } else { self.open_bucket.distinct_times() };
@@ -294,7 +297,6 @@ impl fmt::Debug for Wheel {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Payload, Tag};
     use super::*;
 
     /// Runs the hold model with these delays. Returns how often the tick changed.

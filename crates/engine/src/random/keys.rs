@@ -3,7 +3,7 @@
 //!
 //! The seed is the key of a ChaCha20 generator. Each purpose's fixed number selects two of the 2^64 ChaCha streams: one for the
 //! purpose's [`StreamKey`] and one for its sequential generator. Adding a purpose therefore changes no existing key. ChaCha20 is
-//! preferred to faster variants because speed does not matter here, and consecutive seeds must give unrelated keys.
+//! preferred to faster variants because consecutive seeds must give unrelated keys.
 
 use super::StreamKey;
 use rand_chacha::ChaCha20Rng;
@@ -64,25 +64,59 @@ impl RandomStreams {
 
     /// The key for the frequent draws of a purpose. Takes about 100 ns, so call it once at the start of a run.
     pub fn stream(&self, purpose: Purpose) -> StreamKey {
-        let mut generator = self.generator(purpose, 0);
-        StreamKey::new(generator.next_u64(), generator.next_u64())
+        let [low, high] = first_words(&self.key(), purpose as u64);
+        StreamKey::new(low, high)
     }
 
     /// A new sequential generator for infrequent draws.
     ///
     /// For an unbiased choice, use `Draw(generator.next_u64()).below(bound)`.
     pub fn sequential_generator(&self, purpose: Purpose) -> impl Rng + Clone + use<> {
-        self.generator(purpose, 1)
+        let mut generator = ChaCha20Rng::from_seed(self.key());
+        generator.set_stream(1 << 32 | purpose as u64);
+        generator
     }
 
-    fn generator(&self, purpose: Purpose, stream_of_purpose: u64) -> ChaCha20Rng {
+    fn key(&self) -> [u8; 32] {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&self.seed.to_le_bytes());
         key[8..].copy_from_slice(&DOMAIN);
-        let mut generator = ChaCha20Rng::from_seed(key);
-        generator.set_stream(stream_of_purpose << 32 | purpose as u64);
-        generator
+        key
     }
+}
+
+/// The first 16 bytes of a ChaCha20 stream. [`ChaCha20Rng`] would compute four blocks for them, and a short run derives nine keys.
+fn first_words(key: &[u8; 32], stream: u64) -> [u64; 2] {
+    // The words are: four constants, the key, a 64-bit block counter, and the number of the stream.
+    let mut input = [0_u32; 16];
+    let (constants, key) = (b"expand 32-byte k".as_chunks::<4>().0, key.as_chunks::<4>().0);
+    input.iter_mut().zip(constants.iter().chain(key)).for_each(|(word, bytes)| *word = u32::from_le_bytes(*bytes));
+    (input[14], input[15]) = (stream as u32, (stream >> 32) as u32);
+    let mut state = input;
+    for _ in 0..10 {
+        quarter_round(&mut state, [0, 4, 8, 12]);
+        quarter_round(&mut state, [1, 5, 9, 13]);
+        quarter_round(&mut state, [2, 6, 10, 14]);
+        quarter_round(&mut state, [3, 7, 11, 15]);
+        quarter_round(&mut state, [0, 5, 10, 15]);
+        quarter_round(&mut state, [1, 6, 11, 12]);
+        quarter_round(&mut state, [2, 7, 8, 13]);
+        quarter_round(&mut state, [3, 4, 9, 14]);
+    }
+    let output = |index: usize| u64::from(state[index].wrapping_add(input[index]));
+    [output(0) | output(1) << 32, output(2) | output(3) << 32]
+}
+
+#[inline(always)]
+fn quarter_round(state: &mut [u32; 16], [a, b, c, d]: [usize; 4]) {
+    let mut step = |sum: usize, addend: usize, rotated: usize, bits: u32| {
+        state[sum] = state[sum].wrapping_add(state[addend]);
+        state[rotated] = (state[rotated] ^ state[sum]).rotate_left(bits);
+    };
+    step(a, b, d, 16);
+    step(c, d, b, 12);
+    step(a, b, d, 8);
+    step(c, d, b, 7);
 }
 
 #[cfg(test)]
@@ -105,6 +139,16 @@ mod tests {
         (42, Purpose::Digest, 0x54c1_4281_cb40_1e0b, 0x25ba_1f92_88fc_ca56, 0x05ac_e230_c9c0_42ba),
         (u64::MAX, Purpose::Order, 0x8198_0607_93e6_a67b, 0x36dd_9d51_7992_ae41, 0x22ce_0bce_8bcd_eeea),
     ];
+
+    #[test]
+    fn the_first_words_are_those_of_chacha20() {
+        for (seed, stream) in [(0, 0), (1, 12), (u64::MAX, 7 << 32 | 3)] {
+            let key = RandomStreams::from_seed(seed).key();
+            let mut generator = ChaCha20Rng::from_seed(key);
+            generator.set_stream(stream);
+            assert_eq!(first_words(&key, stream), [generator.next_u64(), generator.next_u64()]);
+        }
+    }
 
     #[test]
     fn keys_and_generators_are_distinct() {

@@ -104,6 +104,11 @@ impl<A: Actor> Recorder<A> {
         }))
     }
 
+    #[inline]
+    pub(crate) fn is_on(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Calls `add` with the recording, if the run is recorded.
     #[inline(always)]
     pub(crate) fn record(&mut self, add: impl FnOnce(&mut Recording<A>)) {

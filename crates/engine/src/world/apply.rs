@@ -21,26 +21,29 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// chain that led to the handler.
     pub(super) fn apply_effects(&mut self, id: NodeId, mut depth: u16) {
         self.handling_node = id;
-        // Popping from the reversed list is cheaper than draining it, and most handlers have only one or two effects. The list
-        // cannot grow during the loop: the only handler that can run here is `disk_full`, which starts and ends with an empty
-        // list.
-        if self.effects.len() > 1 {
-            self.effects.reverse();
-        }
-        while let Some(effect) = self.effects.pop() {
-            match effect {
-                Effect::Send(to, message) => self.send(id, to, depth.saturating_add(1), message),
+        // Effects may be large, so each one is read where it is. A crash or a full disk clears the list, which ends the loop. The
+        // list cannot grow: the only handler that can run here is `disk_full`, which starts and ends with an empty list.
+        let mut index = 0;
+        while let Some(effect) = self.effects.get_mut(index) {
+            match *effect {
+                Effect::Send(..) => {
+                    let Effect::Send(to, message) = take_effect(effect) else { unreachable!() };
+                    self.send(id, to, depth.saturating_add(1), message);
+                }
                 Effect::SetTimer(timer, low, high) => self.set_timer(id, timer, low, high),
-                effect => depth = self.apply_rare_effect(id, depth, effect),
+                _ => depth = self.apply_rare_effect(id, depth, index),
             }
+            index += 1;
         }
+        // No remaining effect owns anything, but `clear` would examine each of them.
+        while self.effects.pop().map(std::mem::forget).is_some() {}
     }
 
-    /// Applies a less common effect, and returns the causal depth for the effects that follow. Never inlined, so that the hot
-    /// path stays small.
+    /// Applies the less common effect at `index`, and returns the causal depth for the effects that follow. Never inlined, so
+    /// that the hot path stays small.
     #[inline(never)]
-    fn apply_rare_effect(&mut self, id: NodeId, depth: u16, effect: Effect<A>) -> u16 {
-        match effect {
+    fn apply_rare_effect(&mut self, id: NodeId, depth: u16, index: usize) -> u16 {
+        match take_effect(&mut self.effects[index]) {
             Effect::Send(..) | Effect::SetTimer(..) => unreachable!("`apply_effects` handles sends and timers"),
             Effect::Broadcast(message) => self.broadcast(id, depth.saturating_add(1), &message),
             Effect::AddRecipient(to) => self.multicast_recipients.push(to),
@@ -134,6 +137,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.notify_triggers(id, NodeAction::Fact(kind));
         }
     }
+}
+
+/// Moves an effect out of the list, and leaves one that owns nothing in its place.
+#[inline(always)]
+fn take_effect<A: Actor>(effect: &mut Effect<A>) -> Effect<A> {
+    std::mem::replace(effect, Effect::Sync)
 }
 
 /// Limits memory use if a protocol violates a property at every event.

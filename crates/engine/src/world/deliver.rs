@@ -19,7 +19,7 @@ const REQUEST_MARK: u64 = 3 << 56;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Handles a message that has reached the end of its link.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn handle_arrival(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
         let node = &mut self.nodes[to.index()];
         if node.status != NodeStatus::Up {
@@ -61,12 +61,20 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         depth: u16,
         message: &A::Message,
     ) {
-        let header = || MessageHeader { message: key.into(), from, to, kind: message.kind() as u16 };
-        self.recorder.record(|trace| trace.add_receive(self.now, header()));
+        if self.recorder.is_on() {
+            self.trace_delivery(key, from, to, message.kind());
+        }
         let node = &mut self.nodes[to.index()];
         self.observer.on_delivery(&mut node.observer_state, message.kind(), class, key, depth, || message.wire_digest());
         node.received = node.received.wrapping_add(u32::from(class != LinkClass::LOCAL));
         self.events += 1;
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn trace_delivery(&mut self, key: Key, from: NodeId, to: NodeId, kind: usize) {
+        let header = MessageHeader { message: key.into(), from, to, kind: kind as u16 };
+        self.recorder.record(|trace| trace.add_receive(self.now, header));
     }
 
     pub(super) fn drop_message(&mut self, envelope: &Envelope<A::Message>, to: NodeId, cause: DropCause) {

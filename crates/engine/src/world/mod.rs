@@ -225,13 +225,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         let planned_events = timeline::planned_events(setup, &workload.planned);
         let triggers = Triggers::new::<A>(setup);
-        let (mut links, error) = match Links::new(setup) {
+        let (links, error) = match Links::new(setup) {
             Ok(links) => (links, None),
             Err(invalid) => (Links::placeholder(setup), Some(RunError::Topology(invalid))),
         };
         let active_script = ActiveScript::new(setup);
         let signatures = Signatures::new(A::signature_costs(options));
-        links.inspect_every_message(triggers.has_send_triggers() || active_script.is_some() || signatures.has_processing_cost());
         let (populations, clients) = populations::build_populations(setup, &workload.planned, &streams, &ranks);
         World {
             now: Time::ZERO,
@@ -299,6 +298,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Starts all populations and all replicas, in ascending order. Each replica recovers from its disk, which is empty unless a
     /// driver has set its records.
     pub(crate) fn start(&mut self) {
+        self.update_message_inspection();
         self.schedule_first_jumps();
         self.start_populations();
         for node in (0..self.setup.nodes).map(NodeId) {
@@ -322,15 +322,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline]
     fn run_handler(&mut self, id: NodeId, depth: u16, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
         let node = &mut self.nodes[id.index()];
-        let script = if S::TIMED { None } else { self.exploration_script.take() };
-        let (key, counter) = (self.stream_keys.actor, node.choices_drawn);
-        let mut choices = match script {
-            Some(script) => ChoiceSource::Scripted(script),
-            None if self.active_script.is_none() => ChoiceSource::Drawn { key, node: id.0, counter },
-            None => {
-                let script = self.active_script.take().expect("the previous match arm handles a missing script");
-                ChoiceSource::Planned { script, key, node: id.0, counter }
-            }
+        let choices = ChoiceSource {
+            key: &self.stream_keys.actor,
+            counter: &mut node.choices_drawn,
+            active_script: self.active_script.as_deref_mut(),
+            exploration_script: if S::TIMED { None } else { self.exploration_script.as_mut() },
         };
         let mut ctx = Context {
             node: id,
@@ -344,22 +340,23 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             disk_is_new: false,
             restarts: u32::from(node.incarnation),
             options: &self.options,
-            choices: &mut choices,
+            choices,
             signatures: &mut self.signatures,
             effects: &mut self.effects,
         };
         handler(&mut node.actor, &mut ctx);
-        match choices {
-            ChoiceSource::Drawn { counter, .. } => node.choices_drawn = counter,
-            ChoiceSource::Planned { script, counter, .. } => {
-                node.choices_drawn = counter;
-                self.active_script = Some(script);
-            }
-            ChoiceSource::Scripted(script) => self.exploration_script = Some(script),
-        }
         if !self.effects.is_empty() {
             self.apply_effects(id, depth);
         }
+        if self.recorder.is_on() || self.setup.verify {
+            self.inspect_state(id);
+        }
+    }
+
+    /// Records and verifies the state in which a handler has left its replica.
+    #[cold]
+    #[inline(never)]
+    fn inspect_state(&mut self, id: NodeId) {
         self.recorder.record(|trace| trace.add_state(self.now, id, self.nodes[id.index()].actor.summary()));
         if self.setup.verify && self.events.is_multiple_of(EVENTS_PER_VERIFICATION) {
             self.verify(id);
@@ -389,13 +386,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Disables the fast path for sending while anything besides the link can affect a message, and enables it again afterwards.
+    /// Disables the fast path for sending while anything besides the link affects or records messages, and enables it afterwards.
     fn update_message_inspection(&mut self) {
         let needs_inspection = self.triggers.has_send_triggers()
             || !self.byzantine.is_empty()
             || self.signatures.has_processing_cost()
             || self.links.are_degraded()
-            || self.active_script.is_some();
+            || self.active_script.is_some()
+            || self.recorder.is_on();
         self.links.inspect_every_message(needs_inspection);
     }
 

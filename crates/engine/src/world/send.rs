@@ -25,35 +25,28 @@ pub(super) struct LinkArrival {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Sends a replica's message. `depth` is the message's own causal depth. The body is the fast path, for networks whose links
-    /// only add a delay.
+    /// Sends a replica's message. `depth` is the message's own causal depth. The body is the fast path, for a message that is
+    /// only delayed and that nothing inspects.
     #[inline(always)]
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        if to == from {
-            return self.send_to_itself(from, depth, message);
-        }
-        assert!(to.index() < self.nodes.len(), "{from} sends to {to}, but there are {} replicas", self.nodes.len());
-        let Some(delay_distribution) = self.links.fast_path_latency() else {
-            return self.send_slow_path(from, to, depth, message);
-        };
+        let is_to_other_replica = to != from && to.index() < self.nodes.len();
         let sender = &mut self.nodes[from.index()];
-        let Some(sequence) = sender.take_sequence() else { return self.fail(RunError::SequenceOverflow(from)) };
-        let (rank, kind, draw_index) = (sender.rank, message.kind(), sender.sent);
-        sender.sent = draw_index.wrapping_add(1);
-        let message_key = MessageKey::Protocol(rank, sequence);
-        if self.partitions.blocks(from, to) {
-            let arrival = Err(DropCause::Partition);
-            self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, arrival, &message));
-            self.observer.on_send(&mut sender.observer_state, kind, LinkClass::FIRST, || message.wire_len(), None);
-            return self.record_partition_loss(from, to, LinkClass::FIRST, kind);
+        if is_to_other_replica
+            && let Some(fast_path) = self.links.fast_path()
+            && !self.partitions.blocks(from, to)
+            && let Some(delay) = fast_path.delay(self.stream_keys.network.draw(from.0, sender.sent))
+            && let Some(sequence) = sender.take_sequence()
+        {
+            sender.sent = sender.sent.wrapping_add(1);
+            // Untimed drivers (exploration, replay) choose the order of arrivals themselves.
+            let delay = if S::TIMED { delay } else { 0 };
+            let key = Key::new((self.now + delay).0, sender.rank, sequence);
+            let bytes = || message.wire_len();
+            self.observer.on_send(&mut sender.observer_state, message.kind(), LinkClass::FIRST, bytes, Some(delay));
+            self.schedule.push_message(key, to, depth, LinkClass::FIRST, message);
+        } else {
+            self.send_slow_path(from, to, depth, message);
         }
-        // Untimed drivers (exploration, replay) choose the order of arrivals themselves.
-        let delay = if S::TIMED { delay_distribution.sample(self.stream_keys.network.draw(from.0, draw_index)) } else { 0 };
-        let arrival = self.now + delay;
-        self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, Ok(arrival), &message));
-        self.observer.on_send(&mut sender.observer_state, kind, LinkClass::FIRST, || message.wire_len(), Some(delay));
-        let key = Key::new(arrival.0, rank, sequence);
-        self.schedule.push_message(key, to, depth, LinkClass::FIRST, message);
     }
 
     /// Sends a loopback message, which is free, immediate and never lost.
@@ -66,10 +59,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
     }
 
-    /// The slow path of [`World::send`]: loss, bandwidth, routing, triggers, signatures or a byzantine sender may affect the
-    /// message.
+    /// The slow path of [`World::send`]: a partition, loss, bandwidth, routing, triggers, signatures or a byzantine sender may
+    /// affect the message, or a trace records it.
     #[inline(never)]
     fn send_slow_path(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+        if to == from {
+            return self.send_to_itself(from, depth, message);
+        }
+        assert!(to.index() < self.nodes.len(), "{from} sends to {to}, but there are {} replicas", self.nodes.len());
         if let Some(backlog) = self.signature_backlog(from) {
             return self.delay_send(from, depth, backlog, DelayedSend::UnfilteredMessage(to, depth, message));
         }

@@ -13,10 +13,11 @@ use quorate_engine::simulate::Simulation;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use quorate_harness::prelude::{Message, Timer, Wire};
 
-/// Starts a protocol. Latencies are 1 to 10 ms, and the only group of the partition contains all nodes.
+/// Starts a protocol. Latencies are 1 to 10 ms, and both groups of the partition contain all nodes. The engine would ignore a
+/// partition with a single group.
 pub(super) fn start<A: Actor<Options = (), Request = ()>, O: Observer>(nodes: u32) -> Simulation<A, O> {
     assert!(nodes >= 6, "a heartbeat goes to five other nodes, and there are only {nodes}");
-    let all_nodes = Partition::Groups(vec![NodeSet::range(0, nodes)]);
+    let all_nodes = Partition::Groups(vec![NodeSet::range(0, nodes); 2]);
     let latency = Distribution::Uniform { low_ns: MILLISECOND, high_ns: 10 * MILLISECOND };
     let faults = vec![ScheduledFault::new(Time::ZERO, Fault::Partition(0, all_nodes))];
     let setup = Setup { faults, ..Setup::plain(SEED, nodes, 1_000_000 * SECOND, latency) };
