@@ -196,6 +196,9 @@ impl Plan {
 
     /// Returns the indices of the populations that the run with this seed includes.
     pub(crate) fn existing_populations(&self, seed: u64) -> Vec<usize> {
+        if self.populations.is_empty() {
+            return Vec::new();
+        }
         let stream = RandomStreams::from_seed(seed).stream(Purpose::Options);
         let exists = |entry: &PopulationEntry| entry.odds.happens(stream.draw(entry.population.number, 1));
         (0..self.populations.len()).filter(|index| exists(&self.populations[*index])).collect()
@@ -226,7 +229,9 @@ impl Plan {
     /// The protocol's options in the run with this seed. Each random option is chosen independently of the others.
     pub fn options_of(&self, seed: u64) -> Values {
         let mut options = self.options.clone();
-
+        if self.random_options.is_empty() {
+            return options;
+        }
         let stream = RandomStreams::from_seed(seed).stream(Purpose::Options);
         for (name, values) in &self.random_options {
             let index = Draw(stream.draw(name.wire_digest() as u32, 0)).below(values.len() as u64);

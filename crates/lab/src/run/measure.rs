@@ -9,6 +9,7 @@ use crate::report::access::operations;
 use crate::statistics::{Quantile, Summary, Support};
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
+use quorate_engine::ledger::MessageCounts;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
@@ -28,6 +29,7 @@ pub(super) fn metrics(
 
 /// Intermediate results that several metrics share.
 struct SharedInputs {
+    messages: MessageCounts,
     sides: Sides,
     faults: Vec<Time>,
     all_operations: ServiceTimeline,
@@ -39,6 +41,7 @@ impl SharedInputs {
     fn new(plan: &Plan, outcome: &Outcome) -> SharedInputs {
         let service_of = |access| ServiceTimeline::new(operations(plan, outcome, access), outcome.ended);
         SharedInputs {
+            messages: outcome.ledger.between_replicas(),
             sides: Sides::of(plan.nodes, outcome),
             faults: fault_times(outcome),
             all_operations: ServiceTimeline::new(outcome.operations.iter(), outcome.ended),
@@ -50,11 +53,10 @@ impl SharedInputs {
 
 /// Computes a common or leader metric. Returns `None` for any other name, and `Some(None)` if this run has no value.
 fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option<Option<f64>> {
-    let SharedInputs { sides, faults, all_operations: all, reads, writes } = inputs;
+    let SharedInputs { messages, sides, faults, all_operations: all, reads, writes } = inputs;
     let convergence = &outcome.convergence;
     // Without replicated state, convergence is undefined.
     let replicated = convergence.replicated.then_some(convergence);
-    let messages = outcome.ledger.between_replicas();
     let count = |count: u64| Some(count as f64);
     Some(match name {
         "convergence.time" => replicated.and_then(|convergence| convergence.time).map(seconds),

@@ -47,12 +47,16 @@ impl Rows {
     ) {
         self.digests.push(digest);
         self.verdicts.push(verdict);
+        let mut value_count = 0;
         for (value, column) in values {
             self.values[*column].push(value);
+            value_count += 1;
         }
         // Pad the columns that this run's protocol does not have.
-        let length = self.digests.len();
-        self.values.iter_mut().for_each(|column| column.resize(length, None));
+        if value_count < self.values.len() {
+            let length = self.digests.len();
+            self.values.iter_mut().for_each(|column| column.resize(length, None));
+        }
     }
 
     /// Appends the block that follows this one.
