@@ -15,15 +15,48 @@ pub(crate) fn run_jobs<T: Send>(
     unit: &str,
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
 ) -> Result<Vec<T>, CliError> {
+    let mut results = Vec::new();
+    run_in_blocks(&thread_pool(threads)?, count, count, unit, run, |result| results.push(result))?;
+    Ok(results)
+}
+
+/// Like [`run_jobs`], but passes the results to `consume` in order, and keeps only a few hundred per thread in memory.
+pub(crate) fn stream_jobs<T: Send>(
+    threads: Option<u16>,
+    count: u64,
+    unit: &str,
+    run: impl Fn(u64) -> Result<T, CliError> + Sync,
+    consume: impl FnMut(T),
+) -> Result<(), CliError> {
+    // Threads wait for each other at the end of a block. With this many jobs each, the wait is a small share of the time.
+    const JOBS_PER_THREAD: u64 = 512;
+    let pool = thread_pool(threads)?;
+    run_in_blocks(&pool, count, JOBS_PER_THREAD * pool.current_num_threads() as u64, unit, run, consume)
+}
+
+fn run_in_blocks<T: Send>(
+    pool: &rayon::ThreadPool,
+    count: u64,
+    jobs_per_block: u64,
+    unit: &str,
+    run: impl Fn(u64) -> Result<T, CliError> + Sync,
+    mut consume: impl FnMut(T),
+) -> Result<(), CliError> {
     let progress = progress_bar(count, unit);
     let run_job = |job: u64| {
         let result = run(job);
         progress.inc(1);
         result
     };
-    let results = thread_pool(threads)?.install(|| run_up_to_error(0..count, run_job));
+    let (mut start, mut outcome) = (0, Ok(()));
+    while start < count && outcome.is_ok() {
+        let end = count.min(start + jobs_per_block);
+        let results = pool.install(|| run_up_to_error(start..end, run_job));
+        outcome = results.into_iter().try_for_each(|result| result.map(&mut consume));
+        start = end;
+    }
     progress.finish_and_clear();
-    results.into_iter().collect()
+    outcome
 }
 
 /// Runs the jobs on the current thread pool and returns their results in order. Results after the first error may be missing.

@@ -5,7 +5,7 @@ use crate::command_line::{command_words, replay_command, wrap_command};
 use crate::files::write_file;
 use crate::flags::{Format, RunFlags};
 use crate::output::{CliError, Status, json_text, print, uses_colour};
-use crate::parallel::run_jobs;
+use crate::parallel::stream_jobs;
 use crate::planted;
 use crate::result_folder;
 use crate::scenario_file;
@@ -19,7 +19,7 @@ use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{
-    ReportDetail, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise, trace_seed,
+    ReportDetail, ResultColumns, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, trace_seed,
 };
 use quorate_lab::schedule::{WrittenPart, write_out};
 use quorate_lab::text::SOURCE_BYTES_MAX;
@@ -91,19 +91,26 @@ fn run_many(flags: &RunFlags, plan: &Plan, first_seed: u64, seed_count: u32, sty
     if let Some(folder) = &histories {
         std::fs::create_dir_all(folder).map_err(|error| CliError::io("make the folder", folder, &error))?;
     }
-    let runs = run_jobs(flags.threads, seed_count.into(), "seeds", |index| {
+    let run = |index: u64| {
         let seed = first_seed + index;
         let report = run_seed(flags, plan, seed, ReportDetail::Metrics)?;
         if let Some(folder) = &histories {
             write_history(&report, &folder.join(format!("{seed}.jsonl")))?;
         }
         Ok(report.brief())
+    };
+    let (mut results, mut result_lines) = (ResultColumns::default(), String::new());
+    stream_jobs(flags.threads, seed_count.into(), "seeds", run, |result| {
+        if flags.out.is_some() {
+            result_lines += &format!("{}\n", result.to_json(plan));
+        }
+        results.push(result);
     })?;
-    let summary = summarise(plan, &runs, StoppingRule::FixedSample);
+    let summary = results.summarise(plan, StoppingRule::FixedSample);
     let document = json_text(&with_commit(summary.to_json()));
     if let Some(out) = &flags.out {
         write_file(&out.join("report.json"), &document)?;
-        write_file(&out.join("runs.jsonl"), &runs.iter().map(|run| format!("{}\n", run.to_json(plan))).collect::<String>())?;
+        write_file(&out.join("runs.jsonl"), &result_lines)?;
     }
     let text = || match (flags.full, summary.first_failed_seed) {
         (true, _) => summary.to_text(style, |seed| replay_command_with_flags(flags, seed)),

@@ -4,6 +4,7 @@
 
 #![warn(missing_docs)]
 
+mod columns;
 mod measure;
 mod multi_run;
 mod sequential;
@@ -11,6 +12,7 @@ mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
 pub mod sides;
 
+pub use columns::ResultColumns;
 pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{CheckSummary, MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs, summarise_checks};

@@ -4,7 +4,7 @@ use super::{SeedResult, combine_statuses, status_of_check};
 use crate::expect::{Claim, ExpectationVerdict, MetricRef, RunResults, StoppingRule, VerdictStatus};
 use crate::metrics::{self, Unit, is_censored};
 use crate::plan::Plan;
-use crate::statistics::{Interval, PooledLatencies, Quantile, Summary};
+use crate::statistics::{Interval, Latencies, PooledLatencies, Quantile, Summary};
 use quorate_check::Verdict;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
@@ -71,11 +71,53 @@ pub struct CheckSummary {
     pub failures_below: Option<f64>,
 }
 
+/// The result of one seed, however it is stored.
+pub(crate) trait NumberedRun: RunResults {
+    fn seed(&self) -> u64;
+    fn digest(&self) -> Digest;
+    fn checks(&self) -> &[(&'static str, Verdict)];
+    /// `index` counts in registry order.
+    fn metric_at(&self, index: usize) -> Option<f64>;
+    /// `index` counts in the order of [`Plan::message_counts`].
+    fn slice_at(&self, index: usize) -> Option<f64>;
+    fn stored_latencies(&self) -> &Latencies;
+}
+
+impl NumberedRun for SeedResult {
+    fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    fn digest(&self) -> Digest {
+        self.digest
+    }
+
+    fn checks(&self) -> &[(&'static str, Verdict)] {
+        &self.checks
+    }
+
+    fn metric_at(&self, index: usize) -> Option<f64> {
+        self.metrics[index].1
+    }
+
+    fn slice_at(&self, index: usize) -> Option<f64> {
+        self.slices[index].1
+    }
+
+    fn stored_latencies(&self) -> &Latencies {
+        &self.latencies
+    }
+}
+
 /// Combines the results of consecutive seeds.
 ///
 /// # Panics
 /// If there are no results.
 pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) -> MultiRunReport<'p> {
+    summarise_runs(plan, runs, rule)
+}
+
+pub(super) fn summarise_runs<'p>(plan: &'p Plan, runs: &[impl NumberedRun], rule: StoppingRule) -> MultiRunReport<'p> {
     let first = runs.first().expect("the results of at least one run");
     let expectations: Vec<_> = plan.expectations.iter().map(|expectation| expectation.judge_many(runs, rule)).collect();
     let checks = summarise_checks(runs);
@@ -85,21 +127,21 @@ pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) ->
     let verdict = combine_statuses(statuses.chain(required_checks().map(|check| check.standing)));
     let check_failure_seeds = required_checks().filter_map(|check| check.first_failed_seed);
     let failed = expectations.iter().filter(|verdict| verdict.standing == VerdictStatus::Failed);
-    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(|index| runs[index].seed);
+    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(|index| runs[index].seed());
     let first_failed_seed = check_failure_seeds.chain(expectation_failure_seeds).min();
     let summarise_slice = |(index, slice): (usize, &MetricRef)| {
-        let values = runs.iter().map(|run| run.slices[index].1);
+        let values = runs.iter().map(|run| run.slice_at(index));
         summarise_values(values, &slice.name, slice.unit)
     };
-    let summarise_metric = |((index, (name, _)), metric): ((usize, &(&'static str, Option<f64>)), &MetricInfo)| {
-        let values = runs.iter().map(|run| run.metrics[index].1);
-        (*name, summarise_values(values, name, Unit::of_metric(metric)))
+    let summarise_metric = |(index, metric): (usize, &MetricInfo)| {
+        let values = runs.iter().map(|run| run.metric_at(index));
+        (metric.name, summarise_values(values, metric.name, Unit::of_metric(metric)))
     };
-    let metrics = first.metrics.iter().enumerate().zip(metrics::for_protocol(plan.protocol.0));
+    let metrics = metrics::for_protocol(plan.protocol.0).enumerate();
     MultiRunReport {
         plan,
         seeds: runs.len() as u64,
-        first_seed: first.seed,
+        first_seed: first.seed(),
         digest: digest_of_runs(runs),
         verdict,
         checks,
@@ -118,8 +160,8 @@ fn has_only_rate_expectations(plan: &Plan, check: &str) -> bool {
     claims.peek().is_some() && claims.all(|claim| !matches!(claim, Claim::Check(_)))
 }
 
-pub(crate) fn digest_of_runs(runs: &[SeedResult]) -> Digest {
-    combined_digest(runs.iter().map(|run| run.digest))
+pub(crate) fn digest_of_runs(runs: &[impl NumberedRun]) -> Digest {
+    combined_digest(runs.iter().map(NumberedRun::digest))
 }
 
 /// Hashes a sequence of digests. The result depends on their order and their number.
@@ -146,22 +188,22 @@ fn summarise_values(values: impl Iterator<Item = Option<f64>>, name: &str, unit:
 }
 
 impl OperationLatencies {
-    fn of(runs: &[SeedResult]) -> Option<OperationLatencies> {
-        let pooled = PooledLatencies::of(runs.iter().map(|run| &run.latencies));
+    fn of(runs: &[impl NumberedRun]) -> Option<OperationLatencies> {
+        let pooled = PooledLatencies::of(runs.iter().map(NumberedRun::stored_latencies));
         let estimate = |quantile: Quantile| Some((quantile, pooled.all().quantile(quantile)?, pooled.interval(quantile, 0.95)));
         let quantiles = [Quantile::P50, Quantile::P90, Quantile::P99].into_iter().map(estimate).collect::<Option<Vec<_>>>()?;
         Some(OperationLatencies { answered: pooled.all().count(), quantiles, longest: pooled.all().longest()? })
     }
 }
 
-pub(crate) fn summarise_checks(runs: &[SeedResult]) -> Vec<CheckSummary> {
+pub(crate) fn summarise_checks(runs: &[impl NumberedRun]) -> Vec<CheckSummary> {
     check_names(runs).into_iter().map(|name| summarise_check(runs, name)).collect()
 }
 
 /// The names of the checks that appear in any run. Some checks are only reported where they failed.
-fn check_names(runs: &[SeedResult]) -> Vec<&'static str> {
+fn check_names(runs: &[impl NumberedRun]) -> Vec<&'static str> {
     let mut names: Vec<&'static str> = Vec::new();
-    for (name, _) in runs.iter().flat_map(|run| &run.checks) {
+    for (name, _) in runs.iter().flat_map(NumberedRun::checks) {
         if !names.contains(name) {
             names.push(name);
         }
@@ -170,8 +212,8 @@ fn check_names(runs: &[SeedResult]) -> Vec<&'static str> {
 }
 
 /// Combines the verdicts of all runs on one check. Runs that do not report the check passed it.
-fn summarise_check(runs: &[SeedResult], name: &'static str) -> CheckSummary {
-    let verdicts: Vec<(u64, &Verdict)> = runs.iter().map(|run| (run.seed, run.check(name).unwrap_or(&Verdict::Ok))).collect();
+fn summarise_check(runs: &[impl NumberedRun], name: &'static str) -> CheckSummary {
+    let verdicts: Vec<(u64, &Verdict)> = runs.iter().map(|run| (run.seed(), run.check(name).unwrap_or(&Verdict::Ok))).collect();
     let select = |is_wanted: &dyn Fn(&Verdict) -> bool| -> Vec<(u64, &Verdict)> {
         verdicts.iter().copied().filter(|(_, verdict)| is_wanted(verdict)).collect()
     };
@@ -201,7 +243,6 @@ fn failure_rate_bound(runs: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::statistics::Latencies;
 
     fn run(seed: u64, digest: u128, checks: &[(&'static str, Verdict)]) -> SeedResult {
         SeedResult {
