@@ -2,6 +2,7 @@
 //! and values are accurate to 6.25 %.
 
 use crate::time::Nanos;
+use std::ops::Range;
 
 /// A histogram grows by this many buckets at a time.
 const BUCKETS_PER_STEP: usize = 64;
@@ -22,19 +23,18 @@ impl Histogram {
 
     #[inline]
     pub fn record(&mut self, value: Nanos) {
-        match self.buckets.get_mut(bucket_of(value)) {
-            Some(count) if value <= self.longest => *count += 1,
-            _ => self.record_longest(value),
+        if value > self.longest || !EXACT_AS_FLOAT.contains(&value) {
+            return self.record_rare(value);
         }
+        self.buckets[bucket_by_conversion(value)] += 1;
     }
 
     #[cold]
     #[inline(never)]
-    fn record_longest(&mut self, value: Nanos) {
-        let bucket = bucket_of(value);
-        self.buckets.resize((bucket + 1).next_multiple_of(BUCKETS_PER_STEP), 0);
-        self.buckets[bucket] += 1;
-        self.longest = value;
+    fn record_rare(&mut self, value: Nanos) {
+        self.longest = self.longest.max(value);
+        self.buckets.resize((bucket_of(self.longest) + 1).next_multiple_of(BUCKETS_PER_STEP), 0);
+        self.buckets[bucket_of(value)] += 1;
     }
 
     pub fn add(&mut self, other: &Histogram) {
@@ -91,19 +91,19 @@ impl Default for Histogram {
     }
 }
 
+/// The values for which [`bucket_by_conversion`] is right.
+const EXACT_AS_FLOAT: Range<Nanos> = 16..1 << f64::MANTISSA_DIGITS;
+
+/// Equals [`bucket_of`], but is faster on x86-64, where `ilog2` is slow.
+#[inline]
+fn bucket_by_conversion(value: Nanos) -> usize {
+    // The top 16 bits of the float are the exponent, biased by 1023, and the first four bits of the fraction.
+    ((value as i64 as f64).to_bits() >> 48) as usize - (1023 + 3) * 16
+}
+
 /// The index of a value's bucket. Each value below 16 has its own bucket.
 #[inline]
 fn bucket_of(value: Nanos) -> usize {
-    if (16..1 << f64::MANTISSA_DIGITS).contains(&value) {
-        // The conversion is exact, and it is faster than `ilog2` on x86-64. The top 16 bits of the result are the exponent, biased
-        // by 1023, and the first four bits of the fraction.
-        return ((value as i64 as f64).to_bits() >> 48) as usize - (1023 + 3) * 16;
-    }
-    bucket_by_logarithm(value)
-}
-
-#[cold]
-fn bucket_by_logarithm(value: Nanos) -> usize {
     if value < 16 {
         return value as usize;
     }
@@ -128,7 +128,7 @@ mod tests {
     fn the_upper_bound_of_a_bucket_is_within_a_sixteenth_of_its_values() {
         let values = (0..64).flat_map(|bit| [1u64 << bit, (1u64 << bit) - 1, (1u64 << bit) | 5]).chain([u64::MAX]);
         for value in values {
-            assert_eq!(bucket_of(value), bucket_by_logarithm(value), "{value}");
+            assert!(!EXACT_AS_FLOAT.contains(&value) || bucket_by_conversion(value) == bucket_of(value), "{value}");
             let end = upper_bound(bucket_of(value));
             assert!(end >= value && end - value <= value / 16, "{value} falls into a bucket that ends at {end}");
         }

@@ -24,7 +24,12 @@ pub(crate) struct Partitions {
     active: Vec<ActivePartition>,
     /// The number of partitions started so far, which orders their activations.
     start_count: u64,
+    /// See [`Partitions::epoch`].
+    epoch: u8,
 }
+
+/// The last epoch. A queue entry has six bits for the epoch, and 0 stands for none.
+const EPOCH_MAX: u8 = 63;
 
 #[derive(Clone, Debug)]
 struct ActivePartition {
@@ -48,6 +53,7 @@ impl Partitions {
             isolated: 0,
             active: Vec::new(),
             start_count: 0,
+            epoch: 1,
         }
     }
 
@@ -57,6 +63,18 @@ impl Partitions {
         // The modulo never changes a class. It lets the compiler remove the bounds check.
         let class_of = |node: NodeId| usize::from(self.classes[node.index()]) % PARTITION_CLASSES_MAX;
         self.any_active && self.blocked[class_of(from)] >> class_of(to) & 1 != 0
+    }
+
+    /// A number from 1 that grows whenever a partition starts, until it reaches its maximum.
+    #[inline]
+    pub(crate) fn epoch(&self) -> u8 {
+        self.epoch
+    }
+
+    /// Whether it is certain that no partition has started since `epoch`. A message that was not blocked then is not blocked now.
+    #[inline]
+    pub(crate) fn none_started_since(&self, epoch: u8) -> bool {
+        epoch == self.epoch && epoch < EPOCH_MAX
     }
 
     /// Whether partitions let the node reach fewer than half of the members, itself included, as of the last
@@ -96,6 +114,7 @@ impl Partitions {
     /// The number of classes, if it would exceed [`PARTITION_CLASSES_MAX`].
     pub(crate) fn add(&mut self, number: u32, partition: Partition, fault: usize) -> Result<(), usize> {
         self.start_count += 1;
+        self.epoch = EPOCH_MAX.min(self.epoch + 1);
         let is_same = |active: &&mut ActivePartition| active.number == number && active.partition == partition;
         if let Some(existing) = self.active.iter_mut().find(is_same) {
             existing.activations.begin(self.start_count);
@@ -245,6 +264,19 @@ mod tests {
             "half is enough: one of a pair may serve alone"
         );
         assert_eq!(isolated(groups(&[(0, 1), (1, 3)]), NodeSet::range(0, 3)), [0], "non-members do not count");
+    }
+
+    #[test]
+    fn every_start_of_a_partition_ends_the_epoch() {
+        let mut state = Partitions::new(2);
+        assert!(state.none_started_since(state.epoch()) && !state.none_started_since(0));
+        let mut earlier_epochs = Vec::new();
+        for _ in 0..300 {
+            earlier_epochs.push(state.epoch());
+            state.add(0, groups(&[(0, 1), (1, 2)]), 0).unwrap();
+            assert!(!earlier_epochs.iter().any(|epoch| state.none_started_since(*epoch)));
+            assert!(u32::from(state.epoch()) <= crate::queue::Tag::TIMER_MAX);
+        }
     }
 
     #[test]

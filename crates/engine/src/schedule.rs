@@ -15,6 +15,10 @@ pub(crate) trait Schedule<M> {
     fn new() -> Self;
     /// Adds a message that will arrive at `to`.
     fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M);
+    /// Adds a message of the first link class that no partition blocked in `partition_epoch`.
+    fn push_unblocked_message(&mut self, key: Key, to: NodeId, depth: u16, _partition_epoch: u8, message: M) {
+        self.push_message(key, to, depth, LinkClass::FIRST, message);
+    }
     fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event);
 }
 
@@ -79,6 +83,13 @@ impl<M> Schedule<M> for TimedSchedule<M> {
         self.wheel.push(Entry { key, destination: to.0, tag: Tag::new(MESSAGE_CLASS, 0, class.0, depth), payload });
     }
 
+    #[inline(always)]
+    fn push_unblocked_message(&mut self, key: Key, to: NodeId, depth: u16, partition_epoch: u8, message: M) {
+        let tag = Tag::new(MESSAGE_CLASS, u32::from(partition_epoch), LinkClass::FIRST.0, depth);
+        let payload = self.messages.put(message);
+        self.wheel.push(Entry { key, destination: to.0, tag, payload });
+    }
+
     #[inline]
     fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event) {
         // Within `OTHER_CLASS`, the tag's timer field identifies the variant. Keep these numbers in step with `unpack`.
@@ -98,6 +109,12 @@ impl<M> Schedule<M> for TimedSchedule<M> {
         let payload = self.event_data.put(data);
         self.wheel.push(Entry { key, destination: to.0, tag: Tag::new(class, subtype, 0, depth), payload });
     }
+}
+
+/// The epoch that [`Schedule::push_unblocked_message`] stored in the timer field of a message's tag; 0 for other messages.
+#[inline]
+pub(crate) fn partition_epoch(tag: Tag) -> u8 {
+    tag.timer() as u8
 }
 
 fn pack(operation: OpId, number: u32) -> u64 {

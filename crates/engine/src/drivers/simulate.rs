@@ -7,7 +7,7 @@ use crate::ledger::{Ledger, Observer};
 use crate::outcome::{Digest, NodeTotals, OperationStatus, Outcome, RunError, StopReason};
 use crate::queue::Entry;
 use crate::random::{Purpose, RandomStreams, mix};
-use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule};
+use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, partition_epoch};
 use crate::setup::{Setup, StopCondition, Workload};
 use crate::time::Time;
 use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
@@ -150,6 +150,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     /// The main loop. Pops up to `count` entries, and returns how many it popped. Returns early whenever the run may have ended.
     #[inline(never)]
     fn process_entries(&mut self, count: u64, checks_convergence: bool) -> u64 {
+        let delivers_directly = self.steps.is_none() && self.world.allows_direct_delivery();
         for popped in 0..count {
             let Some(entry) = self.world.schedule.pop() else {
                 self.handle_empty_schedule();
@@ -165,7 +166,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
                 return popped + 1;
             }
             self.world.now = Time(entry.key.time());
-            self.process_entry(entry);
+            self.process_entry(entry, delivers_directly);
             if checks_convergence && self.check_convergence() || self.world.error.is_some() {
                 return popped + 1;
             }
@@ -174,11 +175,15 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     }
 
     #[inline(always)]
-    fn process_entry(&mut self, entry: Entry) {
+    fn process_entry(&mut self, entry: Entry, delivers_directly: bool) {
         let world = &mut self.world;
         let to = NodeId(entry.destination);
         let depth = entry.tag.depth();
         match world.schedule.unpack(entry.tag, entry.payload) {
+            DueEvent::Message(_, message) if delivers_directly && world.is_deliverable(to, partition_epoch(entry.tag)) => {
+                let from = NodeId(world.ranks.id(entry.key.rank()));
+                world.deliver_directly(entry.key, from, to, depth, message);
+            }
             DueEvent::Message(class, message) => {
                 let from = NodeId(world.ranks.id(entry.key.rank()));
                 self.record_step(|| StepKind::Arrive { from, to, sequence: entry.key.sequence() });

@@ -26,10 +26,12 @@ impl Bucket {
         self.remaining
     }
 
+    /// # Panics
+    /// If the bucket is empty.
     #[inline]
-    pub(super) fn pop(&mut self) -> Option<Entry> {
-        self.remaining = self.remaining.checked_sub(1)?;
-        Some(self.entries[self.remaining])
+    pub(super) fn pop(&mut self) -> Entry {
+        self.remaining -= 1;
+        self.entries[self.remaining]
     }
 
     /// Inserts an entry at its sorted position. Shifts all earlier entries, so use it only on small buckets.

@@ -135,12 +135,12 @@ impl Chunks {
         index
     }
 
-    #[inline]
+    #[inline(always)]
     fn chunk(&self, index: u32) -> &Chunk {
         &self.segments[index as usize / SEGMENT_CHUNKS][index as usize % SEGMENT_CHUNKS]
     }
 
-    #[inline]
+    #[inline(always)]
     fn chunk_mut(&mut self, index: u32) -> &mut Chunk {
         &mut self.segments[index as usize / SEGMENT_CHUNKS][index as usize % SEGMENT_CHUNKS]
     }

@@ -103,6 +103,13 @@ impl Levels {
         Some((level, self.take_first_of(level)))
     }
 
+    /// The slot that [`Levels::take_first`] would remove.
+    #[inline]
+    pub(super) fn first(&self) -> Option<Bag> {
+        let level = (self.levels_used != 0).then(|| self.levels_used.trailing_zeros())?;
+        Some(self.slots[Self::index(level, self.first_digit(level))])
+    }
+
     /// Passes every entry of a removed bag to `handle_entry`, and frees its memory.
     ///
     /// Each chunk is copied first, because the copy reads memory sequentially, whereas handling entries in place would stall on

@@ -52,6 +52,7 @@ pub struct Wheel {
     /// The number of late entries since the last opening whose keys fall in the middle of the open bucket.
     crowding_entries: usize,
     destinations: Option<DestinationTable>,
+    is_next_slot_prefetched: bool,
     /// Whether the queue has ever outgrown a single bucket.
     uses_slots: bool,
 }
@@ -75,6 +76,7 @@ impl Wheel {
             tick,
             crowding_entries: 0,
             destinations: None,
+            is_next_slot_prefetched: false,
             uses_slots: false,
         }
     }
@@ -108,7 +110,7 @@ impl Wheel {
             return None;
         }
         self.len -= 1;
-        self.open_bucket.pop()
+        Some(self.open_bucket.pop())
     }
 
     /// The smallest pending key. Needs `&mut self`, because it may have to open the next bucket.
@@ -226,8 +228,7 @@ impl Wheel {
         let count = bag.count();
         let bits = self.levels.bits_below(level);
         if let Some(table) = self.destinations {
-            // Sorting takes long enough for the loads to complete.
-            self.levels.chunks.iter(bag).for_each(|entry| table.prefetch(entry.destination));
+            self.prefetch(table, bag);
         }
         self.cursor = self.open_bucket.fill(&mut self.levels.chunks, bag, bits).0;
         self.crowding_entries = 0;
@@ -236,6 +237,19 @@ impl Wheel {
             let times = if count <= 64 { count } else { self.open_bucket.distinct_times() };
             self.tick.record_bucket(count, times);
         }
+    }
+
+    /// Prefetches the destinations of the slot after `opened`, so that the loads have the time of a whole bucket to complete.
+    /// Prefetches those of `opened` too, unless the previous call has.
+    #[inline(never)]
+    fn prefetch(&mut self, table: DestinationTable, opened: Bag) {
+        let next = self.levels.first().filter(|next| next.count() <= SORT_MAX);
+        let was_prefetched = std::mem::replace(&mut self.is_next_slot_prefetched, next.is_some());
+        let prefetch_bag = |bag: Bag| self.levels.chunks.iter(bag).for_each(|entry| table.prefetch(entry.destination));
+        if !was_prefetched {
+            prefetch_bag(opened);
+        }
+        next.into_iter().for_each(prefetch_bag);
     }
 
     /// Moves the late entries and all but the first entry of the open bucket back into the wheel's slots.

@@ -19,7 +19,14 @@ use crate::timers::Slots;
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Applies the pending effects of node `id` in order. `depth` is the handler's causal depth: the number of messages in the
     /// chain that led to the handler.
-    pub(super) fn apply_effects(&mut self, id: NodeId, mut depth: u16) {
+    #[inline(never)]
+    pub(super) fn apply_effects(&mut self, id: NodeId, depth: u16) {
+        self.apply_effects_inline(id, depth);
+    }
+
+    /// The body of [`World::apply_effects`], for the main loop.
+    #[inline(always)]
+    pub(super) fn apply_effects_inline(&mut self, id: NodeId, mut depth: u16) {
         self.handling_node = id;
         // Effects may be large, so each one is read where it is. A crash or a full disk clears the list, which ends the loop. The
         // list cannot grow: the only handler that can run here is `disk_full`, which starts and ends with an empty list.
@@ -75,7 +82,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Arms a timer with a random delay from `low` to `high` ns on the node's own clock.
-    #[inline]
+    #[inline(always)]
     fn set_timer(&mut self, id: NodeId, timer: A::Timer, low: Nanos, high: Nanos) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };

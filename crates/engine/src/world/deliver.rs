@@ -18,8 +18,27 @@ const TIMER_MARK: u64 = 1 << 56;
 const REQUEST_MARK: u64 = 3 << 56;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Handles a message that has reached the end of its link.
+    /// Whether [`World::deliver_directly`] may be used in this run.
+    pub(crate) fn allows_direct_delivery(&self) -> bool {
+        self.delivers_on_arrival && !self.inspects_states()
+    }
+
+    /// Whether a message that took the fast path in `partition_epoch` is sure to reach the handler of `to` now.
     #[inline(always)]
+    pub(crate) fn is_deliverable(&self, to: NodeId, partition_epoch: u8) -> bool {
+        self.partitions.none_started_since(partition_epoch) && self.nodes[to.index()].status == NodeStatus::Up
+    }
+
+    /// The fast path of [`World::handle_arrival`], for a message that [`World::is_deliverable`].
+    #[inline(always)]
+    pub(crate) fn deliver_directly(&mut self, key: Key, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+        self.count_delivery(key, LinkClass::FIRST, to, depth, &message);
+        self.call_handler(to, |actor, ctx| actor.message(ctx, from, message));
+        self.apply_effects_inline(to, depth);
+    }
+
+    /// Handles a message that has reached the end of its link.
+    #[inline(never)]
     pub(crate) fn handle_arrival(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
         let node = &mut self.nodes[to.index()];
         if node.status != NodeStatus::Up {
@@ -64,6 +83,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.recorder.is_on() {
             self.trace_delivery(key, from, to, message.kind());
         }
+        self.count_delivery(key, class, to, depth, message);
+    }
+
+    #[inline(always)]
+    fn count_delivery(&mut self, key: Key, class: LinkClass, to: NodeId, depth: u16, message: &A::Message) {
         let node = &mut self.nodes[to.index()];
         self.observer.on_delivery(&mut node.observer_state, message.kind(), class, key, depth, || message.wire_digest());
         node.received = node.received.wrapping_add(u32::from(class != LinkClass::LOCAL));

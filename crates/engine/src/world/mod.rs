@@ -321,6 +321,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Runs a handler of replica `id` at causal depth `depth`, and applies its effects.
     #[inline]
     fn run_handler(&mut self, id: NodeId, depth: u16, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
+        self.call_handler(id, handler);
+        if !self.effects.is_empty() {
+            self.apply_effects(id, depth);
+        }
+        if self.inspects_states() {
+            self.inspect_state(id);
+        }
+    }
+
+    /// Runs a handler, and leaves its effects in the list.
+    #[inline(always)]
+    fn call_handler(&mut self, id: NodeId, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
         let node = &mut self.nodes[id.index()];
         let choices = ChoiceSource {
             key: &self.stream_keys.actor,
@@ -345,12 +357,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             effects: &mut self.effects,
         };
         handler(&mut node.actor, &mut ctx);
-        if !self.effects.is_empty() {
-            self.apply_effects(id, depth);
-        }
-        if self.recorder.is_on() || self.setup.verify {
-            self.inspect_state(id);
-        }
+    }
+
+    #[inline]
+    fn inspects_states(&self) -> bool {
+        self.recorder.is_on() || self.setup.verify
     }
 
     /// Records and verifies the state in which a handler has left its replica.

@@ -43,7 +43,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let key = Key::new((self.now + delay).0, sender.rank, sequence);
             let bytes = || message.wire_len();
             self.observer.on_send(&mut sender.observer_state, message.kind(), LinkClass::FIRST, bytes, Some(delay));
-            self.schedule.push_message(key, to, depth, LinkClass::FIRST, message);
+            self.schedule.push_unblocked_message(key, to, depth, self.partitions.epoch(), message);
         } else {
             self.send_slow_path(from, to, depth, message);
         }
