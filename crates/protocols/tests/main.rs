@@ -10,5 +10,6 @@ mod replication;
 mod reports;
 mod rounds;
 mod rumors;
+mod script;
 mod three_phase;
 mod two_phase;

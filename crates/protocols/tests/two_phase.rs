@@ -1,14 +1,16 @@
 //! Regression tests for two-phase commit. Each test is the smallest schedule for a fixed bug in which a duplicate message arrived
 //! after its transaction had ended.
 
-use quorate_engine::fault::{Degradation, Fault, ScheduledFault, UnsyncedTail};
+use crate::script::{
+    assert_no_violation, degrade_link, drop_messages, duplicate_messages, fault_at, metric, operation_at, setup_with_faults,
+};
+use quorate_engine::NodeSet;
+use quorate_engine::fault::{Degradation, Fault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::random::Probability;
-use quorate_engine::setup::{DiskGroup, Reordering, Setup};
-use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
+use quorate_engine::setup::Setup;
+use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, RetryPolicy};
-use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_protocols::options::{Value, Values};
 use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
 
@@ -17,47 +19,6 @@ const PARTICIPANT_COUNT: u64 = 3;
 
 /// Makes the participants store lists instead of bank accounts.
 const LIST_APPEND: [(&str, Value); 1] = [("object", Value::Choice("list-append"))];
-
-fn fault_at(at_ms: u64, fault: Fault) -> ScheduledFault {
-    ScheduledFault::new(Time(at_ms * MILLISECOND), fault)
-}
-
-/// Duplicates every message on `link` (`[from, to]`) during `period_ms` (`[start, end]`), and delays one copy by `delay`.
-fn duplicate_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2], delay: Nanos) -> [ScheduledFault; 2] {
-    let duplication = Probability::always();
-    let reordering = Some(Reordering { probability: duplication, extra: Distribution::Constant { ns: delay }.into() });
-    degrade_link(fault_id, period_ms, link, |degradation| Degradation { duplication, reordering, ..degradation })
-}
-
-/// Drops every message on `link` (`[from, to]`) during `period_ms` (`[start, end]`).
-fn drop_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2]) -> [ScheduledFault; 2] {
-    degrade_link(fault_id, period_ms, link, |degradation| Degradation { loss: Probability::always(), ..degradation })
-}
-
-/// Returns the fault that degrades one direction of a link, and the fault that repairs it. `fault_id` pairs the two.
-fn degrade_link(
-    fault_id: u32,
-    [start_ms, end_ms]: [u64; 2],
-    [from, to]: [u32; 2],
-    change: impl FnOnce(Degradation) -> Degradation,
-) -> [ScheduledFault; 2] {
-    let [from, to] = [from, to].map(|node| NodeSet::range(node, node + 1));
-    let unchanged = Degradation { both_ways: false, ..Degradation::without_effect(from, to) };
-    [fault_at(start_ms, Fault::Degrade(fault_id, change(unchanged))), fault_at(end_ms, Fault::Mend(fault_id))]
-}
-
-fn operation_at(at_ms: u64, to: u32, ask: ClientOperation) -> ScheduledOperation {
-    ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask, timeout: None }
-}
-
-/// Every message takes 2 ms, and every forced write takes 1 ms.
-fn setup_with_faults(nodes: u32, mut faults: Vec<ScheduledFault>) -> Setup {
-    faults.sort_by_key(|fault| fault.at);
-    let latency = Distribution::Constant { ns: 2 * MILLISECOND };
-    let sync = Distribution::Constant { ns: MILLISECOND };
-    let disks = vec![DiskGroup { nodes: NodeSet::range(0, nodes), sync: Some(sync.into()), capacity_bytes: None }];
-    Setup { clients: 1, disks, faults, ..Setup::plain(1, nodes, 20 * SECOND, latency) }
-}
 
 fn run(setup: &Setup, overrides: &[(&'static str, Value)], workload: &[ScheduledOperation]) -> Report {
     let protocol = find("two-phase-commit").expect("the protocol must be registered");
@@ -69,16 +30,6 @@ fn run(setup: &Setup, overrides: &[(&'static str, Value)], workload: &[Scheduled
     overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
     let job = Job { setup, options: &options, variant: "right", workload, text: None, keep: ReportDetail::Evidence };
     (protocol.run)(&job).expect("the job must be valid")
-}
-
-fn assert_no_violation(report: &Report) {
-    for check in &report.checks {
-        assert!(!matches!(check.verdict.name(), "violation"), "{}: {}", check.name, check.verdict.evidence());
-    }
-}
-
-fn metric(report: &Report, name: &str) -> f64 {
-    report.metrics.iter().find(|(metric, _)| *metric == name).unwrap_or_else(|| panic!("the report has no metric {name}")).1
 }
 
 /// A participant forwards a transaction, and the coordinator receives the request twice. The duplicate arrives after all
@@ -158,4 +109,26 @@ fn a_duplicate_abort_does_not_abort_the_retry() {
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (2.0, 1.0));
     assert_eq!(statuses, [OperationStatus::Ok]);
     assert_no_violation(&report);
+}
+
+/// Under presumed commit, participant 1 votes yes, learns from participant 0 that the transaction is aborted, and answers a
+/// duplicate of the vote request with no. The coordinator then forgets the transaction. If the abort were not on disk by then,
+/// participant 1 would be in doubt again after its crash, and the coordinator would tell it to commit.
+#[test]
+fn an_abort_learned_from_a_peer_is_durable_before_the_no_vote() {
+    let update = |key| ClientOperation::Update { key, amount: 1 };
+    let mut faults = Vec::new();
+    // Participant 0 never receives the vote request, and the yes vote of participant 1 is lost.
+    faults.extend(drop_messages(1, [900, 1_100], [3, 0]));
+    faults.extend(drop_messages(2, [900, 1_100], [1, 3]));
+    faults.extend(duplicate_messages(3, [900, 1_100], [3, 1], 200 * MILLISECOND));
+    // After the restart, only the coordinator answers the inquiry.
+    faults.extend(drop_messages(4, [1_250, 2_000], [0, 1]));
+    faults.push(fault_at(1_300, Fault::Crash(NodeSet::range(1, 2), UnsyncedTail::Lost)));
+    faults.push(fault_at(1_310, Fault::Restart(NodeSet::range(1, 2))));
+    let options = [("object", Value::Choice("list-append")), ("presumption", Value::Choice("commit"))];
+    let workload = [operation_at(1_000, 3, ClientOperation::Transaction(vec![update(0), update(1)]))];
+    let report = run(&setup_with_faults(4, faults), &options, &workload);
+    assert_no_violation(&report);
+    assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 0.0));
 }

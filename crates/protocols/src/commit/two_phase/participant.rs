@@ -2,7 +2,7 @@
 
 use super::message::{Message, Record, Vote};
 use super::node::{Alarm, Ctx, Node, Task};
-use super::options::{Form, Mistake};
+use super::options::{Form, Mistake, Presumption};
 use crate::commit::{
     CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, Refusal, Tx, Value, Work, participant_of,
 };
@@ -79,6 +79,11 @@ impl Node {
             match (*commit, options.form) {
                 // The vote is sent once it is on disk.
                 (false, _) if self.pending_refusals.contains(&tx) => {}
+                // The coordinator takes a no vote as an acknowledgement of the abort, and may forget the transaction. If a crash
+                // then erased an abort that this node had learned from a peer, the node would ask again and be told to commit.
+                (false, _) if options.presumption == Presumption::Commit => {
+                    self.when_durable(ctx, Task::Refused { tx, participants: work.participants, refusal: Refusal::Conflict });
+                }
                 (false, _) => self.send_no(ctx, tx, &work.participants, Refusal::Conflict),
                 (true, Form::Central) => self.send_decision(ctx, options.coordinator(tx), tx, true),
                 (true, _) => {}
