@@ -9,7 +9,7 @@ use std::ops::RangeBounds;
 /// Acceptor state. `I` identifies an instance, and `V` is the value type.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Acceptor<I: Ord, V> {
-    /// The highest ballot promised. Invariant: no accepted ballot is above it, except for values that are known to be chosen.
+    /// The highest ballot promised. Invariant: no accepted ballot is above it.
     promised_ballot: Ballot,
     accepted_proposals: BTreeMap<I, Accepted<V>>,
 }
@@ -58,8 +58,10 @@ impl<I: Ord + Copy, V: Clone> Acceptor<I, V> {
         is_accepted
     }
 
-    /// Stores a value that is known to be chosen, overwriting any accepted proposal.
+    /// Stores a value that is known to be chosen, overwriting any accepted proposal. Also promises the proposal's ballot, so
+    /// that a delayed request from a lower ballot cannot replace the chosen value.
     pub fn store_chosen(&mut self, instance: I, proposal: Proposal<V>) {
+        self.prepare(proposal.ballot);
         self.accepted_proposals.insert(instance, Accepted { proposal, accepted_at: 0 });
     }
 
@@ -99,6 +101,15 @@ mod tests {
             assert!(acceptor.accept(7, Proposal { ballot: ballot(4), value: 'b' }, 0, mistake));
             assert_eq!(acceptor.prepare(ballot(3)), promises_lower_ballot);
         }
+    }
+
+    #[test]
+    fn a_lower_ballot_does_not_replace_a_chosen_value() {
+        let mut acceptor = Acceptor::<u32, char>::default();
+        let chosen = Proposal { ballot: ballot(2), value: 'b' };
+        acceptor.store_chosen(7, chosen.clone());
+        assert!(!acceptor.accept(7, Proposal { ballot: ballot(1), value: 'a' }, 0, None));
+        assert_eq!(acceptor.accepted_proposal(7), Some(&chosen));
     }
 
     #[test]

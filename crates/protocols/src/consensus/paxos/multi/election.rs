@@ -138,7 +138,8 @@ impl MultiPaxos {
 
     /// Handles `Keeps`: another server still hears from a leader that this server cannot hear. Redirects waiting clients to that
     /// leader, but keeps campaigning, because a majority may be unable to hear the leader too.
-    pub(super) fn handle_keeps(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
+    pub(super) fn handle_keeps(&mut self, ctx: Ctx<'_, '_>, from: NodeId, leader: NodeId) {
+        self.request_catch_up(ctx, from);
         if self.leader.is_none() && leader != self.me {
             self.leader = Some(leader);
             self.redirect_waiting(ctx, leader);

@@ -137,17 +137,24 @@ impl MultiPaxos {
         if first > self.chosen_upto + 1 || !self.accept_leader(ctx, from, ballot) {
             return;
         }
-        let last = first + values.len() as Slot - 1;
-        for (value, slot) in values.iter().zip(first..).filter(|(_, slot)| *slot > self.chosen_upto) {
-            let proposal = Proposal { ballot, value: value.clone() };
-            self.acceptor.store_chosen(slot, proposal.clone());
-            self.journal.append(ctx, Record::Chosen(slot, proposal));
+        self.learn_chosen(ctx, (first..).zip(values.iter().map(|value| Proposal { ballot, value: value.clone() })));
+        ctx.send(from, Message::Heard { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit });
+    }
+
+    /// Stores and applies those of the `chosen` proposals that extend the chosen prefix. They must be in slot order.
+    pub(super) fn learn_chosen(&mut self, ctx: Ctx<'_, '_>, chosen: impl IntoIterator<Item = (Slot, Proposal<Value>)>) {
+        let mut last_stored = self.chosen_upto;
+        for (slot, proposal) in chosen {
+            if slot == last_stored + 1 {
+                self.acceptor.store_chosen(slot, proposal.clone());
+                self.journal.append(ctx, Record::Chosen(slot, proposal));
+                last_stored = slot;
+            }
         }
-        if last > self.chosen_upto {
-            self.apply_while(ctx, |slot, _| slot <= last);
+        if last_stored > self.chosen_upto {
+            self.apply_while(ctx, |slot, _| slot <= last_stored);
             self.record_chosen_upto(ctx);
         }
-        ctx.send(from, Message::Heard { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit });
     }
 
     /// Sends the snapshot to a server that needs compacted slots. The receiver may be a follower, a candidate or the leader.
@@ -166,18 +173,23 @@ impl MultiPaxos {
         snapshot: SharedContent<Snapshot>,
     ) {
         if snapshot.last > self.chosen_upto {
-            let old_machine = std::mem::replace(&mut self.machine, snapshot.machine.clone());
-            self.chosen_upto = snapshot.last;
-            ctx.fact(Fact::Installed { slot: self.chosen_upto, digest: self.machine.digest() });
-            self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
-            self.replace_log_prefix(snapshot);
-            self.machine.report_replaced(ctx, &old_machine);
-            self.machine.report_held(ctx);
-            ctx.publish(self.machine.digest());
-            self.answer_clients_from_snapshot(ctx);
+            self.restore_snapshot(ctx, snapshot);
             self.continue_after_learning(ctx);
         }
         ctx.send(from, Message::Heard { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: true });
+    }
+
+    /// Replaces the state machine with a snapshot that is ahead of it.
+    pub(super) fn restore_snapshot(&mut self, ctx: Ctx<'_, '_>, snapshot: SharedContent<Snapshot>) {
+        let old_machine = std::mem::replace(&mut self.machine, snapshot.machine.clone());
+        self.chosen_upto = snapshot.last;
+        ctx.fact(Fact::Installed { slot: self.chosen_upto, digest: self.machine.digest() });
+        self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
+        self.replace_log_prefix(snapshot);
+        self.machine.report_replaced(ctx, &old_machine);
+        self.machine.report_held(ctx);
+        ctx.publish(self.machine.digest());
+        self.answer_clients_from_snapshot(ctx);
     }
 
     /// Compacts the log by discarding the slots that the snapshot covers.

@@ -103,6 +103,17 @@ pub enum Message {
     InstallSnapshot(Ballot, SharedContent<Snapshot>),
     /// Rejects a request for a promise, because the sender hears from this leader.
     Keeps(NodeId),
+    /// Asks a peer for the chosen values from this slot on. The sender cannot hear the leader, and has clients to answer.
+    #[kind(recovery)]
+    CatchUp(Slot),
+    /// The response to `CatchUp`.
+    #[kind(recovery)]
+    CaughtUp {
+        /// Set if the sender has compacted the first slot that was requested.
+        snapshot: Option<SharedContent<Snapshot>>,
+        /// The chosen proposals of consecutive slots.
+        chosen: Vec<(Slot, Proposal<Value>)>,
+    },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]

@@ -13,6 +13,7 @@
 //!
 //! Requests, responses and the state machine are those of [`crate::replication::machine`], as in Raft.
 
+mod catch_up;
 mod election;
 mod leader;
 mod learning;

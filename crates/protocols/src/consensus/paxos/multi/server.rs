@@ -177,7 +177,9 @@ impl Actor for MultiPaxos {
             }
             Message::Chosen(batch) => self.handle_chosen(ctx, from, batch),
             Message::InstallSnapshot(ballot, snapshot) => self.handle_install_snapshot(ctx, from, ballot, snapshot),
-            Message::Keeps(leader) => self.handle_keeps(ctx, leader),
+            Message::Keeps(leader) => self.handle_keeps(ctx, from, leader),
+            Message::CatchUp(first) => self.handle_catch_up(ctx, from, first),
+            Message::CaughtUp { snapshot, chosen } => self.handle_caught_up(ctx, from, snapshot, chosen),
         }
     }
 

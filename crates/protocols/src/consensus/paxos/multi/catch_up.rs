@@ -1,0 +1,49 @@
+//! Catch-up from peers. A deposed leader cannot answer its clients until it learns whether their commands were chosen. If it
+//! cannot hear its successor, it fetches the chosen values from a server that can.
+
+use super::message::{Message, Slot, Snapshot, Value};
+use super::server::{Candidate, Ctx, MultiPaxos, Role};
+use crate::consensus::paxos::ballot::Proposal;
+use quorate_engine::{NodeId, SharedContent};
+
+impl MultiPaxos {
+    /// Asks `peer` for the values after the chosen prefix, if a client is waiting for the outcome of a command.
+    pub(super) fn request_catch_up(&self, ctx: Ctx<'_, '_>, peer: NodeId) {
+        if !self.awaiting_reply.is_empty() {
+            ctx.send(peer, Message::CatchUp(self.chosen_upto + 1));
+        }
+    }
+
+    /// Sends a peer one batch of chosen values, preceded by the snapshot if slot `first` has been compacted.
+    pub(super) fn handle_catch_up(&self, ctx: Ctx<'_, '_>, from: NodeId, first: Slot) {
+        if first > self.chosen_upto {
+            return;
+        }
+        let snapshot = self.snapshot.clone().filter(|snapshot| first <= snapshot.last);
+        let chosen = self.acceptor.accepted_in(first..=self.chosen_upto, None).take(ctx.options().batch_max).collect();
+        ctx.send(from, Message::CaughtUp { snapshot, chosen });
+    }
+
+    /// Applies a peer's chosen values, and asks for the next batch if they were new.
+    pub(super) fn handle_caught_up(
+        &mut self,
+        ctx: Ctx<'_, '_>,
+        from: NodeId,
+        snapshot: Option<SharedContent<Snapshot>>,
+        chosen: Vec<(Slot, Proposal<Value>)>,
+    ) {
+        // Followers apply a leader's own proposals up to its commit index. A server that has won an election therefore must not
+        // adopt values that a higher ballot may have chosen instead.
+        if matches!(self.role, Role::Leader(_) | Role::Candidate(Candidate { has_majority: true, .. })) {
+            return;
+        }
+        let previously_chosen = self.chosen_upto;
+        if let Some(snapshot) = snapshot.filter(|snapshot| snapshot.last > previously_chosen) {
+            self.restore_snapshot(ctx, snapshot);
+        }
+        self.learn_chosen(ctx, chosen);
+        if self.chosen_upto > previously_chosen {
+            self.request_catch_up(ctx, from);
+        }
+    }
+}
