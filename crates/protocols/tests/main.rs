@@ -4,6 +4,7 @@
 mod byzantine;
 mod common;
 mod elections;
+mod leader_changes;
 mod lost_promises;
 mod registry;
 mod replication;

@@ -40,7 +40,11 @@ pub enum Fact {
     Stored { index: Index, term: Term, digest: u64, previous_term: Term },
     /// The server removed the entries from this index on.
     #[fact(unnamed, unkept)]
-    Truncated(Index),
+    Truncated {
+        from: Index,
+        /// The server's current term.
+        term: Term,
+    },
     /// The server applied an entry.
     #[fact(unnamed, unkept)]
     Applied {
@@ -202,7 +206,7 @@ impl Invariants {
             Fact::Stored { index, term, digest, previous_term } => {
                 self.check_stored(node, index, term, (digest, previous_term))?
             }
-            Fact::Truncated(from) => self.check_truncated(node, from)?,
+            Fact::Truncated { from, term } => self.check_truncated(node, from, term)?,
             Fact::Applied { index, term, commit_term, digest } => {
                 self.check_applied(node, index, Committed { term, commit_term, digest })?;
             }
@@ -305,19 +309,27 @@ impl Invariants {
         })
     }
 
-    /// Checks that no leader removes entries, and that no committed entry is removed.
-    fn check_truncated(&mut self, node: NodeId, from: Index) -> CheckResult {
+    /// Checks that no leader removes entries, and that a follower in `current_term` removes no entry that was committed by then.
+    fn check_truncated(&mut self, node: NodeId, from: Index, current_term: Term) -> CheckResult {
         let server = self.server(node);
         let removed = server.log.split_off(from);
         if let Some(term) = server.leading_term {
             let evidence = format!("{node}, which leads term {term}, removes its entries from {from} on");
             return violation(LEADER_APPEND_ONLY, evidence);
         }
-        self.check_removed_entries(node, &removed)
+        self.check_removed_entries(node, &removed, current_term)
     }
 
-    fn check_removed_entries(&self, node: NodeId, removed: &ByIndex<Term>) -> CheckResult {
-        let is_committed = |index: Index, term: Term| self.applied.get(index).is_some_and(|entry| entry.term == term);
+    /// Checks that `removed` holds no entry that `node` has applied, or that was committed in `last_term` or earlier.
+    ///
+    /// Leader Completeness (figure 3) says nothing about leaders of terms before the commit. A delayed append from such a leader
+    /// may overwrite the entry on a lagging follower, which cannot be part of the majority that committed the entry.
+    fn check_removed_entries(&self, node: NodeId, removed: &ByIndex<Term>, last_term: Term) -> CheckResult {
+        let last_applied = self.servers[node.index()].applied;
+        let is_committed = |index: Index, term: Term| {
+            let committed = self.applied.get(index);
+            committed.is_some_and(|entry| entry.term == term && (entry.commit_term <= last_term || index <= last_applied))
+        };
         removed.iter().try_for_each(|(index, term)| {
             ensure(COMMITTED_KEPT, !is_committed(index, *term), || {
                 format!("{node} removes entry {index} of term {term}, which was committed")
@@ -335,7 +347,7 @@ impl Invariants {
         ensure(COMMITTED_KEPT, last.index >= applied, || {
             format!("{node} has applied entry {applied}, but goes back to a snapshot up to entry {}", last.index)
         })?;
-        self.check_removed_entries(node, &removed)?;
+        self.check_removed_entries(node, &removed, Term::MAX)?;
         self.check_state_digest(node, last.index, digest)
     }
 
@@ -435,10 +447,30 @@ mod tests {
             (Fact::Snapshot { last: 2, digest: DIGEST }, None),
             (Fact::Snapshot { last: 3, digest: DIGEST }, Some(STATE_MACHINE_SAFETY)),
             (applied(2), Some(STATE_MACHINE_SAFETY)),
-            (Fact::Truncated(3), None),
-            (Fact::Truncated(2), Some(COMMITTED_KEPT)),
+            (Fact::Truncated { from: 3, term: TERM }, None),
+            (Fact::Truncated { from: 2, term: TERM }, Some(COMMITTED_KEPT)),
         ] {
             check(&fact, expected);
+        }
+    }
+
+    /// Server 0 commits an entry of term 1 in term 3. Server 1 stores the entry too, but has not applied it.
+    #[test]
+    fn only_a_leader_from_before_the_commit_may_overwrite_an_entry() {
+        for (node, term, is_allowed) in [(1, 2, true), (1, 3, false), (1, 4, false), (0, 2, false)] {
+            let mut monitor = Invariants::default();
+            monitor.durable(NodeId(0), &[entry(1)]);
+            let stored = Fact::Stored { index: 1, term: TERM, digest: DIGEST, previous_term: 0 };
+            for (reporter, fact) in [
+                (0, Fact::Configured(Configuration::new([NodeId(0)], [NodeId(1)]))),
+                (0, stored.clone()),
+                (1, stored),
+                (0, Fact::Applied { index: 1, term: TERM, commit_term: 3, digest: DIGEST }),
+            ] {
+                monitor.check_fact(NodeId(reporter), &fact).expect("the setup must not violate a property");
+            }
+            let result = monitor.check_fact(NodeId(node), &Fact::Truncated { from: 1, term });
+            assert_eq!(result.is_ok(), is_allowed, "server {node} in term {term}: {result:?}");
         }
     }
 }

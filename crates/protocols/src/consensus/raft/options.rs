@@ -31,7 +31,8 @@ pub struct Options {
     /// leader.
     #[option(default = true)]
     pub check_quorum: bool, // thesis §6.2, §4.2.3
-    /// A new leader starts with an empty entry, which commits the entries of earlier terms.
+    /// A new leader starts with an empty entry, which commits the entries of earlier terms. If false, it appends one only when a
+    /// request needs it, or after election-max without any entry.
     #[option(name = "noop", default = true)]
     pub leader_noop: bool, // §8
     /// How a leader answers reads.

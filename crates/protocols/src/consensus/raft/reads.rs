@@ -125,6 +125,11 @@ impl Raft {
         if leader.disk.is_hung(1) && self.commit > leader.durable_index {
             return self.step_down_for_successor(ctx);
         }
+        // Only an entry of this term settles the entries of earlier terms (§8). Without the option `noop`, an idle cluster would
+        // otherwise never apply an acknowledged write, nor answer the clients of a deposed leader.
+        if leader.transfer.is_none() {
+            self.ensure_entry_of_own_term(ctx);
+        }
         self.refuse_stalled_change(ctx, &responders);
     }
 }

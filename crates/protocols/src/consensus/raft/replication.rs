@@ -227,7 +227,7 @@ impl Raft {
     /// Handles a client's command.
     pub(super) fn handle_command(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         let Role::Leader(leader) = &mut self.role else { return };
-        self.awaiting_reply.insert(operation);
+        self.awaiting_reply.insert(operation, self.term);
         // A retry does not append the command again.
         if leader.unapplied_operations.insert(operation) {
             leader.queued_commands.push_back((operation, request));
@@ -308,7 +308,7 @@ impl Raft {
     /// Removes the entries at `from` and above, and falls back to the previous configuration if the current one was among them.
     pub(super) fn truncate_log(&mut self, ctx: Ctx<'_, '_>, from: Index) {
         self.log.truncate_from(from);
-        ctx.fact(Fact::Truncated(from));
+        ctx.fact(Fact::Truncated { from, term: self.term });
         if self.configuration_index >= from {
             self.adopt_configuration(ctx);
         }
@@ -333,6 +333,9 @@ impl Raft {
             if self.is_member {
                 ctx.publish(self.machine.digest());
             }
+            if self.log.term(self.applied) != self.log.term(previously_applied) {
+                self.redirect_lost_commands(ctx);
+            }
             self.take_snapshot_if_due(ctx);
         }
     }
@@ -352,10 +355,23 @@ impl Raft {
     /// Answers the client that waits for a command, if the command was applied.
     pub(super) fn answer_if_applied(&mut self, ctx: Ctx<'_, '_>, operation: OpId) {
         if let Some(answer) = self.machine.answer(operation)
-            && self.awaiting_reply.remove(&operation)
+            && self.awaiting_reply.remove(&operation).is_some()
         {
             ctx.reply(operation, answer.clone());
         }
+    }
+
+    /// Redirects the clients whose commands this server accepted as leader, but which can no longer commit. Terms never decrease
+    /// along a log, so once an entry is applied, no entry of an earlier term can follow it.
+    pub(super) fn redirect_lost_commands(&mut self, ctx: Ctx<'_, '_>) {
+        let (Some(leader), Some(applied_term)) = (self.leader, self.log.term(self.applied)) else { return };
+        self.awaiting_reply.retain(|operation, accepted_term| {
+            let is_lost = *accepted_term < applied_term;
+            if is_lost {
+                ctx.redirect(*operation, leader);
+            }
+            !is_lost
+        });
     }
 }
 

@@ -11,7 +11,7 @@ use crate::replication::journal::{Journal, SyncQueue};
 use crate::replication::machine::{Command, Machine, Request, Response};
 use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Raft>;
 
@@ -54,8 +54,8 @@ pub struct Raft {
     pub(super) incoming_snapshot: Option<(Index, u64)>,
     /// Requests that wait until a leader is known.
     waiting_requests: VecDeque<(OpId, Request)>,
-    /// Operations to answer when their commands are applied.
-    pub(super) awaiting_reply: BTreeSet<OpId>,
+    /// Operations to answer when their commands are applied, each with the term in which this server accepted it as leader.
+    pub(super) awaiting_reply: BTreeMap<OpId, Term>,
     /// The operation and target of a leadership transfer whose outcome was still unknown when this server stepped down.
     pub(super) unconfirmed_transfer: Option<(OpId, NodeId)>,
 }
@@ -130,7 +130,7 @@ impl Actor for Raft {
             hears_leader: false,
             incoming_snapshot: None,
             waiting_requests: VecDeque::new(),
-            awaiting_reply: BTreeSet::new(),
+            awaiting_reply: BTreeMap::new(),
             unconfirmed_transfer: None,
         }
     }
@@ -311,6 +311,10 @@ impl Raft {
             ctx.cancel_timer(Timer::Transfer);
             self.hears_leader = false;
             self.unconfirmed_transfer = leader.transfer.as_ref().and_then(|transfer| Some((transfer.operation?, transfer.to)));
+            // Queued commands go back to `waiting_requests`, and their clients must not be redirected twice.
+            for (operation, _) in &leader.queued_commands {
+                self.awaiting_reply.remove(operation);
+            }
             self.waiting_requests.extend(leader.into_unserved());
             self.restart_election_timer(ctx);
         }

@@ -101,9 +101,10 @@ impl Raft {
             self.machine.report_held(ctx);
             ctx.publish(self.machine.digest());
         }
-        for operation in self.awaiting_reply.clone() {
+        for operation in self.awaiting_reply.clone().into_keys() {
             self.answer_if_applied(ctx, operation);
         }
+        self.redirect_lost_commands(ctx);
     }
 
     /// Handles the response to a snapshot chunk.

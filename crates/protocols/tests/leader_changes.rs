@@ -1,0 +1,74 @@
+//! Regression tests for writes that are in flight when a Raft or Multi-Paxos leader is replaced. The client never retries and
+//! nobody else writes, so the servers alone must settle the write.
+
+use crate::script::{assert_no_violation, drop_messages, fault_at, operation_at, setup_with_faults};
+use quorate_engine::NodeSet;
+use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
+use quorate_engine::outcome::OperationStatus;
+use quorate_engine::time::MILLISECOND;
+use quorate_protocols::options::{Value, Values};
+use quorate_protocols::registry::{ClientOperation, Job, ReportDetail, find};
+
+const NODE_COUNT: u32 = 5;
+/// When the client sends its write to node 0.
+const WRITE_MS: u64 = 3_000;
+
+/// Drops all messages from the nodes `senders` to the nodes `receivers` during `period_ms` (`[start, end]`).
+fn cut(faults: &mut Vec<ScheduledFault>, period_ms: [u64; 2], senders: &[u32], receivers: &[u32]) {
+    for from in senders {
+        for to in receivers.iter().filter(|to| *to != from) {
+            faults.extend(drop_messages(faults.len() as u32, period_ms, [*from, *to]));
+        }
+    }
+}
+
+/// Makes node 0 the leader, sends it one write, and asserts that the write succeeds in time and that all checks hold.
+fn check(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<ScheduledFault>, deadline_ms: u64) {
+    // At first, only node 0 can reach a majority.
+    cut(&mut faults, [0, WRITE_MS - 500], &[1, 2, 3, 4], &[1, 2, 3, 4]);
+    let protocol = find(protocol).expect("the protocol must be registered");
+    let mut options = Values::defaults(protocol.options);
+    overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
+    let mut write = operation_at(WRITE_MS, 0, ClientOperation::Update { key: 0, amount: 1 });
+    write.timeout = Some((deadline_ms - WRITE_MS) * MILLISECOND);
+    let setup = setup_with_faults(NODE_COUNT, faults);
+    let job =
+        Job { setup: &setup, options: &options, variant: "right", workload: &[write], text: None, keep: ReportDetail::Evidence };
+    let report = (protocol.run)(&job).expect("the job must be valid");
+    assert_eq!(report.outcome.operations[0].status, OperationStatus::Ok, "{overrides:?}");
+    assert_no_violation(&report);
+}
+
+/// The leader acknowledges the write and crashes before any follower learns that the write is committed.
+#[test]
+fn an_idle_raft_leader_commits_the_entries_of_its_predecessor() {
+    let mut faults = vec![fault_at(WRITE_MS + 100, Fault::Crash(NodeSet::range(0, 1), UnsyncedTail::Lost))];
+    cut(&mut faults, [WRITE_MS + 3, WRITE_MS + 100], &[0], &[1, 2, 3, 4]);
+    check("raft", &[("noop", Value::Flag(false))], faults, WRITE_MS + 100);
+}
+
+/// The leader is isolated when it appends the write, so its successor never sees the entry.
+#[test]
+fn a_deposed_raft_leader_redirects_the_client_of_an_overwritten_entry() {
+    for (noop, snapshot_every) in [(true, 1_000), (false, 1_000), (true, 1)] {
+        let mut faults = Vec::new();
+        cut(&mut faults, [WRITE_MS - 1, 5_000], &[0], &[1, 2, 3, 4]);
+        cut(&mut faults, [WRITE_MS - 1, 5_000], &[1, 2, 3, 4], &[0]);
+        check("raft", &[("noop", Value::Flag(noop)), ("snapshot-every", Value::Integer(snapshot_every))], faults, 6_000);
+    }
+}
+
+/// The followers accept the write, but the leader is isolated before it hears of that. Node 1 takes over. After two seconds, the
+/// old leader can reach every server except node 1.
+#[test]
+fn a_deposed_paxos_leader_learns_the_outcome_from_its_peers() {
+    for snapshot_every in [1_000, 1] {
+        let mut faults = Vec::new();
+        cut(&mut faults, [WRITE_MS, 10_000], &[2, 3, 4], &[2, 3, 4]);
+        cut(&mut faults, [WRITE_MS, 10_000], &[1], &[0]);
+        cut(&mut faults, [WRITE_MS, 5_000], &[2, 3, 4], &[0]);
+        cut(&mut faults, [WRITE_MS + 10, 10_000], &[0], &[1]);
+        cut(&mut faults, [WRITE_MS + 10, 5_000], &[0], &[2, 3, 4]);
+        check("multi-paxos", &[("snapshot-every", Value::Integer(snapshot_every))], faults, 6_000);
+    }
+}
