@@ -17,7 +17,7 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
     fn log(&mut self) -> (&mut Journal, &mut SyncQueue<Self::Task>);
 
     /// Runs a task whose records have become durable.
-    fn run_task(&mut self, ctx: &mut Context<'_, Self>, action: Self::Task);
+    fn run_task(&mut self, ctx: &mut Context<'_, Self>, task: Self::Task);
 
     fn store(&self) -> &Store;
 
@@ -25,12 +25,12 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
     fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)>;
 
     /// Runs `action` as soon as every record appended so far is durable.
-    fn when_durable(&mut self, ctx: &mut Context<'_, Self>, action: Self::Task) {
-        let (journal, waiting) = self.log();
+    fn when_durable(&mut self, ctx: &mut Context<'_, Self>, task: Self::Task) {
+        let (journal, tasks) = self.log();
         if journal.is_durable() {
-            return self.run_task(ctx, action);
+            return self.run_task(ctx, task);
         }
-        waiting.push(journal, action);
+        tasks.push(journal, task);
         journal.force_for(ctx, Self::group_commit(ctx.options()));
     }
 
@@ -38,12 +38,12 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
     fn handle_synced(&mut self, ctx: &mut Context<'_, Self>, upto: u64) {
         self.log().0.synced(upto);
         loop {
-            let (journal, waiting) = self.log();
-            let Some(action) = waiting.pop_durable(journal) else { break };
-            self.run_task(ctx, action);
+            let (journal, tasks) = self.log();
+            let Some(task) = tasks.pop_durable(journal) else { break };
+            self.run_task(ctx, task);
         }
-        let (journal, waiting) = self.log();
-        if !waiting.is_empty() {
+        let (journal, tasks) = self.log();
+        if !tasks.is_empty() {
             journal.force(ctx);
         }
     }

@@ -1,7 +1,7 @@
 //! Tracks the client operations that a node has received. The table deduplicates repeated requests and decides whether to retry
 //! an aborted transaction.
 
-use crate::commit::{CommitActor, Committed, Fact, Reads, Refusal, RetryOptions, Transaction, Tx};
+use crate::commit::{AbortReason, CommitActor, Committed, Fact, Reads, RetryOptions, Transaction, Tx};
 use quorate::prelude::*;
 use quorate_engine::NodeSet;
 
@@ -9,8 +9,8 @@ use quorate_engine::NodeSet;
 pub struct ClientTable {
     open_operations: BTreeMap<OpId, OpenOperation>,
     /// Responses to committed operations, cached for repeated requests.
-    answers: BTreeMap<OpId, Committed>,
-    attempts: UniqueNumbers,
+    cached_responses: BTreeMap<OpId, Committed>,
+    attempt_numbers: UniqueNumbers,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -18,14 +18,14 @@ struct OpenOperation {
     transaction: Transaction,
     /// Number of retries after conflicts so far.
     retries: u32,
-    latest_transaction: Option<Tx>,
+    latest_attempt: Option<Tx>,
 }
 
 impl ClientTable {
     /// Returns whether this node sees the operation for the first time. Resends the cached response if there is one.
     pub fn is_new<A: CommitActor>(&self, ctx: &mut Context<'_, A>, operation: OpId) -> bool {
-        if let Some(answer) = self.answers.get(&operation) {
-            ctx.reply(operation, answer.clone());
+        if let Some(response) = self.cached_responses.get(&operation) {
+            ctx.reply(operation, response.clone());
             return false;
         }
         !self.open_operations.contains_key(&operation)
@@ -33,7 +33,7 @@ impl ClientTable {
 
     /// Registers an operation whose client waits for an answer.
     pub fn add(&mut self, operation: OpId, transaction: Transaction) {
-        self.open_operations.insert(operation, OpenOperation { transaction, retries: 0, latest_transaction: None });
+        self.open_operations.insert(operation, OpenOperation { transaction, retries: 0, latest_attempt: None });
     }
 
     /// Returns the requested transaction, or `None` if the operation is no longer open.
@@ -43,9 +43,9 @@ impl ClientTable {
 
     /// Starts a new attempt at an operation and returns its unique id. `voters` are the participants that must vote.
     pub fn begin<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, voters: &[NodeId]) -> Tx {
-        let tx = Tx { operation, origin: ctx.node(), attempt: self.attempts.next(ctx) };
+        let tx = Tx { operation, origin: ctx.node(), attempt: self.attempt_numbers.next(ctx) };
         if let Some(open_operation) = self.open_operations.get_mut(&operation) {
-            open_operation.latest_transaction = Some(tx);
+            open_operation.latest_attempt = Some(tx);
         }
         ctx.fact(Fact::Began { tx, participants: NodeSet::from_ranges(voters.iter().map(|node| (node.0, node.0 + 1))) });
         tx
@@ -56,9 +56,9 @@ impl ClientTable {
         if let Some(open_operation) = self.open_operations.remove(&operation) {
             let participant_count = A::common(ctx.options()).participant_count;
             // A crash may lose the read results while the decision survives. The client then gets no response.
-            if let Some(answer) = open_operation.transaction.merge_reads(participant_count, reads).map(Committed) {
-                self.answers.insert(operation, answer.clone());
-                ctx.reply(operation, answer);
+            if let Some(response) = open_operation.transaction.merge_reads(participant_count, reads).map(Committed) {
+                self.cached_responses.insert(operation, response.clone());
+                ctx.reply(operation, response);
             }
         }
     }
@@ -71,7 +71,7 @@ impl ClientTable {
 
     /// Refuses the operation of the aborted `tx`. Ignores a duplicate abort that arrives after a newer attempt has started.
     pub fn refuse_aborted<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, tx: Tx) {
-        if self.open_operations.get(&tx.operation).is_some_and(|open_operation| open_operation.latest_transaction == Some(tx)) {
+        if self.open_operations.get(&tx.operation).is_some_and(|open_operation| open_operation.latest_attempt == Some(tx)) {
             self.refuse(ctx, tx.operation);
         }
     }
@@ -83,13 +83,13 @@ impl ClientTable {
         ctx: &mut Context<'_, A>,
         options: &RetryOptions,
         operation: OpId,
-        refusal: Option<Refusal>,
+        abort_reason: Option<AbortReason>,
     ) -> Option<Nanos> {
         let open_operation = self.open_operations.get_mut(&operation)?;
-        match refusal {
+        match abort_reason {
             // Another transaction is executing the same operation and will answer the client.
-            Some(Refusal::Known) => _ = self.open_operations.remove(&operation),
-            Some(Refusal::Conflict) if open_operation.retries < options.retries => {
+            Some(AbortReason::Known) => _ = self.open_operations.remove(&operation),
+            Some(AbortReason::Conflict) if open_operation.retries < options.retries => {
                 let wait = options.backoff_after(options.backoff, open_operation.retries);
                 open_operation.retries += 1;
                 // Add jitter (50% to 100% of the back-off), so that the same transactions do not collide again.

@@ -2,7 +2,7 @@
 //! their cost and in the failures that block them.
 //!
 //! They share [`transaction`]s, the [`store`] with its locks, the conditions of atomic commitment ([`monitor`]), and the common
-//! part of the report. The folder of each protocol has its actor, messages and options.
+//! part of the report. Each protocol's folder holds its actor, messages and options.
 
 mod actor;
 mod alarms;
@@ -23,9 +23,9 @@ pub use client_table::ClientTable;
 use monitor::AGREEMENT;
 pub use monitor::{CommitMonitor, Fact};
 pub use options::{CommonOptions, RetryOptions};
-pub use resource::Resource;
+pub use resource::ResourceManager;
 pub use store::{LockOutcome, LockPolicy, Store, WaitPolicy};
-pub use transaction::{Act, Committed, Decision, Object, Part, Reads, Refusal, Transaction, Tx, Value, Work, participant_of};
+pub use transaction::{AbortReason, Act, Committed, Decision, Object, Part, Reads, Transaction, Tx, Value, Work, participant_of};
 
 use crate::history::{intern_key, intern_optional_value, intern_value};
 use quorate::options::Options;

@@ -98,11 +98,11 @@ struct TransactionCost {
 struct Costs {
     transactions: BTreeMap<Tx, TransactionCost>,
     /// For each yes vote, the time until the participant applied the decision.
-    doubt_times: Vec<Nanos>,
+    in_doubt_durations: Vec<Nanos>,
     /// Participants that are still in doubt, with the time of their vote.
     in_doubt_since: BTreeMap<(Tx, NodeId), Nanos>,
     /// How long participants held the locks of a transaction.
-    lock_times: Vec<Nanos>,
+    lock_durations: Vec<Nanos>,
     wrong_guesses: usize,
 }
 
@@ -124,14 +124,14 @@ impl Costs {
                     let cost = costs.transactions.entry(tx).or_default();
                     cost.commit.get_or_insert(commit);
                     if let Some(voted_at) = costs.in_doubt_since.remove(&(tx, *node)) {
-                        costs.doubt_times.push(time.0 - voted_at);
-                        let (last_time, deepest) = cost.ended.unwrap_or_default();
-                        cost.ended = Some((last_time.max(time.0), deepest.max(*depth)));
+                        costs.in_doubt_durations.push(time.0 - voted_at);
+                        let (last_time, max_depth) = cost.ended.unwrap_or_default();
+                        cost.ended = Some((last_time.max(time.0), max_depth.max(*depth)));
                     }
-                    costs.lock_times.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since));
+                    costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since));
                 }
                 Fact::Guessed { tx, .. } => {
-                    costs.lock_times.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since))
+                    costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since))
                 }
                 Fact::Damaged(_) => costs.wrong_guesses += 1,
                 Fact::Voted { .. } | Fact::Precommitted(_) | Fact::Suspected(_) | Fact::Restarted | Fact::Recalled { .. } => {}
@@ -162,10 +162,9 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     let costs = Costs::from_facts(run);
     let undecided_parts: Vec<(u32, _)> =
         run.live().flat_map(|(number, node)| node.undecided_parts().map(move |part| (number, part))).collect();
-    let undecided_write_count =
-        undecided_parts.iter().filter(|(_, (_, parts, _))| parts.iter().any(|part| part.changes())).count();
+    let undecided_writes = undecided_parts.iter().filter(|(_, (_, parts, _))| parts.iter().any(|part| part.is_write())).count();
     let locked_keys: usize = run.live().map(|(_, node)| node.store().locks.len()).sum();
-    report.checks.push(Check { name: MONEY.name, verdict: check_money(run, undecided_write_count, &costs) });
+    report.checks.push(Check { name: MONEY.name, verdict: check_money(run, undecided_writes, &costs) });
     report.checks.push(Check { name: ANSWERS.name, verdict: check_answers(run, report) });
     report.checks.push(judge_history(&LINEARIZABLE, Object::Kv, "there are no registers; set object = \"kv\""));
     report.checks.push(judge_history(&STRICT, Object::ListAppend, "there are no lists; set object = \"list-append\""));
@@ -184,7 +183,7 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     };
     let began_depth = |cost: &TransactionCost| cost.began.map(|(_, depth)| depth);
     let mean_seconds = |times: &[Nanos]| mean(times.iter().map(|nanos| seconds(*nanos)));
-    let ongoing_doubt_times = costs.in_doubt_since.values().map(|since| end.saturating_sub(*since));
+    let ongoing_in_doubt_durations = costs.in_doubt_since.values().map(|since| end.saturating_sub(*since));
     let mut metrics = vec![
         (TRANSACTIONS, decided as f64),
         (COMMITTED, committed as f64),
@@ -201,9 +200,9 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         (DELAYS_OF_ABORTS, mean_delays(false, began_depth)),
         (DELAYS_OF_DECISION, mean_delays(true, |cost| Some(cost.last_yes_depth))),
         (LATENCY, mean(costs.transactions.values().filter_map(|cost| Some(seconds(cost.ended?.0 - cost.began?.0))))),
-        (IN_DOUBT, mean_seconds(&costs.doubt_times)),
-        (BLOCKED, ongoing_doubt_times.chain(costs.doubt_times.iter().copied()).max().map(seconds)),
-        (LOCK_TIME, mean_seconds(&costs.lock_times)),
+        (IN_DOUBT, mean_seconds(&costs.in_doubt_durations)),
+        (BLOCKED, ongoing_in_doubt_durations.chain(costs.in_doubt_durations.iter().copied()).max().map(seconds)),
+        (LOCK_TIME, mean_seconds(&costs.lock_durations)),
     ];
     metrics.extend(optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))));
     report.evidence = run.with_evidence(|| {
@@ -234,18 +233,19 @@ fn check_answers<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdi
         *committed.entry(tx.operation).or_default() += u32::from(has_voters);
     }
     let first_mismatch = (0..).map(OpId).zip(&report.outcome.operations).find_map(|(operation, outcome)| {
-        let what = match (outcome.status, committed.get(&operation)) {
+        let problem = match (outcome.status, committed.get(&operation)) {
             (_, Some(2..)) => "was carried out more than once",
             (OperationStatus::Ok, None) => "was confirmed, but not carried out",
             (OperationStatus::Refused, Some(1)) => "was refused, but carried out",
             _ => return None,
         };
-        Some(format!("operation {} {what}", operation.0))
+        Some(format!("operation {} {problem}", operation.0))
     });
     first_mismatch.map_or(Verdict::Ok, Verdict::Violation)
 }
 
-/// Checks that the sum of all balances is unchanged. `undecided` is the number of undecided parts that would write.
+/// Checks that the sum of all balances is unchanged. `undecided` counts the undecided parts that would write; any such part
+/// makes the sum meaningless.
 fn check_money<A: CommitActor>(run: &RunView<'_, A>, undecided: usize, costs: &Costs) -> Verdict {
     if A::common(run.options).object != Object::Bank {
         return Verdict::NotJudged("there are no accounts; set object = \"bank\"".to_string());
@@ -260,9 +260,9 @@ fn check_money<A: CommitActor>(run: &RunView<'_, A>, undecided: usize, costs: &C
     if costs.wrong_guesses > 0 {
         return Verdict::NotJudged(format!("{} guesses were wrong: the damage is counted", costs.wrong_guesses));
     }
-    let surplus: i64 = run.replicas.iter().flatten().map(|node| node.store().surplus()).sum();
-    let comparison = if surplus > 0 { "more" } else { "less" };
-    match surplus.abs() {
+    let balance_change: i64 = run.replicas.iter().flatten().map(|node| node.store().balance_change()).sum();
+    let comparison = if balance_change > 0 { "more" } else { "less" };
+    match balance_change.abs() {
         0 => Verdict::Ok,
         difference => Verdict::Violation(format!(
             "all transactions are over, but the accounts hold {difference} {comparison} than at first"

@@ -1,31 +1,31 @@
 //! The resource manager (Gray and Lamport 2006, §2) of all commit protocols: a participant's store and the outcomes of its
 //! transactions.
 
-use crate::commit::{CommonOptions, LockOutcome, LockPolicy, Part, Refusal, Store, Tx, Value};
+use crate::commit::{AbortReason, CommonOptions, LockOutcome, LockPolicy, Part, Store, Tx, Value};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Resource {
+pub struct ResourceManager {
     pub store: Store,
     /// The outcome of each finished transaction: `true` for commit.
     pub outcomes: BTreeMap<Tx, bool>,
     /// The transaction that is executing or has committed each operation. Prevents an operation from taking effect twice.
-    operations: BTreeMap<OpId, Tx>,
+    claimed_operations: BTreeMap<OpId, Tx>,
 }
 
-impl Resource {
-    pub fn new(common: &CommonOptions, policy: impl Into<LockPolicy>) -> Resource {
+impl ResourceManager {
+    pub fn new(common: &CommonOptions, policy: impl Into<LockPolicy>) -> ResourceManager {
         let store = Store::new(common.object, common.balance.cast_signed(), policy.into());
-        Resource { store, outcomes: BTreeMap::new(), operations: BTreeMap::new() }
+        ResourceManager { store, outcomes: BTreeMap::new(), claimed_operations: BTreeMap::new() }
     }
 
     /// Requests the locks for a transaction's local parts. Refuses if another transaction has claimed the same operation.
     pub fn request_locks(&mut self, tx: Tx, parts: &[Part]) -> LockOutcome {
-        if let Some(earlier) = self.operations.get(&tx.operation) {
+        if let Some(earlier) = self.claimed_operations.get(&tx.operation) {
             // A retry means that the earlier attempt was aborted and this node has not heard yet, so report a retryable conflict.
-            return LockOutcome::Refused(if tx.is_retry_of(*earlier) { Refusal::Conflict } else { Refusal::Known });
+            return LockOutcome::Refused(if tx.is_retry_of(*earlier) { AbortReason::Conflict } else { AbortReason::Known });
         }
-        self.operations.insert(tx.operation, tx);
+        self.claimed_operations.insert(tx.operation, tx);
         self.store.request_locks(tx, parts)
     }
 
@@ -34,17 +34,17 @@ impl Resource {
     ///
     /// # Errors
     /// The reason why the parts cannot be carried out.
-    pub fn read_values(&self, parts: &[Part], expected: &[Value]) -> Result<Vec<Value>, Refusal> {
+    pub fn read_values(&self, parts: &[Part], expected: &[Value]) -> Result<Vec<Value>, AbortReason> {
         match self.store.evaluate(parts) {
-            None => Err(Refusal::Uncovered),
-            Some(values) if !expected.is_empty() && expected != values => Err(Refusal::Conflict),
+            None => Err(AbortReason::Uncovered),
+            Some(values) if !expected.is_empty() && expected != values => Err(AbortReason::Conflict),
             Some(values) => Ok(values),
         }
     }
 
-    /// Replays a `Prepared` record after a restart. [`Resource::reacquire_locks`] reacquires the locks afterwards.
+    /// Replays a `Prepared` record after a restart. [`ResourceManager::reacquire_locks`] reacquires the locks afterwards.
     pub fn restore_prepared(&mut self, tx: Tx) {
-        self.operations.insert(tx.operation, tx);
+        self.claimed_operations.insert(tx.operation, tx);
     }
 
     /// Reacquires the locks that a transaction held before a restart, and returns its read results.
@@ -65,8 +65,8 @@ impl Resource {
 
     /// Frees the operation of `tx` for a retry, unless `tx` has committed here.
     pub fn allow_retry(&mut self, tx: Tx) {
-        if self.operations.get(&tx.operation) == Some(&tx) && self.outcomes.get(&tx) != Some(&true) {
-            self.operations.remove(&tx.operation);
+        if self.claimed_operations.get(&tx.operation) == Some(&tx) && self.outcomes.get(&tx) != Some(&true) {
+            self.claimed_operations.remove(&tx.operation);
         }
     }
 }

@@ -2,7 +2,7 @@
 //! on a node at once when it prepares, and releases them when it is decided. This rules out deadlocks within a node;
 //! [`LockPolicy`] handles deadlocks across nodes.
 
-use crate::commit::{Act, Object, Part, Refusal, Tx, Value};
+use crate::commit::{AbortReason, Act, Object, Part, Tx, Value};
 use quorate::prelude::*;
 
 /// What happens to a transaction that finds a key locked. Wait-die and wound-wait are by Rosenkrantz, Stearns and Lewis (TODS 3(2),
@@ -55,7 +55,7 @@ pub enum LockOutcome {
     /// the caller should abort (only with wound-wait).
     Waits(Vec<Tx>),
     /// The transaction must be aborted.
-    Refused(Refusal),
+    Refused(AbortReason),
 }
 
 impl Store {
@@ -76,7 +76,7 @@ impl Store {
         }
         let is_oldest = blockers.iter().all(|blocker| tx < *blocker);
         if self.policy == LockPolicy::Optimistic || self.policy == LockPolicy::WaitDie && !is_oldest {
-            return LockOutcome::Refused(Refusal::Conflict);
+            return LockOutcome::Refused(AbortReason::Conflict);
         }
         self.waiting.insert(tx, parts.to_vec());
         let younger = blockers.into_iter().filter(|blocker| self.policy == LockPolicy::WoundWait && tx < *blocker);
@@ -87,7 +87,7 @@ impl Store {
     pub fn take_locks(&mut self, tx: Tx, parts: &[Part]) {
         for part in parts {
             let (is_exclusive, holders) = self.locks.entry(part.key).or_default();
-            *is_exclusive |= part.changes();
+            *is_exclusive |= part.is_write();
             holders.insert(tx);
         }
     }
@@ -124,7 +124,7 @@ impl Store {
         let mut blockers = BTreeSet::new();
         for part in parts {
             if let Some((is_exclusive, holders)) = self.locks.get(&part.key)
-                && (*is_exclusive || part.changes())
+                && (*is_exclusive || part.is_write())
             {
                 blockers.extend(holders.iter().filter(|holder| **holder != tx));
             }
@@ -138,7 +138,7 @@ impl Store {
     /// Transactions that wait for a lock that conflicts with one of these parts.
     fn conflicting_waiters(&self, parts: &[Part]) -> impl Iterator<Item = Tx> {
         let conflicts = move |waiting_part: &Part| {
-            parts.iter().any(|part| part.key == waiting_part.key && (part.changes() || waiting_part.changes()))
+            parts.iter().any(|part| part.key == waiting_part.key && (part.is_write() || waiting_part.is_write()))
         };
         self.waiting.iter().filter(move |(_, waiting_parts)| waiting_parts.iter().any(conflicts)).map(|(tx, _)| *tx)
     }
@@ -146,8 +146,8 @@ impl Store {
     /// Executes the parts without applying them. Returns the read results, or `None` if an account would be overdrawn.
     pub fn evaluate(&self, parts: &[Part]) -> Option<Vec<Value>> {
         let (changed, reads) = self.execute(parts);
-        let is_covered = changed.values().all(|value| !matches!(value, Value::Balance(balance) if *balance < 0));
-        is_covered.then_some(reads)
+        let has_no_overdraft = changed.values().all(|value| !matches!(value, Value::Balance(balance) if *balance < 0));
+        has_no_overdraft.then_some(reads)
     }
 
     pub fn apply(&mut self, parts: &[Part]) {
@@ -179,7 +179,7 @@ impl Store {
     }
 
     /// The sum of all balances, minus the sum at the start.
-    pub fn surplus(&self) -> i64 {
+    pub fn balance_change(&self) -> i64 {
         let balance = |value: &Value| if let Value::Balance(balance) = value { *balance } else { 0 };
         let initial_balance = balance(&self.initial_value);
         self.values.values().map(|value| balance(value) - initial_balance).sum()
@@ -209,7 +209,7 @@ mod tests {
         let mut store = Store::new(Object::Bank, 100, LockPolicy::WaitDie);
         assert_eq!(store.request_locks(tx(1), &[read(0)]), LockOutcome::Granted);
         assert_eq!(store.request_locks(tx(2), &[read(0)]), LockOutcome::Granted);
-        assert_eq!(store.request_locks(tx(3), &[add(0, 1)]), LockOutcome::Refused(Refusal::Conflict), "the younger dies");
+        assert_eq!(store.request_locks(tx(3), &[add(0, 1)]), LockOutcome::Refused(AbortReason::Conflict), "the younger dies");
         assert_eq!(store.request_locks(tx(0), &[add(0, 1)]), LockOutcome::Waits(vec![]), "the older waits");
         assert_eq!(store.release(tx(1)), []);
         assert_eq!(store.release(tx(2)), [tx(0)]);
@@ -219,7 +219,7 @@ mod tests {
     fn a_transaction_that_may_not_wait_is_refused() {
         let mut store = Store::new(Object::Bank, 100, LockPolicy::Optimistic);
         assert_eq!(store.request_locks(tx(2), &[add(0, 1)]), LockOutcome::Granted);
-        assert_eq!(store.request_locks(tx(1), &[read(0)]), LockOutcome::Refused(Refusal::Conflict));
+        assert_eq!(store.request_locks(tx(1), &[read(0)]), LockOutcome::Refused(AbortReason::Conflict));
     }
 
     #[test]
@@ -230,7 +230,7 @@ mod tests {
         assert_eq!(store.request_locks(tx(3), &[add(1, 1)]), LockOutcome::Waits(vec![]), "account 1 is free, but 5 waits for it");
         assert_eq!(
             store.request_locks(tx(4), &[add(1, 1)]),
-            LockOutcome::Refused(Refusal::Conflict),
+            LockOutcome::Refused(AbortReason::Conflict),
             "it would wait for 3, which is older"
         );
         assert_eq!(store.release(tx(6)), [tx(5)]);
@@ -254,7 +254,7 @@ mod tests {
         assert_eq!(store.evaluate(&parts), Some(vec![Value::Balance(100), Value::Balance(0)]));
         store.apply(&parts);
         assert_eq!(store.evaluate(&[add(3, -1)]), None);
-        assert_eq!((store.surplus(), store.locks.len()), (-100, 0));
+        assert_eq!((store.balance_change(), store.locks.len()), (-100, 0));
         let mut lists = Store::new(Object::ListAppend, 0, LockPolicy::WaitDie);
         lists.apply(&[Part { key: 0, act: Act::Write(7) }, Part { key: 0, act: Act::Write(8) }]);
         assert_eq!(lists.evaluate(&[read(0)]), Some(vec![Value::List(vec![7, 8])]));

@@ -56,7 +56,7 @@ pub struct Part {
 }
 
 impl Part {
-    pub fn changes(self) -> bool {
+    pub fn is_write(self) -> bool {
         self.act != Act::Read
     }
 }
@@ -77,10 +77,10 @@ impl Transaction {
 
     /// Merges the participants' read results into the order of the transaction's reads. Returns `None` if a result is missing.
     pub fn merge_reads(&self, participant_count: u32, reads_by_node: &Reads) -> Option<Vec<Value>> {
-        let mut next_reads: BTreeMap<NodeId, usize> = BTreeMap::new();
+        let mut next_read_index: BTreeMap<NodeId, usize> = BTreeMap::new();
         let reads = self.0.iter().filter(|part| part.act == Act::Read).map(|part| {
             let participant = participant_of(part.key, participant_count);
-            let read_index = next_reads.entry(participant).or_default();
+            let read_index = next_read_index.entry(participant).or_default();
             *read_index += 1;
             reads_by_node.get(&participant)?.get(*read_index - 1).cloned()
         });
@@ -93,9 +93,9 @@ pub fn participant_of(key: u32, participant_count: u32) -> NodeId {
     NodeId(key % participant_count)
 }
 
-/// Why a participant votes no.
+/// Why a participant votes no, or a coordinator aborts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
-pub enum Refusal {
+pub enum AbortReason {
     /// A conflict with another transaction. A retry may succeed.
     Conflict,
     /// An account would fall below 0.
@@ -108,7 +108,7 @@ pub enum Refusal {
 pub enum Decision {
     Commit,
     /// Holds the reason for the abort if the receiver needs it.
-    Abort(Option<Refusal>),
+    Abort(Option<AbortReason>),
 }
 
 impl Decision {
@@ -123,7 +123,7 @@ impl Wire for Decision {
         sink.u8(match self {
             Decision::Abort(None) => 0,
             Decision::Commit => 1,
-            Decision::Abort(Some(refusal)) => 2 + *refusal as u8,
+            Decision::Abort(Some(abort_reason)) => 2 + *abort_reason as u8,
         });
     }
 }
@@ -193,7 +193,7 @@ impl Object {
                 ClientOperation::Read { key } => (key, Act::Read),
                 ClientOperation::Update { key, amount } if self == Object::Bank => (key, Act::Add(amount)),
                 ClientOperation::Update { key, .. } => {
-                    let earlier_writes = parts.iter().filter(|part| part.key == key && part.changes()).count();
+                    let earlier_writes = parts.iter().filter(|part| part.key == key && part.is_write()).count();
                     (key, Act::Write(number + 1 + earlier_writes as u64 * VALUE_STRIDE))
                 }
                 _ => return Err(format!("a transaction contains only reads and updates, but this one contains {}", step.name())),
@@ -207,10 +207,10 @@ impl Object {
     }
 }
 
-/// Withdraws from the first changed account what all others get, so that the total stays the same.
+/// Debits the first updated account by the sum credited to the other accounts, so that the total balance is unchanged.
 fn balance_payments(parts: &mut [Part]) {
     let amount_of = |part: &Part| if let Act::Add(amount) = part.act { amount } else { 0 };
-    let mut updates: Vec<&mut Part> = parts.iter_mut().filter(|part| part.changes()).collect();
+    let mut updates: Vec<&mut Part> = parts.iter_mut().filter(|part| part.is_write()).collect();
     if let Some((first, others)) = updates.split_first_mut() {
         let total: i64 = others.iter().map(|part| amount_of(part)).sum();
         first.act = Act::Add(-total);

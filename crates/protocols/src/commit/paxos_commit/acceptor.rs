@@ -23,7 +23,7 @@ impl AcceptorState {
         let mut acceptor = Acceptor::default();
         acceptor.prepare(promised);
         for (participant, proposal) in accepted {
-            acceptor.store_chosen(*participant, proposal.clone());
+            acceptor.force_accept(*participant, proposal.clone());
         }
         AcceptorState { participants: participants.to_vec(), acceptor, reads: Reads::new() }
     }
@@ -64,14 +64,14 @@ impl Node {
             if !ignores_promise {
                 return;
             }
-            state.acceptor.store_chosen(from, proposal);
+            state.acceptor.force_accept(from, proposal);
         }
         state.reads.insert(from, values);
         if state.has_all_yes_votes() {
             self.log_acceptor_state(ctx, tx);
             match ctx.options().mistake == Some(Mistake::AcceptorForgets) {
-                true => self.run_task(ctx, Task::Accepted(tx)),
-                false => self.when_durable(ctx, Task::Accepted(tx)),
+                true => self.run_task(ctx, Task::SendAccepted(tx)),
+                false => self.when_durable(ctx, Task::SendAccepted(tx)),
             }
         }
     }

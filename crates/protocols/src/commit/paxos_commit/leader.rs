@@ -5,7 +5,7 @@ use super::acceptor::AcceptorState;
 use super::message::{Message, Proposals, Vote};
 use super::node::{Alarm, Ctx, Node};
 use super::options::Mistake;
-use crate::commit::{CommitActor, Decision, Fact, Reads, Refusal, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, Transaction, Tx, Value, Work};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate::prelude::*;
 use std::collections::btree_map::Entry;
@@ -32,14 +32,14 @@ enum Stage {
     /// Ballot 0. Holds the acceptors that have accepted a yes vote from every participant.
     Voting(BTreeSet<NodeId>),
     /// Phase 1 of a later ballot. Holds the proposals that came with the promise of each acceptor.
-    Promising(Ballot, BTreeMap<NodeId, Proposals>),
+    AwaitingPromises(Ballot, BTreeMap<NodeId, Proposals>),
     /// Phase 2 of a later ballot. Holds the proposed votes, and the acceptors that have accepted them.
-    Accepting(Ballot, Vec<(NodeId, Vote)>, BTreeSet<NodeId>),
+    AwaitingAcceptances(Ballot, Vec<(NodeId, Vote)>, BTreeSet<NodeId>),
 }
 
 /// Turns an outcome into a decision. An abort is reported as a conflict, so that the operation can be retried.
 fn commit_or_conflict(commit: bool) -> Decision {
-    if commit { Decision::Commit } else { Decision::Abort(Some(Refusal::Conflict)) }
+    if commit { Decision::Commit } else { Decision::Abort(Some(AbortReason::Conflict)) }
 }
 
 impl Node {
@@ -66,9 +66,9 @@ impl Node {
 
     /// Handles a no vote. Only the participant can propose `Prepared` for its own instance, so aborting is safe without the
     /// acceptors.
-    pub(super) fn handle_refuse(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, refusal: Refusal) {
+    pub(super) fn handle_refuse(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, abort_reason: AbortReason) {
         if self.leader_states.get(&tx).is_some_and(|leader_state| matches!(leader_state.stage, Stage::Voting(_))) {
-            self.decide(ctx, tx, Decision::Abort(Some(refusal)), Some(from));
+            self.decide(ctx, tx, Decision::Abort(Some(abort_reason)), Some(from));
         }
     }
 
@@ -118,7 +118,7 @@ impl Node {
             return self.send_decision(ctx, from, tx, commit_or_conflict(*commit), true);
         }
         if let Entry::Vacant(vacant) = self.leader_states.entry(tx) {
-            let stage = Stage::Promising(Ballot::default(), BTreeMap::new());
+            let stage = Stage::AwaitingPromises(Ballot::default(), BTreeMap::new());
             vacant.insert(LeaderState::new(participants, stage));
             ctx.fact(Fact::Suspected(tx));
             self.start_ballot(ctx, tx);
@@ -129,7 +129,7 @@ impl Node {
     pub(super) fn handle_ballot_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         ctx.fact(Fact::Suspected(tx));
         match ctx.options().mistake == Some(Mistake::LeaderAbortsAlone) {
-            true => self.decide(ctx, tx, Decision::Abort(Some(Refusal::Conflict)), None),
+            true => self.decide(ctx, tx, Decision::Abort(Some(AbortReason::Conflict)), None),
             false => self.start_ballot(ctx, tx),
         }
     }
@@ -142,7 +142,7 @@ impl Node {
         let Some(leader_state) = self.leader_states.get_mut(&tx) else { return };
         let ballot = Ballot::above(leader_state.round.max(promised.round), self.me, None);
         leader_state.round = ballot.round;
-        leader_state.stage = Stage::Promising(ballot, BTreeMap::new());
+        leader_state.stage = Stage::AwaitingPromises(ballot, BTreeMap::new());
         let wait = options.retry.backoff_after(options.commit_timeout, leader_state.ballots_started);
         leader_state.ballots_started += 1;
         let participants = leader_state.participants.clone();
@@ -166,7 +166,7 @@ impl Node {
     pub(super) fn handle_phase_1b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, ballot: Ballot, accepted: Proposals) {
         let options = ctx.options();
         let Some(leader_state) = self.leader_states.get_mut(&tx) else { return };
-        let Stage::Promising(current_ballot, promises) = &mut leader_state.stage else { return };
+        let Stage::AwaitingPromises(current_ballot, promises) = &mut leader_state.stage else { return };
         if *current_ballot != ballot {
             return;
         }
@@ -187,7 +187,7 @@ impl Node {
             (*participant, highest.map_or(Vote::Aborted, |proposal| proposal.value))
         };
         let votes: Vec<(NodeId, Vote)> = leader_state.participants.iter().map(vote).collect();
-        leader_state.stage = Stage::Accepting(ballot, votes.clone(), BTreeSet::new());
+        leader_state.stage = Stage::AwaitingAcceptances(ballot, votes.clone(), BTreeSet::new());
         for acceptor in options.acceptors() {
             self.send_or_handle(ctx, acceptor, Message::Phase2a(tx, ballot, votes.clone()));
         }
@@ -196,7 +196,7 @@ impl Node {
     /// Handles phase 2b. Once a quorum has accepted, the votes are chosen, and the transaction commits if all are `Prepared`.
     pub(super) fn handle_phase_2b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, ballot: Ballot) {
         let Some(leader_state) = self.leader_states.get_mut(&tx) else { return };
-        let Stage::Accepting(current_ballot, votes, acceptors) = &mut leader_state.stage else { return };
+        let Stage::AwaitingAcceptances(current_ballot, votes, acceptors) = &mut leader_state.stage else { return };
         if *current_ballot != ballot {
             return;
         }

@@ -1,6 +1,6 @@
 //! Messages and log records.
 
-use crate::commit::{Decision, Reads, Refusal, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, Decision, Reads, Transaction, Tx, Value, Work};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate::prelude::*;
 
@@ -33,7 +33,7 @@ pub enum Message {
         values: Vec<Value>,
     },
     /// A participant will never be prepared. Only the leader needs to know.
-    Refuse(Tx, Refusal),
+    Refuse(Tx, AbortReason),
     /// Phase 2b of all first ballots: all participants are prepared. With the values read if the receiver answers the client.
     Accepted(Tx, Reads),
     #[kind("decision")]

@@ -5,10 +5,10 @@ use super::acceptor::AcceptorState;
 use super::leader::LeaderState;
 use super::message::{Message, Record};
 use super::options::Options;
-use super::participant::{Participation, Stage};
+use super::participant::{ParticipantState, Stage};
 use crate::commit::{
-    Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, Refusal, Resource, Store, Timer,
-    Transaction, Tx,
+    AbortReason, Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store,
+    Timer, Transaction, Tx,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -21,21 +21,19 @@ pub(super) enum Alarm {
     /// The leader has timed out waiting for votes or acceptors, and starts a higher ballot.
     BallotTimeout(Tx),
     /// A prepared participant has timed out waiting for the decision, and asks for it.
-    InDoubt(Tx),
+    DecisionTimeout(Tx),
     /// A participant has timed out waiting for locks, and votes no.
-    LocksLate(Tx),
+    LockTimeout(Tx),
     Retry(OpId),
 }
 
 /// Work that is deferred until the log is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
-    /// Vote yes.
-    Prepared(Tx),
-    /// Vote no.
-    Refused(Tx, Refusal),
+    VoteYes(Tx),
+    VoteNo(Tx, AbortReason),
     /// Report that the acceptor has accepted all votes in the first ballot.
-    Accepted(Tx),
+    SendAccepted(Tx),
     /// Send the acceptor's phase 1b or phase 2b response.
     Send(NodeId, Message),
 }
@@ -49,9 +47,9 @@ pub struct Node {
     pub(super) alarms: Alarms<Alarm>,
     pub(super) client_table: ClientTable,
     /// As a participant: the keys, and the outcomes of transactions.
-    pub(super) resource: Resource,
+    pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participations: BTreeMap<Tx, Participation>,
+    pub(super) participant_states: BTreeMap<Tx, ParticipantState>,
     /// As an acceptor: its state for each transaction.
     pub(super) acceptor_states: BTreeMap<Tx, AcceptorState>,
     /// As a leader: transactions whose outcome is not known yet.
@@ -71,11 +69,11 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     fn summary(&self) -> StateSummary {
-        let is_prepared = self.participations.values().any(|participation| participation.stage == Stage::Prepared);
+        let is_prepared = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
         StateSummary {
             role: if is_prepared { "prepared, locks held" } else { "" },
             is_highlighted: is_prepared,
-            values: [("locked", self.participations.len() as u64), ("leads", self.leader_states.len() as u64), ("", 0)],
+            values: [("locked", self.participant_states.len() as u64), ("leads", self.leader_states.len() as u64), ("", 0)],
         }
     }
 
@@ -86,8 +84,8 @@ impl Actor for Node {
             tasks: SyncQueue::default(),
             alarms: Alarms::default(),
             client_table: ClientTable::default(),
-            resource: Resource::new(&options.common, options.concurrency),
-            participations: BTreeMap::new(),
+            resource: ResourceManager::new(&options.common, options.concurrency),
+            participant_states: BTreeMap::new(),
             acceptor_states: BTreeMap::new(),
             leader_states: BTreeMap::new(),
             known_outcomes: BTreeMap::new(),
@@ -117,7 +115,7 @@ impl Actor for Node {
             Message::Begin { tx, transaction, values } => self.handle_begin(ctx, from, tx, &transaction, values),
             Message::Prepare(tx, work) => self.handle_prepare(ctx, tx, *work),
             Message::Vote { tx, participants, values } => self.handle_vote(ctx, from, tx, &participants, values),
-            Message::Refuse(tx, refusal) => self.handle_refuse(ctx, from, tx, refusal),
+            Message::Refuse(tx, abort_reason) => self.handle_refuse(ctx, from, tx, abort_reason),
             Message::Accepted(tx, reads) => match ctx.options().faster {
                 true => self.handle_accepted_as_participant(ctx, from, tx, reads),
                 false => self.handle_accepted(ctx, from, tx),
@@ -139,10 +137,10 @@ impl Actor for Node {
         for alarm in self.alarms.take_due(ctx) {
             match alarm {
                 Alarm::BallotTimeout(tx) => self.handle_ballot_timeout(ctx, tx),
-                Alarm::InDoubt(tx) => self.ask_for_decision(ctx, tx),
-                Alarm::LocksLate(tx) => {
+                Alarm::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
+                Alarm::LockTimeout(tx) => {
                     if self.resource.store.stop_waiting(tx) {
-                        self.vote_no(ctx, tx, Refusal::Conflict);
+                        self.vote_no(ctx, tx, AbortReason::Conflict);
                     }
                 }
                 Alarm::Retry(operation) => self.start_transaction(ctx, operation),
@@ -190,9 +188,9 @@ impl CommitActor for Node {
 
     fn run_task(&mut self, ctx: Ctx<'_, '_>, task: Task) {
         match task {
-            Task::Prepared(tx) => self.handle_prepared(ctx, tx),
-            Task::Refused(tx, refusal) => self.handle_refusal_durable(ctx, tx, refusal),
-            Task::Accepted(tx) => self.send_accepted(ctx, tx),
+            Task::VoteYes(tx) => self.handle_prepared(ctx, tx),
+            Task::VoteNo(tx, abort_reason) => self.send_durable_no_vote(ctx, tx, abort_reason),
+            Task::SendAccepted(tx) => self.send_accepted(ctx, tx),
             Task::Send(to, message) => self.send_or_handle(ctx, to, message),
         }
     }
@@ -202,16 +200,16 @@ impl CommitActor for Node {
     }
 
     fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)> {
-        self.participations
+        self.participant_states
             .iter()
-            .map(|(tx, participation)| (*tx, participation.work.parts.as_slice(), participation.stage.description()))
+            .map(|(tx, participant_state)| (*tx, participant_state.work.parts.as_slice(), participant_state.stage.description()))
     }
 }
 
 impl Node {
     /// Commits or aborts this node's part of a transaction.
     pub(super) fn record_outcome(&mut self, tx: Tx, commit: bool) {
-        let participation = self.participations.remove(&tx).unwrap_or_default();
-        self.resource.record_outcome(tx, &participation.work.parts, commit);
+        let participant_state = self.participant_states.remove(&tx).unwrap_or_default();
+        self.resource.record_outcome(tx, &participant_state.work.parts, commit);
     }
 }

@@ -2,11 +2,11 @@
 
 use super::message::{Message, Record};
 use super::node::{Alarm, Ctx, Node, Task};
-use crate::commit::{CommitActor, Decision, Fact, LockOutcome, Reads, Refusal, Tx, Value, WaitPolicy, Work};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockOutcome, Reads, Tx, Value, WaitPolicy, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Participation {
+pub(super) struct ParticipantState {
     pub(super) work: Work,
     values_read: Vec<Value>,
     pub(super) stage: Stage,
@@ -41,7 +41,7 @@ impl Node {
     /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
     pub(super) fn restore_prepared(&mut self, tx: Tx, work: Work) {
         self.resource.restore_prepared(tx);
-        self.participations.insert(tx, Participation { work, stage: Stage::Prepared, ..Participation::default() });
+        self.participant_states.insert(tx, ParticipantState { work, stage: Stage::Prepared, ..ParticipantState::default() });
     }
 
     /// Starts a transaction for a client's operation, for the first time or as a retry. This node prepares its own part before
@@ -58,17 +58,17 @@ impl Node {
 
     /// Requests the locks for this node's part, as the first step of a vote.
     pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: Tx, work: Work) {
-        if self.participations.contains_key(&tx) || self.resource.outcomes.contains_key(&tx) {
+        if self.participant_states.contains_key(&tx) || self.resource.outcomes.contains_key(&tx) {
             // Ignore the duplicate. If the vote was lost, a later ballot either recovers it from the acceptors or aborts.
             return;
         }
         let outcome = self.resource.request_locks(tx, &work.parts);
-        self.participations.insert(tx, Participation { work, ..Participation::default() });
+        self.participant_states.insert(tx, ParticipantState { work, ..ParticipantState::default() });
         match outcome {
             LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
-            LockOutcome::Refused(refusal) => self.vote_no(ctx, tx, refusal),
+            LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
             LockOutcome::Waits(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
-                self.alarms.set(ctx, Alarm::LocksLate(tx), ctx.options().lock_timeout);
+                self.alarms.set(ctx, Alarm::LockTimeout(tx), ctx.options().lock_timeout);
             }
             LockOutcome::Waits(_) => {}
         }
@@ -78,32 +78,30 @@ impl Node {
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Locked(tx));
-        self.alarms.cancel(ctx, Alarm::LocksLate(tx));
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        match self.resource.read_values(&participation.work.parts, &[]) {
-            Ok(values) => participation.values_read = values,
-            Err(refusal) => return self.vote_no(ctx, tx, refusal),
+        self.alarms.cancel(ctx, Alarm::LockTimeout(tx));
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        match self.resource.read_values(&state.work.parts, &[]) {
+            Ok(values) => state.values_read = values,
+            Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
-        participation.stage = Stage::Preparing;
-        let work = Box::new(participation.work.clone());
+        state.stage = Stage::Preparing;
+        let work = Box::new(state.work.clone());
         self.journal.append(ctx, Record::Prepared(tx, work));
-        self.when_durable(ctx, Task::Prepared(tx));
+        self.when_durable(ctx, Task::VoteYes(tx));
     }
 
     /// Called once the yes vote is durable. Sends it to the acceptors. The transaction's origin sends `Begin` to the leader
     /// instead, which also starts the transaction there.
     pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(participation) =
-            self.participations.get_mut(&tx).filter(|participation| participation.stage == Stage::Preparing)
-        else {
+        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
             return;
         };
-        participation.stage = Stage::Prepared;
-        let (participants, values) = (participation.work.participants.clone(), participation.values_read.clone());
+        state.stage = Stage::Prepared;
+        let (participants, values) = (state.work.participants.clone(), state.values_read.clone());
         let options = ctx.options();
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
-        self.alarms.set(ctx, Alarm::InDoubt(tx), options.commit_timeout);
+        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.commit_timeout);
         let leader = options.leader(tx, 0);
         let transaction = self.client_table.transaction(tx.operation).filter(|_| tx.origin == self.me).cloned();
         for acceptor in options.active_acceptors(tx) {
@@ -117,31 +115,31 @@ impl Node {
     }
 
     /// Aborts this node's part, and sends the no vote once the abort is durable.
-    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, refusal: Refusal) {
+    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
         self.finish_part(ctx, tx, false);
         if tx.origin != self.me {
-            return self.when_durable(ctx, Task::Refused(tx, refusal));
+            return self.when_durable(ctx, Task::VoteNo(tx, abort_reason));
         }
         // No other node knows of the transaction.
         ctx.fact(Fact::Voted { tx, yes: false });
         ctx.fact(Fact::Ended { tx, commit: false });
-        self.retry_or_refuse(ctx, tx.operation, Some(refusal));
+        self.retry_or_refuse(ctx, tx.operation, Some(abort_reason));
     }
 
     /// Called once the abort is durable. Sends the no vote to the leader.
-    pub(super) fn handle_refusal_durable(&mut self, ctx: Ctx<'_, '_>, tx: Tx, refusal: Refusal) {
+    pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
         let leader = ctx.options().leader(tx, 0);
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
         ctx.fact(Fact::Ended { tx, commit: false });
-        self.send_or_handle(ctx, leader, Message::Refuse(tx, refusal));
+        self.send_or_handle(ctx, leader, Message::Refuse(tx, abort_reason));
     }
 
     /// Handles an acceptor's report in Faster Paxos Commit. Reports from a quorum prove that the transaction has committed.
     pub(super) fn handle_accepted_as_participant(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, reads: Reads) {
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        participation.accepted_by.insert(from);
-        if participation.accepted_by.len() >= ctx.options().quorum() {
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        state.accepted_by.insert(from);
+        if state.accepted_by.len() >= ctx.options().quorum() {
             ctx.fact(Fact::Decided { tx, commit: true });
             self.handle_decision(ctx, tx, Decision::Commit, reads);
         }
@@ -156,7 +154,7 @@ impl Node {
         if ctx.options().acceptor_index(self.me).is_some() {
             self.known_outcomes.insert(tx, commit);
         }
-        let is_participating = self.participations.contains_key(&tx);
+        let is_participating = self.participant_states.contains_key(&tx);
         // Without local state, a commit must be a duplicate, since it required this node's vote. An abort, however, may overtake
         // `Prepare`; record it, so that this node never votes yes.
         if !is_participating && (commit || self.resource.outcomes.contains_key(&tx)) {
@@ -170,13 +168,13 @@ impl Node {
         if is_participating && tx.origin == self.me {
             match decision {
                 Decision::Commit => self.client_table.reply(ctx, tx.operation, &reads),
-                Decision::Abort(refusal) => self.retry_or_refuse(ctx, tx.operation, refusal),
+                Decision::Abort(abort_reason) => self.retry_or_refuse(ctx, tx.operation, abort_reason),
             }
         }
     }
 
-    fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, refusal: Option<Refusal>) {
-        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, refusal) {
+    fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, abort_reason: Option<AbortReason>) {
+        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, abort_reason) {
             self.alarms.set(ctx, Alarm::Retry(operation), wait);
         }
     }
@@ -185,7 +183,7 @@ impl Node {
     fn finish_part(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
         self.record_outcome(tx, commit);
         self.journal.append(ctx, if commit { Record::Committed(tx) } else { Record::Aborted(tx) });
-        for alarm in [Alarm::InDoubt(tx), Alarm::LocksLate(tx)] {
+        for alarm in [Alarm::DecisionTimeout(tx), Alarm::LockTimeout(tx)] {
             self.alarms.cancel(ctx, alarm);
         }
         for granted in self.resource.store.release(tx) {
@@ -196,23 +194,22 @@ impl Node {
     /// Asks one acceptor for the decision, starting with the leader and going round robin. The timeout doubles after each full
     /// cycle.
     pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
         let options = ctx.options();
-        let acceptor = options.leader(tx, participation.inquiries);
-        participation.inquiries += 1;
-        let (completed_cycles, participants) =
-            (participation.inquiries / options.acceptor_count(), participation.work.participants.clone());
-        self.alarms.set(ctx, Alarm::InDoubt(tx), options.retry.backoff_after(options.commit_timeout, completed_cycles));
+        let acceptor = options.leader(tx, state.inquiries);
+        state.inquiries += 1;
+        let (completed_cycles, participants) = (state.inquiries / options.acceptor_count(), state.work.participants.clone());
+        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.retry.backoff_after(options.commit_timeout, completed_cycles));
         self.send_or_handle(ctx, acceptor, Message::Inquire(tx, participants));
     }
 
     /// Called after a restart. Reacquires the locks of prepared transactions and asks for their decisions.
     pub(super) fn resume_in_doubt(&mut self, ctx: Ctx<'_, '_>) {
-        for (tx, participation) in &mut self.participations {
-            participation.values_read = self.resource.reacquire_locks(*tx, &participation.work.parts);
+        for (tx, state) in &mut self.participant_states {
+            state.values_read = self.resource.reacquire_locks(*tx, &state.work.parts);
             ctx.fact(Fact::Voted { tx: *tx, yes: true });
         }
-        for tx in self.participations.keys().copied().collect::<Vec<Tx>>() {
+        for tx in self.participant_states.keys().copied().collect::<Vec<Tx>>() {
             self.ask_for_decision(ctx, tx);
         }
     }

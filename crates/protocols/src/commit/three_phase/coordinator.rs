@@ -3,17 +3,17 @@
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
 use super::node::{Alarm, Ctx, Node, Task};
 use super::options::Termination;
-use crate::commit::{CommitActor, Fact, Reads, Refusal, Tx, Work};
+use crate::commit::{AbortReason, CommitActor, Fact, Reads, Tx, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Coordination {
+pub(super) struct CoordinatorState {
     /// In ascending order.
     participants: Vec<NodeId>,
     /// The values read by each participant that has voted yes.
     reads: Reads,
     /// The participant whose no vote caused the abort.
-    refused_by: Option<NodeId>,
+    no_voter: Option<NodeId>,
     /// Participants that have acknowledged a durable precommit.
     precommitted: BTreeSet<NodeId>,
     pub(super) stage: Stage,
@@ -28,15 +28,15 @@ pub(super) enum Stage {
     /// All participants have voted yes, and the coordinator waits for them to precommit.
     Precommitting,
     /// The decision is being written to disk. Holds the reason for an abort, or `None` for a commit.
-    Deciding(Option<Refusal>),
+    Deciding(Option<AbortReason>),
     /// The termination protocol has taken over, and this node waits for its decision.
     SteppedDown,
 }
 
-impl Coordination {
+impl CoordinatorState {
     /// The participants that must learn the decision: all except the one that voted no.
     pub(super) fn decision_receivers(&self) -> Vec<NodeId> {
-        self.participants.iter().copied().filter(|node| self.refused_by != Some(*node)).collect()
+        self.participants.iter().copied().filter(|node| self.no_voter != Some(*node)).collect()
     }
 }
 
@@ -47,7 +47,8 @@ impl Node {
         let participants: Vec<NodeId> = parts.keys().copied().collect();
         ctx.add_cause(operation);
         let tx = self.client_table.begin(ctx, operation, &participants);
-        self.coordinations.insert(tx, Coordination { participants: participants.clone(), ..Coordination::default() });
+        self.coordinator_states
+            .insert(tx, CoordinatorState { participants: participants.clone(), ..CoordinatorState::default() });
         self.alarms.set(ctx, Alarm::CoordinatorTimeout(tx), ctx.options().prepare_timeout);
         for (node, parts) in parts {
             let work = Work { parts, participants: participants.clone(), ..Work::default() };
@@ -56,18 +57,18 @@ impl Node {
     }
 
     pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, vote: Vote) {
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         match vote {
-            Vote::Yes(values) => _ = coordination.reads.insert(from, values),
-            Vote::No(refusal) if coordination.stage == Stage::Voting => {
-                coordination.refused_by = Some(from);
-                return self.decide(ctx, tx, Some(refusal));
+            Vote::Yes(values) => _ = state.reads.insert(from, values),
+            Vote::No(abort_reason) if state.stage == Stage::Voting => {
+                state.no_voter = Some(from);
+                return self.decide(ctx, tx, Some(abort_reason));
             }
             Vote::No(_) => {}
         }
-        if coordination.stage == Stage::Voting && coordination.reads.len() == coordination.participants.len() {
-            coordination.stage = Stage::Precommitting;
-            let participants = coordination.participants.clone();
+        if state.stage == Stage::Voting && state.reads.len() == state.participants.len() {
+            state.stage = Stage::Precommitting;
+            let participants = state.participants.clone();
             self.alarms.set(ctx, Alarm::CoordinatorTimeout(tx), ctx.options().commit_timeout);
             for node in participants {
                 self.send_or_handle(ctx, node, Message::Precommit(tx));
@@ -76,10 +77,10 @@ impl Node {
     }
 
     pub(super) fn handle_acknowledge(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx) {
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        if coordination.stage == Stage::Precommitting {
-            coordination.precommitted.insert(from);
-            if coordination.precommitted.len() >= ctx.options().precommits_needed(coordination.participants.len()) {
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        if state.stage == Stage::Precommitting {
+            state.precommitted.insert(from);
+            if state.precommitted.len() >= ctx.options().precommits_needed(state.participants.len()) {
                 self.decide(ctx, tx, None);
             }
         }
@@ -87,22 +88,22 @@ impl Node {
 
     /// Handles a timeout while waiting for votes, for precommits, or for another node's decision.
     pub(super) fn handle_coordinator_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(coordination) = self.coordinations.get(&tx) else { return };
-        let participants = coordination.participants.clone();
+        let Some(state) = self.coordinator_states.get(&tx) else { return };
+        let participants = state.participants.clone();
         ctx.fact(Fact::Suspected(tx));
-        match coordination.stage {
-            Stage::Voting => return self.decide(ctx, tx, Some(Refusal::Conflict)),
+        match state.stage {
+            Stage::Voting => return self.decide(ctx, tx, Some(AbortReason::Conflict)),
             Stage::Deciding(_) => return,
             Stage::Precommitting if ctx.options().termination == Termination::Skeen => {
                 // Skeen's rule treats silent participants as crashed. If all are silent, none has precommitted as far as the
                 // coordinator knows, so it leaves the decision to them.
-                return match coordination.precommitted.is_empty() {
+                return match state.precommitted.is_empty() {
                     true => self.step_down_as_coordinator(ctx, tx),
                     false => self.decide(ctx, tx, None),
                 };
             }
             Stage::Precommitting => {
-                let precommitted = coordination.precommitted.clone();
+                let precommitted = state.precommitted.clone();
                 for node in participants.into_iter().filter(|node| !precommitted.contains(node)) {
                     self.send_or_handle(ctx, node, Message::Move { tx, epoch: COORDINATOR_EPOCH, commit: true });
                 }
@@ -117,33 +118,33 @@ impl Node {
 
     /// Restarts the coordinator's timeout with exponential back-off.
     fn restart_coordinator_timer(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        if let Some(coordination) = self.coordinations.get_mut(&tx) {
-            coordination.timeouts += 1;
+        if let Some(state) = self.coordinator_states.get_mut(&tx) {
+            state.timeouts += 1;
             let options = ctx.options();
-            let wait = options.retry.backoff_after(options.commit_timeout, coordination.timeouts);
+            let wait = options.retry.backoff_after(options.commit_timeout, state.timeouts);
             self.alarms.set(ctx, Alarm::CoordinatorTimeout(tx), wait);
         }
     }
 
     /// Steps down as coordinator in favour of the termination protocol, and waits for its decision.
     pub(super) fn step_down_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        if matches!(coordination.stage, Stage::Voting | Stage::Precommitting) {
-            coordination.stage = Stage::SteppedDown;
-            coordination.timeouts = 0;
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        if matches!(state.stage, Stage::Voting | Stage::Precommitting) {
+            state.stage = Stage::SteppedDown;
+            state.timeouts = 0;
             self.restart_coordinator_timer(ctx, tx);
         }
     }
 
     /// Decides to commit if `refusal` is `None`, and to abort otherwise.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, refusal: Option<Refusal>) {
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: Option<AbortReason>) {
         self.alarms.cancel(ctx, Alarm::CoordinatorTimeout(tx));
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        coordination.stage = Stage::Deciding(refusal);
-        let commit = refusal.is_none();
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        state.stage = Stage::Deciding(abort_reason);
+        let commit = abort_reason.is_none();
         self.journal.append(ctx, Record::Decision { tx, commit });
         match commit {
-            true => self.when_durable(ctx, Task::Decided { tx, commit }),
+            true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
             // An abort need not be forced: no participant has precommitted, so nobody can commit even if this record is lost.
             false => self.announce_decision(ctx, tx, commit),
         }
@@ -155,9 +156,8 @@ impl Node {
         if self.decisions.insert(tx, commit).is_none() {
             ctx.fact(Fact::Decided { tx, commit });
         }
-        let deciding_coordination =
-            self.coordinations.get(&tx).filter(|coordination| matches!(coordination.stage, Stage::Deciding(_)));
-        let receivers = deciding_coordination.map(Coordination::decision_receivers);
+        let deciding_state = self.coordinator_states.get(&tx).filter(|state| matches!(state.stage, Stage::Deciding(_)));
+        let receivers = deciding_state.map(CoordinatorState::decision_receivers);
         let again = receivers.is_none();
         self.newest_epochs.remove(&tx);
         let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
@@ -169,16 +169,16 @@ impl Node {
 
     /// Ends a transaction that this node has started: answers the client, or retries after a conflict.
     pub(super) fn finish_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
-        let Some(coordination) = self.coordinations.remove(&tx) else { return };
+        let Some(state) = self.coordinator_states.remove(&tx) else { return };
         self.alarms.cancel(ctx, Alarm::CoordinatorTimeout(tx));
         if commit {
-            return self.client_table.reply(ctx, tx.operation, &coordination.reads);
+            return self.client_table.reply(ctx, tx.operation, &state.reads);
         }
-        let refusal = match coordination.stage {
-            Stage::Deciding(refusal) => refusal,
-            Stage::Voting | Stage::Precommitting | Stage::SteppedDown => Some(Refusal::Conflict),
+        let abort_reason = match state.stage {
+            Stage::Deciding(abort_reason) => abort_reason,
+            Stage::Voting | Stage::Precommitting | Stage::SteppedDown => Some(AbortReason::Conflict),
         };
-        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, tx.operation, refusal) {
+        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, tx.operation, abort_reason) {
             self.alarms.set(ctx, Alarm::Retry(tx.operation), wait);
         }
     }

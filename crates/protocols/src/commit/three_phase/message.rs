@@ -1,13 +1,13 @@
 //! Messages and log records.
 
-use crate::commit::{Refusal, Tx, Value, Work};
+use crate::commit::{AbortReason, Tx, Value, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Vote {
     /// The participant can commit. Holds its read results.
     Yes(Vec<Value>),
-    No(Refusal),
+    No(AbortReason),
 }
 
 /// Uniquely identifies an attempt of the termination protocol. A higher epoch preempts a lower one.

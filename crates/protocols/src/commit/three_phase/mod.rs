@@ -27,7 +27,7 @@
 //!
 //! | literature | here |
 //! |---|---|
-//! | q, w, p, a, c: the states of a participant (Skeen 1981, §3) | [`participant::Stage`]: waiting or preparing, ready, precommitted; and [`super::Resource::outcomes`] |
+//! | q, w, p, a, c: the states of a participant (Skeen 1981, §3) | [`participant::Stage`]: waiting or preparing, ready, precommitted; and [`super::ResourceManager::outcomes`] |
 //! | prepare to commit, prepare to abort (Skeen 1982, §4) | [`message::Message::Move`], states precommitted and preaborted |
 //! | commit quorum, abort quorum (the same, §3) | `commit-quorum`, [`options::Options::quorum`] |
 //! | CAN-COMMIT, PRE-COMMIT, ACK, COMMIT (Bernstein et al. 1987, §7.5) | [`message::Message::Prepare`], [`message::Message::Precommit`], [`message::Message::Acknowledge`], [`message::Message::Decision`] |

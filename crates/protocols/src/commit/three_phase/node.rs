@@ -1,13 +1,13 @@
 //! The three-phase commit actor: its state, its recovery from the log, and the dispatch of messages and alarms.
 
-use super::coordinator::Coordination;
+use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, Vote};
 use super::options::Options;
-use super::participant::{Participation, Stage};
-use super::termination::Attempt;
+use super::participant::{ParticipantState, Stage};
+use super::termination::TerminationAttempt;
 use crate::commit::{
-    Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, Refusal, Resource, Store, Timer,
-    Transaction, Tx,
+    AbortReason, Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store,
+    Timer, Transaction, Tx,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -20,29 +20,34 @@ pub(super) enum Alarm {
     /// The coordinator has timed out waiting for votes, for precommits, or for another node's decision.
     CoordinatorTimeout(Tx),
     /// A participant that voted yes has timed out waiting for the decision.
-    InDoubt(Tx),
+    DecisionTimeout(Tx),
     /// The leader of a termination attempt has timed out waiting for responses.
     AttemptTimeout(Tx),
     /// A participant has timed out waiting for locks, and votes no.
-    LocksLate(Tx),
+    LockTimeout(Tx),
     Retry(OpId),
 }
 
 /// Work that is deferred until the log is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
-    /// Vote yes.
-    Prepared(Tx),
-    /// Vote no.
-    Refused(Tx, Refusal),
+    VoteYes(Tx),
+    VoteNo(Tx, AbortReason),
     /// Answer a `Prepare` with a no vote, because this node has already aborted the transaction.
-    Aborted(Tx),
+    RepeatNoVote(Tx),
     /// Confirm to `to` that this node has precommitted or preaborted.
-    Moved { to: NodeId, tx: Tx, epoch: Epoch, commit: bool },
-    /// Announce a decision.
-    Decided { tx: Tx, commit: bool },
+    ConfirmMove {
+        to: NodeId,
+        tx: Tx,
+        epoch: Epoch,
+        commit: bool,
+    },
+    AnnounceDecision {
+        tx: Tx,
+        commit: bool,
+    },
     /// Send the given node the decision or, if it is unknown, this node's state.
-    Answer(Tx, NodeId, Epoch),
+    SendState(Tx, NodeId, Epoch),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -51,16 +56,16 @@ pub struct Node {
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
     pub(super) alarms: Alarms<Alarm>,
-    pub(super) resource: Resource,
+    pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participations: BTreeMap<Tx, Participation>,
+    pub(super) participant_states: BTreeMap<Tx, ParticipantState>,
     /// The highest epoch that this node has seen for each transaction. Volatile: a restarted node may safely follow an older
     /// attempt, because the state that it reports is still true.
     pub(super) newest_epochs: BTreeMap<Tx, Epoch>,
     /// The termination attempts that this node leads.
-    pub(super) attempts: BTreeMap<Tx, Attempt>,
+    pub(super) attempts: BTreeMap<Tx, TerminationAttempt>,
     /// As a coordinator: transactions that are not finished.
-    pub(super) coordinations: BTreeMap<Tx, Coordination>,
+    pub(super) coordinator_states: BTreeMap<Tx, CoordinatorState>,
     /// Decisions (`true` for commit) that this node has made, or has learned for transactions that it started.
     pub(super) decisions: BTreeMap<Tx, bool>,
     pub(super) client_table: ClientTable,
@@ -77,8 +82,9 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     fn summary(&self) -> StateSummary {
-        let has_stage =
-            |stages: &[Stage]| self.participations.values().any(|participation| stages.contains(&participation.stage));
+        let has_stage = |stages: &[Stage]| {
+            self.participant_states.values().any(|participant_state| stages.contains(&participant_state.stage))
+        };
         let role = if has_stage(&[Stage::Ready, Stage::Precommitting, Stage::Preaborting]) {
             "voted yes, locks held"
         } else if has_stage(&[Stage::Precommitted]) {
@@ -91,7 +97,11 @@ impl Actor for Node {
         StateSummary {
             role,
             is_highlighted: !role.is_empty(),
-            values: [("locked", self.participations.len() as u64), ("coordinates", self.coordinations.len() as u64), ("", 0)],
+            values: [
+                ("locked", self.participant_states.len() as u64),
+                ("coordinates", self.coordinator_states.len() as u64),
+                ("", 0),
+            ],
         }
     }
 
@@ -101,11 +111,11 @@ impl Actor for Node {
             journal: Journal::recovered(0),
             tasks: SyncQueue::default(),
             alarms: Alarms::default(),
-            resource: Resource::new(&options.common, options.concurrency),
-            participations: BTreeMap::new(),
+            resource: ResourceManager::new(&options.common, options.concurrency),
+            participant_states: BTreeMap::new(),
             newest_epochs: BTreeMap::new(),
             attempts: BTreeMap::new(),
-            coordinations: BTreeMap::new(),
+            coordinator_states: BTreeMap::new(),
             decisions: BTreeMap::new(),
             client_table: ClientTable::default(),
         }
@@ -117,7 +127,7 @@ impl Actor for Node {
         for (tx, commit) in self.resource.outcomes.iter().chain(&self.decisions) {
             ctx.fact(Fact::Recalled { tx: *tx, commit: *commit });
         }
-        for tx in self.participations.keys() {
+        for tx in self.participant_states.keys() {
             ctx.fact(Fact::Voted { tx: *tx, yes: true });
         }
         self.resume_in_doubt(ctx);
@@ -130,15 +140,13 @@ impl Actor for Node {
             Message::Precommit(tx) => self.handle_move(ctx, from, tx, COORDINATOR_EPOCH, true),
             Message::Acknowledge(tx) => self.handle_acknowledge(ctx, from, tx),
             Message::Decision { tx, commit, .. } => self.handle_decision(ctx, from, tx, commit),
-            Message::Ask(tx, epoch, participants) => self.handle_ask(ctx, from, tx, epoch, &participants),
-            Message::State { tx, epoch, newest, report } => self.handle_state(ctx, from, tx, epoch, newest, report),
+            Message::Ask(tx, epoch, participants) => self.handle_state_request(ctx, from, tx, epoch, &participants),
+            Message::State { tx, epoch, newest, report } => self.handle_state_report(ctx, from, tx, epoch, newest, report),
             Message::Move { tx, epoch, commit } => self.handle_move(ctx, from, tx, epoch, commit),
             Message::Moved { tx, epoch, commit } => self.handle_moved(ctx, from, tx, epoch, commit),
             Message::Inquire(tx, participants) => self.handle_inquire(ctx, from, tx, participants),
             // The coordinator is up, so the participant need not take over yet.
-            Message::Voting(tx) => {
-                _ = self.participations.entry(tx).and_modify(|participation| participation.awaits_coordinator = false)
-            }
+            Message::Voting(tx) => _ = self.participant_states.entry(tx).and_modify(|state| state.awaits_coordinator = false),
         }
     }
 
@@ -146,11 +154,11 @@ impl Actor for Node {
         for alarm in self.alarms.take_due(ctx) {
             match alarm {
                 Alarm::CoordinatorTimeout(tx) => self.handle_coordinator_timeout(ctx, tx),
-                Alarm::InDoubt(tx) => self.handle_doubt_timeout(ctx, tx),
+                Alarm::DecisionTimeout(tx) => self.handle_decision_timeout(ctx, tx),
                 Alarm::AttemptTimeout(tx) => self.handle_attempt_timeout(ctx, tx),
-                Alarm::LocksLate(tx) => {
+                Alarm::LockTimeout(tx) => {
                     if self.resource.store.stop_waiting(tx) {
-                        self.vote_no(ctx, tx, Refusal::Conflict);
+                        self.vote_no(ctx, tx, AbortReason::Conflict);
                     }
                 }
                 Alarm::Retry(operation) => self.start_transaction(ctx, operation),
@@ -196,12 +204,12 @@ impl CommitActor for Node {
 
     fn run_task(&mut self, ctx: Ctx<'_, '_>, task: Task) {
         match task {
-            Task::Prepared(tx) => self.handle_prepared(ctx, tx),
-            Task::Refused(tx, refusal) => self.handle_refusal_durable(ctx, tx, refusal),
-            Task::Aborted(tx) => self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(Refusal::Conflict))),
-            Task::Moved { to, tx, epoch, commit } => self.confirm_move(ctx, to, tx, epoch, commit),
-            Task::Decided { tx, commit } => self.announce_decision(ctx, tx, commit),
-            Task::Answer(tx, to, epoch) => self.send_state(ctx, to, tx, epoch),
+            Task::VoteYes(tx) => self.handle_prepared(ctx, tx),
+            Task::VoteNo(tx, abort_reason) => self.send_durable_no_vote(ctx, tx, abort_reason),
+            Task::RepeatNoVote(tx) => self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(AbortReason::Conflict))),
+            Task::ConfirmMove { to, tx, epoch, commit } => self.confirm_move(ctx, to, tx, epoch, commit),
+            Task::AnnounceDecision { tx, commit } => self.announce_decision(ctx, tx, commit),
+            Task::SendState(tx, to, epoch) => self.send_state(ctx, to, tx, epoch),
         }
     }
 
@@ -210,9 +218,9 @@ impl CommitActor for Node {
     }
 
     fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)> {
-        self.participations
+        self.participant_states
             .iter()
-            .map(|(tx, participation)| (*tx, participation.work.parts.as_slice(), participation.stage.description()))
+            .map(|(tx, participant_state)| (*tx, participant_state.work.parts.as_slice(), participant_state.stage.description()))
     }
 }
 
@@ -224,13 +232,13 @@ impl Node {
             Record::Preaborted(tx) => self.restore_stage(*tx, Stage::Preaborted),
             Record::Decision { tx, commit } => _ = self.decisions.insert(*tx, *commit),
             Record::Ended { tx, commit } => {
-                let participation = self.participations.remove(tx).unwrap_or_default();
-                self.resource.record_outcome(*tx, &participation.work.parts, *commit);
+                let participant_state = self.participant_states.remove(tx).unwrap_or_default();
+                self.resource.record_outcome(*tx, &participant_state.work.parts, *commit);
             }
         }
     }
 
     fn restore_stage(&mut self, tx: Tx, stage: Stage) {
-        self.participations.entry(tx).and_modify(|participation| participation.stage = stage);
+        self.participant_states.entry(tx).and_modify(|state| state.stage = stage);
     }
 }

@@ -1,14 +1,14 @@
 //! The participant: takes locks, votes, precommits, and applies the decision.
 
-use super::coordinator::Coordination;
+use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, State, Vote};
 use super::node::{Alarm, Ctx, Node, Task};
 use super::options::Mistake;
-use crate::commit::{CommitActor, Fact, LockOutcome, Refusal, Tx, Value, WaitPolicy, Work};
+use crate::commit::{AbortReason, CommitActor, Fact, LockOutcome, Tx, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Participation {
+pub(super) struct ParticipantState {
     pub(super) work: Work,
     pub(super) values_read: Vec<Value>,
     pub(super) stage: Stage,
@@ -66,28 +66,28 @@ impl Node {
     /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
     pub(super) fn restore_prepared(&mut self, tx: Tx, work: Work) {
         self.resource.restore_prepared(tx);
-        let participation = Participation { work, stage: Stage::Ready, has_crashed: true, ..Participation::default() };
-        self.participations.insert(tx, participation);
+        let state = ParticipantState { work, stage: Stage::Ready, has_crashed: true, ..ParticipantState::default() };
+        self.participant_states.insert(tx, state);
     }
 
     /// Handles `Prepare`: requests the locks, or answers again if the node has voted or knows the decision.
     pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: Tx, work: Work) {
         match self.known_decision(tx) {
             Some(true) => return self.send_decision(ctx, tx.origin, tx, true),
-            Some(false) => return self.when_durable(ctx, Task::Aborted(tx)),
+            Some(false) => return self.when_durable(ctx, Task::RepeatNoVote(tx)),
             None => {}
         }
-        match self.participations.get(&tx).map(|participation| participation.stage) {
+        match self.participant_states.get(&tx).map(|state| state.stage) {
             Some(Stage::Waiting | Stage::Preparing) => {}
             Some(_) => self.send_yes(ctx, tx),
             None => {
                 let outcome = self.resource.request_locks(tx, &work.parts);
-                self.participations.insert(tx, Participation { work, ..Participation::default() });
+                self.participant_states.insert(tx, ParticipantState { work, ..ParticipantState::default() });
                 match outcome {
                     LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
-                    LockOutcome::Refused(refusal) => self.vote_no(ctx, tx, refusal),
+                    LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
                     LockOutcome::Waits(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
-                        self.alarms.set(ctx, Alarm::LocksLate(tx), ctx.options().lock_timeout);
+                        self.alarms.set(ctx, Alarm::LockTimeout(tx), ctx.options().lock_timeout);
                     }
                     LockOutcome::Waits(_) => {}
                 }
@@ -99,56 +99,54 @@ impl Node {
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Locked(tx));
-        self.alarms.cancel(ctx, Alarm::LocksLate(tx));
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        match self.resource.read_values(&participation.work.parts, &[]) {
-            Err(refusal) => self.vote_no(ctx, tx, refusal),
+        self.alarms.cancel(ctx, Alarm::LockTimeout(tx));
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        match self.resource.read_values(&state.work.parts, &[]) {
+            Err(abort_reason) => self.vote_no(ctx, tx, abort_reason),
             Ok(values) => {
-                participation.values_read = values;
-                participation.stage = Stage::Preparing;
-                self.journal.append(ctx, Record::Prepared(tx, Box::new(participation.work.clone())));
-                self.when_durable(ctx, Task::Prepared(tx));
+                state.values_read = values;
+                state.stage = Stage::Preparing;
+                self.journal.append(ctx, Record::Prepared(tx, Box::new(state.work.clone())));
+                self.when_durable(ctx, Task::VoteYes(tx));
             }
         }
     }
 
     /// Called once the yes vote is durable. Sends it to the coordinator.
     pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(participation) =
-            self.participations.get_mut(&tx).filter(|participation| participation.stage == Stage::Preparing)
-        else {
+        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
             return;
         };
-        participation.stage = Stage::Ready;
+        state.stage = Stage::Ready;
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
-        self.restart_doubt_timer(ctx, tx);
+        self.restart_decision_timer(ctx, tx);
         self.send_yes(ctx, tx);
     }
 
     /// Sends the yes vote, for the first time or again.
     fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        if let Some(participation) = self.participations.get(&tx) {
-            let values = participation.values_read.clone();
+        if let Some(state) = self.participant_states.get(&tx) {
+            let values = state.values_read.clone();
             self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::Yes(values)));
         }
     }
 
     /// Aborts this node's part, and sends the no vote once the abort is durable.
-    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, refusal: Refusal) {
+    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
         self.resource.outcomes.insert(tx, false);
         self.journal.append(ctx, Record::Ended { tx, commit: false });
         self.drop_transaction(ctx, tx);
         // The vote must survive a restart before anybody relies on it.
-        self.when_durable(ctx, Task::Refused(tx, refusal));
+        self.when_durable(ctx, Task::VoteNo(tx, abort_reason));
     }
 
     /// Called once the abort is durable. Sends the no vote, which a restart can no longer turn into a yes.
-    pub(super) fn handle_refusal_durable(&mut self, ctx: Ctx<'_, '_>, tx: Tx, refusal: Refusal) {
+    pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
         ctx.fact(Fact::Ended { tx, commit: false });
-        self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(refusal)));
+        self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(abort_reason)));
     }
 
     /// Handles a request to precommit (if `commit`) or to preabort.
@@ -159,14 +157,14 @@ impl Node {
         if !self.try_join_attempt(ctx, tx, epoch) {
             return;
         }
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
         let (next_stage, record) = match commit {
             true => (Stage::Precommitting, Record::Precommitted(tx)),
             false => (Stage::Preaborting, Record::Preaborted(tx)),
         };
-        match participation.stage {
+        match state.stage {
             Stage::Ready => {
-                participation.stage = next_stage;
+                state.stage = next_stage;
                 self.journal.append(ctx, record);
             }
             // Confirm a repeated request again, but never switch between precommitted and preaborted.
@@ -175,23 +173,23 @@ impl Node {
         }
         match ctx.options().mistake == Some(Mistake::PrecommitAmnesia) {
             true => self.confirm_move(ctx, from, tx, epoch, commit),
-            false => self.when_durable(ctx, Task::Moved { to: from, tx, epoch, commit }),
+            false => self.when_durable(ctx, Task::ConfirmMove { to: from, tx, epoch, commit }),
         }
     }
 
     /// Called once the precommit or preabort record is durable. Confirms the new state to `to`.
     pub(super) fn confirm_move(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: Tx, epoch: Epoch, commit: bool) {
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        match participation.stage {
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        match state.stage {
             Stage::Precommitting => {
-                participation.stage = Stage::Precommitted;
+                state.stage = Stage::Precommitted;
                 ctx.add_cause(tx.operation);
                 ctx.fact(Fact::Precommitted(tx));
-                self.restart_doubt_timer(ctx, tx);
+                self.restart_decision_timer(ctx, tx);
             }
             Stage::Preaborting => {
-                participation.stage = Stage::Preaborted;
-                self.restart_doubt_timer(ctx, tx);
+                state.stage = Stage::Preaborted;
+                self.restart_decision_timer(ctx, tx);
             }
             _ => {}
         }
@@ -203,8 +201,8 @@ impl Node {
     pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, commit: bool) {
         self.apply_decision(ctx, tx, commit);
         // A coordinator that is still writing its own decision announces it when the write completes.
-        let coordination = self.coordinations.get(&tx).filter(|_| from != self.me && !self.is_deciding(tx));
-        let receivers = coordination.map(Coordination::decision_receivers);
+        let state = self.coordinator_states.get(&tx).filter(|_| from != self.me && !self.is_deciding(tx));
+        let receivers = state.map(CoordinatorState::decision_receivers);
         let was_coordinator = receivers.is_some();
         let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
         // A leader or coordinator forwards the decision, because the other nodes may be waiting for it too.
@@ -225,7 +223,7 @@ impl Node {
         if self.resource.outcomes.contains_key(&tx) {
             return;
         }
-        let Some(participation) = self.participations.get(&tx) else {
+        let Some(state) = self.participant_states.get(&tx) else {
             // The transaction is unknown here. Record an abort, so that a late `Prepare` gets a no vote. A commit needs no
             // action, since it would have required this participant's vote.
             if !commit && ctx.options().common.stores_keys(self.me) {
@@ -236,18 +234,18 @@ impl Node {
         };
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Ended { tx, commit });
-        self.resource.record_outcome(tx, &participation.work.parts, commit);
+        self.resource.record_outcome(tx, &state.work.parts, commit);
         self.journal.append(ctx, Record::Ended { tx, commit });
         self.drop_transaction(ctx, tx);
     }
 
     /// Discards a transaction's local state, and resumes the transactions that waited for its locks.
     fn drop_transaction(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        if self.participations.remove(&tx).is_some() {
+        if self.participant_states.remove(&tx).is_some() {
             self.resource.allow_retry(tx);
         }
         self.newest_epochs.remove(&tx);
-        for alarm in [Alarm::InDoubt(tx), Alarm::LocksLate(tx)] {
+        for alarm in [Alarm::DecisionTimeout(tx), Alarm::LockTimeout(tx)] {
             self.alarms.cancel(ctx, alarm);
         }
         for granted in self.resource.store.release(tx) {

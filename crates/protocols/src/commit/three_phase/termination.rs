@@ -14,12 +14,12 @@ use super::node::{Alarm, Ctx, Node, Task};
 use super::options::{Mistake, Options, Termination};
 use super::participant::Stage;
 use super::rules::{self, NextStep};
-use crate::commit::{CommitActor, Fact, Refusal, Tx};
+use crate::commit::{AbortReason, CommitActor, Fact, Tx};
 use quorate::prelude::*;
 
 /// The leader's state for one attempt to terminate a transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Attempt {
+pub(super) struct TerminationAttempt {
     epoch: Epoch,
     participants: Vec<NodeId>,
     reports: BTreeMap<NodeId, StateReport>,
@@ -29,19 +29,19 @@ pub(super) struct Attempt {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Phase {
     /// The leader waits for states.
-    Asking,
+    CollectingStates,
     /// The leader waits for the ready participants to precommit (if `commit`) or to preabort.
-    Moving {
+    AwaitingConfirmations {
         commit: bool,
         /// Participants that have reached the target state.
         confirmed: BTreeSet<NodeId>,
         unconfirmed: BTreeSet<NodeId>,
     },
     /// The decision is being written to disk.
-    Deciding,
+    LoggingDecision,
 }
 
-impl Attempt {
+impl TerminationAttempt {
     /// The nodes that take part in the attempt: the participants and the transaction's origin.
     pub(super) fn members(&self, tx: Tx) -> Vec<NodeId> {
         let origin = Some(tx.origin).filter(|origin| !self.participants.contains(origin));
@@ -57,67 +57,70 @@ impl Node {
 
     /// Whether this node is the coordinator and is writing its decision to disk.
     pub(super) fn is_deciding(&self, tx: Tx) -> bool {
-        self.coordinations.get(&tx).is_some_and(|coordination| matches!(coordination.stage, coordinator::Stage::Deciding(_)))
+        self.coordinator_states
+            .get(&tx)
+            .is_some_and(|coordinator_state| matches!(coordinator_state.stage, coordinator::Stage::Deciding(_)))
     }
 
     /// Restarts the in-doubt timeout. It backs off, and is staggered so that the participants do not all start attempts at once.
-    pub(super) fn restart_doubt_timer(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(participation) = self.participations.get(&tx) else { return };
+    pub(super) fn restart_decision_timer(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+        let Some(participant_state) = self.participant_states.get(&tx) else { return };
         let options = ctx.options();
-        let wait = options.retry.backoff_after(options.commit_timeout, participation.inquiries);
-        self.alarms.set(ctx, Alarm::InDoubt(tx), wait.saturating_add(self.stagger_delay(options, tx)));
+        let wait = options.retry.backoff_after(options.commit_timeout, participant_state.inquiries);
+        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), wait.saturating_add(self.stagger_delay(options, tx)));
     }
 
     /// This participant's extra delay in ns, proportional to its rank among the participants.
     fn stagger_delay(&self, options: &Options, tx: Tx) -> Nanos {
-        let Some(participation) = self.participations.get(&tx) else { return 0 };
-        let participants = &participation.work.participants;
+        let Some(participant_state) = self.participant_states.get(&tx) else { return 0 };
+        let participants = &participant_state.work.participants;
         let rank = participants.iter().filter(|node| **node < self.me).count() as u64;
         options.commit_timeout / participants.len().max(1) as u64 * rank
     }
 
     /// Called after a restart. Reacquires the locks of prepared transactions and schedules requests for their decisions.
     pub(super) fn resume_in_doubt(&mut self, ctx: Ctx<'_, '_>) {
-        for tx in self.participations.keys().copied().collect::<Vec<Tx>>() {
-            if let Some(participation) = self.participations.get_mut(&tx) {
-                participation.values_read = self.resource.reacquire_locks(tx, &participation.work.parts);
+        for tx in self.participant_states.keys().copied().collect::<Vec<Tx>>() {
+            if let Some(participant_state) = self.participant_states.get_mut(&tx) {
+                participant_state.values_read = self.resource.reacquire_locks(tx, &participant_state.work.parts);
             }
             match self.decisions.get(&tx) {
                 Some(commit) => self.apply_decision(ctx, tx, *commit),
-                None => self.alarms.set(ctx, Alarm::InDoubt(tx), self.stagger_delay(ctx.options(), tx)),
+                None => self.alarms.set(ctx, Alarm::DecisionTimeout(tx), self.stagger_delay(ctx.options(), tx)),
             }
         }
     }
 
     /// Handles a timeout while waiting for the decision after a yes vote.
-    pub(super) fn handle_doubt_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_decision_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         let options = ctx.options();
         // This node already leads, as the coordinator or in an attempt of its own.
-        let is_coordinator =
-            self.coordinations.get(&tx).is_some_and(|coordination| coordination.stage != coordinator::Stage::SteppedDown);
+        let is_coordinator = self.coordinator_states.get(&tx).is_some_and(|state| state.stage != coordinator::Stage::SteppedDown);
         if is_coordinator || self.attempts.contains_key(&tx) {
-            return self.restart_doubt_timer(ctx, tx);
+            return self.restart_decision_timer(ctx, tx);
         }
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        let (participants, steady) = (participation.work.participants.clone(), !participation.has_crashed);
+        let Some(participant_state) = self.participant_states.get_mut(&tx) else { return };
+        let (participants, steady) = (participant_state.work.participants.clone(), !participant_state.has_crashed);
         let decides_alone = options.mistake == Some(Mistake::DecidesAlone);
-        match participation.stage {
+        match participant_state.stage {
             Stage::Ready if decides_alone => return self.apply_decision(ctx, tx, false),
             Stage::Precommitted if decides_alone => return self.apply_decision(ctx, tx, true),
             Stage::Ready | Stage::Precommitted | Stage::Preaborted => {}
             // The node has not voted, or its state is not on disk yet.
-            _ => return self.restart_doubt_timer(ctx, tx),
+            _ => return self.restart_decision_timer(ctx, tx),
         }
         // The coordinator may be alive and still waiting for a slow participant's vote, so ask it before starting an attempt.
-        let should_ask_coordinator_first =
-            steady && participation.stage == Stage::Ready && participation.inquiries == 0 && !participation.awaits_coordinator;
+        let should_ask_coordinator_first = steady
+            && participant_state.stage == Stage::Ready
+            && participant_state.inquiries == 0
+            && !participant_state.awaits_coordinator;
         if should_ask_coordinator_first && options.termination != Termination::WaitForCoordinator {
-            participation.awaits_coordinator = true;
-            self.restart_doubt_timer(ctx, tx);
+            participant_state.awaits_coordinator = true;
+            self.restart_decision_timer(ctx, tx);
             return self.send_or_handle(ctx, tx.origin, Message::Inquire(tx, participants));
         }
-        self.restart_doubt_timer(ctx, tx);
-        self.participations.entry(tx).and_modify(|participation| participation.inquiries += 1);
+        self.restart_decision_timer(ctx, tx);
+        self.participant_states.entry(tx).and_modify(|state| state.inquiries += 1);
         match options.termination {
             Termination::WaitForCoordinator => self.send_or_handle(ctx, tx.origin, Message::Inquire(tx, participants)),
             Termination::Quorum => self.start_attempt(ctx, tx, participants, true),
@@ -128,23 +131,31 @@ impl Node {
     /// Handles `Inquire`: a participant in doubt asks for the decision.
     pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, participants: Vec<NodeId>) {
         if self.known_decision(tx).is_some() {
-            return self.when_durable(ctx, Task::Answer(tx, from, COORDINATOR_EPOCH));
+            return self.when_durable(ctx, Task::SendState(tx, from, COORDINATOR_EPOCH));
         }
-        if self.coordinations.get(&tx).is_some_and(|coordination| coordination.stage == coordinator::Stage::Voting) {
+        if self.coordinator_states.get(&tx).is_some_and(|state| state.stage == coordinator::Stage::Voting) {
             return self.send_or_handle(ctx, from, Message::Voting(tx));
         }
         // This node was the coordinator, but lost its state in a restart.
-        let has_forgotten = tx.origin == self.me && !self.coordinations.contains_key(&tx) && !self.attempts.contains_key(&tx);
+        let has_forgotten =
+            tx.origin == self.me && !self.coordinator_states.contains_key(&tx) && !self.attempts.contains_key(&tx);
         if has_forgotten && ctx.options().termination == Termination::WaitForCoordinator {
             self.start_attempt(ctx, tx, participants, true);
         }
     }
 
+    /// Starts a termination attempt with this node as the leader. `steady` is `false` if the node runs Skeen's protocol and has
+    /// crashed since it voted.
     fn start_attempt(&mut self, ctx: Ctx<'_, '_>, tx: Tx, participants: Vec<NodeId>, steady: bool) {
         let newest_number = self.newest_epochs.get(&tx).map_or(0, |newest| newest.number);
         let epoch = Epoch { steady, number: newest_number + 1, node: self.me, restarts: ctx.restarts() };
         self.newest_epochs.insert(tx, epoch);
-        let attempt = Attempt { epoch, participants: participants.clone(), reports: BTreeMap::new(), phase: Phase::Asking };
+        let attempt = TerminationAttempt {
+            epoch,
+            participants: participants.clone(),
+            reports: BTreeMap::new(),
+            phase: Phase::CollectingStates,
+        };
         let members = attempt.members(tx);
         self.attempts.insert(tx, attempt);
         ctx.fact(Fact::Suspected(tx));
@@ -158,40 +169,41 @@ impl Node {
     /// also refuses unless it and the leader have both crashed since they voted, or neither has.
     pub(super) fn try_join_attempt(&mut self, ctx: Ctx<'_, '_>, tx: Tx, epoch: Epoch) -> bool {
         let newest = self.newest_epochs.get(&tx).copied().unwrap_or(COORDINATOR_EPOCH);
-        let Some(participation) = self.participations.get(&tx) else { return false };
-        let is_for_other_group = ctx.options().termination == Termination::Skeen && epoch.steady == participation.has_crashed;
-        if epoch < newest || epoch != COORDINATOR_EPOCH && is_for_other_group {
+        let Some(participant_state) = self.participant_states.get(&tx) else { return false };
+        let has_other_crash_status =
+            ctx.options().termination == Termination::Skeen && epoch.steady == participant_state.has_crashed;
+        if epoch < newest || epoch != COORDINATOR_EPOCH && has_other_crash_status {
             return false;
         }
         if epoch > newest {
             self.newest_epochs.insert(tx, epoch);
             self.abandon_attempt(ctx, tx);
-            self.restart_doubt_timer(ctx, tx);
+            self.restart_decision_timer(ctx, tx);
         }
         true
     }
 
     /// Abandons the attempt that this node leads, unless its decision is already being written.
     fn abandon_attempt(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        if self.attempts.get(&tx).is_some_and(|attempt| attempt.phase != Phase::Deciding) {
+        if self.attempts.get(&tx).is_some_and(|attempt| attempt.phase != Phase::LoggingDecision) {
             self.attempts.remove(&tx);
             self.alarms.cancel(ctx, Alarm::AttemptTimeout(tx));
         }
     }
 
     /// Handles `Ask`: the leader of an attempt requests this node's state.
-    pub(super) fn handle_ask(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, epoch: Epoch, participants: &[NodeId]) {
+    pub(super) fn handle_state_request(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, epoch: Epoch, participants: &[NodeId]) {
         if tx.origin == self.me && ctx.options().termination != Termination::WaitForCoordinator {
             self.step_down_as_coordinator(ctx, tx);
         }
         if self.known_decision(tx).is_none() && participants.contains(&self.me) {
-            match self.participations.get(&tx).map(|participation| participation.stage) {
+            match self.participant_states.get(&tx).map(|state| state.stage) {
                 // This node has not voted yet. It votes no, so that it can never vote yes later.
-                None | Some(Stage::Waiting) => self.vote_no(ctx, tx, Refusal::Conflict),
+                None | Some(Stage::Waiting) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 Some(_) => _ = self.try_join_attempt(ctx, tx, epoch),
             }
         }
-        self.when_durable(ctx, Task::Answer(tx, from, epoch));
+        self.when_durable(ctx, Task::SendState(tx, from, epoch));
     }
 
     /// Called once the log is durable. Sends the decision or, if it is unknown, this node's state.
@@ -203,10 +215,10 @@ impl Node {
         if epoch == COORDINATOR_EPOCH || self.is_deciding(tx) {
             return;
         }
-        let participation = self.participations.get(&tx);
+        let participant_state = self.participant_states.get(&tx);
         let report = StateReport {
-            state: participation.map_or(State::Apart, |participation| participation.stage.reported_state()),
-            has_crashed: participation.is_some_and(|participation| participation.has_crashed),
+            state: participant_state.map_or(State::Apart, |state| state.stage.reported_state()),
+            has_crashed: participant_state.is_some_and(|state| state.has_crashed),
         };
         let newest = self.newest_epochs.get(&tx).copied().unwrap_or(COORDINATOR_EPOCH);
         self.send_or_handle(ctx, to, Message::State { tx, epoch, newest, report });
@@ -217,7 +229,8 @@ impl Node {
         self.send_or_handle(ctx, to, Message::Decision { tx, commit, again: true });
     }
 
-    pub(super) fn handle_state(
+    /// Handles a node's response to `Ask` in the attempt `epoch`. `newest` is the highest epoch that the sender has seen.
+    pub(super) fn handle_state_report(
         &mut self,
         ctx: Ctx<'_, '_>,
         from: NodeId,
@@ -234,7 +247,7 @@ impl Node {
             }
             return self.abandon_attempt(ctx, tx);
         }
-        if attempt.epoch == epoch && attempt.phase == Phase::Asking {
+        if attempt.epoch == epoch && attempt.phase == Phase::CollectingStates {
             attempt.reports.insert(from, report);
             self.apply_termination_rule(ctx, tx, false);
         }
@@ -243,9 +256,9 @@ impl Node {
     /// Handles the leader's timeout while waiting for states or confirmations.
     pub(super) fn handle_attempt_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         match self.attempts.get(&tx).map(|attempt| &attempt.phase) {
-            Some(Phase::Asking) => self.apply_termination_rule(ctx, tx, true),
-            Some(Phase::Moving { .. }) => self.decide_if_confirmed(ctx, tx, true),
-            Some(Phase::Deciding) | None => {}
+            Some(Phase::CollectingStates) => self.apply_termination_rule(ctx, tx, true),
+            Some(Phase::AwaitingConfirmations { .. }) => self.decide_if_confirmed(ctx, tx, true),
+            Some(Phase::LoggingDecision) | None => {}
         }
     }
 
@@ -287,7 +300,7 @@ impl Node {
         };
         match step {
             NextStep::Blocked => self.abandon_attempt(ctx, tx),
-            NextStep::Abort => self.record_decision(ctx, tx, false),
+            NextStep::Abort => self.log_decision(ctx, tx, false),
             NextStep::Move(commit) => self.request_moves(ctx, tx, commit, &reports),
         }
     }
@@ -299,19 +312,21 @@ impl Node {
         let target_state = if commit { State::Precommitted } else { State::Preaborted };
         let nodes_in = |state: State| reports.iter().filter(move |(_, report)| report.state == state).map(|(node, _)| *node);
         let ready: BTreeSet<NodeId> = nodes_in(State::Ready).collect();
-        attempt.phase = Phase::Moving { commit, confirmed: nodes_in(target_state).collect(), unconfirmed: ready.clone() };
+        attempt.phase =
+            Phase::AwaitingConfirmations { commit, confirmed: nodes_in(target_state).collect(), unconfirmed: ready.clone() };
         self.alarms.set(ctx, Alarm::AttemptTimeout(tx), ctx.options().commit_timeout);
         self.decide_if_confirmed(ctx, tx, false);
-        if self.attempts.get(&tx).is_some_and(|attempt| matches!(attempt.phase, Phase::Moving { .. })) {
+        if self.attempts.get(&tx).is_some_and(|attempt| matches!(attempt.phase, Phase::AwaitingConfirmations { .. })) {
             for node in ready {
                 self.send_or_handle(ctx, node, Message::Move { tx, epoch, commit });
             }
         }
     }
 
+    /// Handles a participant's confirmation that it has precommitted (if `commit`) or preaborted.
     pub(super) fn handle_moved(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, epoch: Epoch, commit: bool) {
         let Some(attempt) = self.attempts.get_mut(&tx).filter(|attempt| attempt.epoch == epoch) else { return };
-        if let Phase::Moving { commit: target, confirmed, unconfirmed } = &mut attempt.phase
+        if let Phase::AwaitingConfirmations { commit: target, confirmed, unconfirmed } = &mut attempt.phase
             && *target == commit
         {
             unconfirmed.remove(&from);
@@ -324,7 +339,7 @@ impl Node {
     fn decide_if_confirmed(&mut self, ctx: Ctx<'_, '_>, tx: Tx, has_timed_out: bool) {
         let options = ctx.options();
         let Some(attempt) = self.attempts.get(&tx) else { return };
-        let Phase::Moving { commit, confirmed, unconfirmed } = &attempt.phase else { return };
+        let Phase::AwaitingConfirmations { commit, confirmed, unconfirmed } = &attempt.phase else { return };
         let can_proceed = match options.termination {
             Termination::Quorum => confirmed.len() >= options.quorum(attempt.participants.len(), *commit),
             // Participants that do not answer count as crashed.
@@ -332,19 +347,19 @@ impl Node {
             Termination::Skeen | Termination::WaitForCoordinator => unconfirmed.is_empty(),
         };
         match (can_proceed, has_timed_out) {
-            (true, _) => self.record_decision(ctx, tx, *commit),
+            (true, _) => self.log_decision(ctx, tx, *commit),
             (false, true) => self.abandon_attempt(ctx, tx),
             (false, false) => {}
         }
     }
 
     /// Logs the leader's decision, and announces it once it is durable.
-    fn record_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    fn log_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
         self.alarms.cancel(ctx, Alarm::AttemptTimeout(tx));
         if let Some(attempt) = self.attempts.get_mut(&tx) {
-            attempt.phase = Phase::Deciding;
+            attempt.phase = Phase::LoggingDecision;
             self.journal.append(ctx, Record::Decision { tx, commit });
-            self.when_durable(ctx, Task::Decided { tx, commit });
+            self.when_durable(ctx, Task::AnnounceDecision { tx, commit });
         }
     }
 }

@@ -3,15 +3,15 @@
 use super::message::{Message, Record, Vote};
 use super::node::{Alarm, Ctx, Node, Task};
 use super::options::{Form, Mistake, Options, Presumption};
-use crate::commit::{CommitActor, Decision, Fact, LockPolicy, Part, Reads, Refusal, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockPolicy, Part, Reads, Transaction, Tx, Value, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Coordination {
+pub(super) struct CoordinatorState {
     parts: BTreeMap<NodeId, Vec<Part>>,
     reads: Reads,
     /// Participants that have yet to respond in the current stage.
-    missing: BTreeSet<NodeId>,
+    awaited: BTreeSet<NodeId>,
     voted_yes: BTreeSet<NodeId>,
     /// Participants that need no decision, because they voted no or only read.
     done_participants: BTreeSet<NodeId>,
@@ -28,14 +28,14 @@ enum Stage {
     /// The node waits for votes or, in the forms without a central coordinator, for the decision.
     Voting,
     /// The decision is being written to disk. Holds the reason for an abort, or `None` for a commit.
-    Deciding(Option<Refusal>),
+    Deciding(Option<AbortReason>),
     /// The decision has been sent, and the coordinator waits for acknowledgements.
-    Announced { repetitions: u32, unacknowledged: BTreeSet<NodeId> },
+    Announced { retransmissions: u32, unacknowledged: BTreeSet<NodeId> },
 }
 
-impl Coordination {
-    fn new(parts: BTreeMap<NodeId, Vec<Part>>) -> Coordination {
-        Coordination { missing: parts.keys().copied().collect(), parts, ..Coordination::default() }
+impl CoordinatorState {
+    fn new(parts: BTreeMap<NodeId, Vec<Part>>) -> CoordinatorState {
+        CoordinatorState { awaited: parts.keys().copied().collect(), parts, ..CoordinatorState::default() }
     }
 
     /// The participants that must learn the decision.
@@ -53,9 +53,9 @@ fn voters(options: &Options, parts: &BTreeMap<NodeId, Vec<Part>>) -> Vec<NodeId>
 }
 
 /// Builds the request for one participant. It lists all voters if the participant may have to contact them directly.
-fn work_of(options: &Options, parts: &BTreeMap<NodeId, Vec<Part>>, node: NodeId) -> Work {
-    let names_participants = options.cooperative || options.form != Form::Central;
-    let participants = if names_participants { voters(options, parts) } else { Vec::new() };
+fn work_for(options: &Options, parts: &BTreeMap<NodeId, Vec<Part>>, node: NodeId) -> Work {
+    let lists_participants = options.cooperative || options.form != Form::Central;
+    let participants = if lists_participants { voters(options, parts) } else { Vec::new() };
     Work { parts: parts.get(&node).cloned().unwrap_or_default(), participants, ..Work::default() }
 }
 
@@ -67,13 +67,13 @@ impl Node {
         let parts = transaction.by_participant(options.common.participant_count);
         self.client_table.add(operation, transaction);
         let tx = self.client_table.begin(ctx, operation, &voters(options, &parts));
-        self.handle_prepare(ctx, tx, work_of(options, &parts, self.me), Reads::new());
+        self.handle_prepare(ctx, tx, work_for(options, &parts, self.me), Reads::new());
     }
 
     /// Handles `Begin`: a participant has started a transaction and is ready to commit.
     pub(super) fn handle_begin(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, transaction: &Transaction, values: Vec<Value>) {
-        // An `Inquire` came first, and the abort is not on disk yet. It must not be reported before: after a crash, a duplicate
-        // of this message would start the transaction.
+        // An earlier `Inquire` has caused an abort that is not durable yet. Do not report that abort: a crash could erase it, and
+        // a duplicate `Begin` would then start the transaction.
         if self.unsynced_aborts.contains(&tx) {
             return;
         }
@@ -81,20 +81,20 @@ impl Node {
         if let Some(commit) = self.decisions.get(&tx) {
             return self.send_decision(ctx, from, tx, *commit);
         }
-        if self.coordinations.contains_key(&tx) || self.finished.contains(&tx) {
+        if self.coordinator_states.contains_key(&tx) || self.finished.contains(&tx) {
             return;
         }
-        let mut coordination = Coordination::new(transaction.by_participant(ctx.options().common.participant_count));
-        coordination.missing.remove(&from);
-        coordination.voted_yes.insert(from);
-        coordination.reads.insert(from, values);
+        let mut state = CoordinatorState::new(transaction.by_participant(ctx.options().common.participant_count));
+        state.awaited.remove(&from);
+        state.voted_yes.insert(from);
+        state.reads.insert(from, values);
         if self.wounded_transactions.remove(&tx) {
             // No other participant knows the transaction.
-            coordination.done_participants = std::mem::take(&mut coordination.missing);
-            self.coordinations.insert(tx, coordination);
-            return self.decide(ctx, tx, Some(Refusal::Conflict));
+            state.done_participants = std::mem::take(&mut state.awaited);
+            self.coordinator_states.insert(tx, state);
+            return self.decide(ctx, tx, Some(AbortReason::Conflict));
         }
-        self.coordinations.insert(tx, coordination);
+        self.coordinator_states.insert(tx, state);
         self.start_vote(ctx, tx);
     }
 
@@ -104,23 +104,25 @@ impl Node {
         let parts = transaction.by_participant(options.common.participant_count);
         ctx.add_cause(operation);
         let tx = self.client_table.begin(ctx, operation, &voters(options, &parts));
-        self.coordinations.insert(tx, Coordination::new(parts.clone()));
+        self.coordinator_states.insert(tx, CoordinatorState::new(parts.clone()));
         if !options.has_work_phase() {
             return self.start_vote(ctx, tx);
         }
-        self.alarms.set(ctx, Alarm::VotesLate(tx), options.prepare_timeout);
+        self.alarms.set(ctx, Alarm::VoteTimeout(tx), options.prepare_timeout);
         for node in parts.keys() {
-            self.send_or_handle(ctx, *node, Message::Work(tx, Box::new(work_of(options, &parts, *node))));
+            self.send_or_handle(ctx, *node, Message::Work(tx, Box::new(work_for(options, &parts, *node))));
         }
     }
 
     /// Handles `Worked`: stores a participant's read results, and starts the vote once all have responded.
     pub(super) fn handle_worked(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, values: Vec<Value>) {
-        let Some(coordination) = self.coordinations.get_mut(&tx).filter(|open| open.stage == Stage::Working) else { return };
-        if coordination.missing.remove(&from) {
-            coordination.reads.insert(from, values);
-            if coordination.missing.is_empty() {
-                coordination.missing = coordination.parts.keys().copied().collect();
+        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Working) else {
+            return;
+        };
+        if state.awaited.remove(&from) {
+            state.reads.insert(from, values);
+            if state.awaited.is_empty() {
+                state.awaited = state.parts.keys().copied().collect();
                 self.start_vote(ctx, tx);
             }
         }
@@ -128,26 +130,28 @@ impl Node {
 
     /// Starts the voting phase. Presumed commit first forces the list of participants to disk.
     fn start_vote(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        coordination.stage = Stage::Collecting;
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        state.stage = Stage::Collecting;
         if ctx.options().presumption == Presumption::Commit {
-            let participants = coordination.parts.keys().copied().collect();
+            let participants = state.parts.keys().copied().collect();
             self.journal.append(ctx, Record::Collecting(tx, participants));
-            return self.when_durable(ctx, Task::Collecting(tx));
+            return self.when_durable(ctx, Task::SendPrepares(tx));
         }
         self.send_prepares(ctx, tx);
     }
 
     /// Sends `Prepare` to the participants that have not voted.
     pub(super) fn send_prepares(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(coordination) = self.coordinations.get_mut(&tx).filter(|open| open.stage == Stage::Collecting) else { return };
-        coordination.stage = Stage::Voting;
-        let (parts, missing) = (coordination.parts.clone(), coordination.missing.clone());
+        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Collecting) else {
+            return;
+        };
+        state.stage = Stage::Voting;
+        let (parts, awaited) = (state.parts.clone(), state.awaited.clone());
         let options = ctx.options();
-        self.alarms.set(ctx, Alarm::VotesLate(tx), options.prepare_timeout);
+        self.alarms.set(ctx, Alarm::VoteTimeout(tx), options.prepare_timeout);
         match options.form {
             // The only participant is the transaction's origin, which has already voted with `Begin`.
-            Form::Central if missing.is_empty() => self.decide(ctx, tx, None),
+            Form::Central if awaited.is_empty() => self.decide(ctx, tx, None),
             // The head of the chain receives the parts of all participants.
             Form::Linear => {
                 let participants: Vec<NodeId> = parts.keys().copied().collect();
@@ -156,11 +160,11 @@ impl Node {
                 self.send_or_handle(ctx, first, Message::Prepare(tx, Box::new(work), Reads::new()));
             }
             Form::Central | Form::Decentralised => {
-                for node in missing {
-                    let mut work = work_of(options, &parts, node);
+                for node in awaited {
+                    let mut work = work_for(options, &parts, node);
                     if options.concurrency == LockPolicy::Optimistic {
-                        let coordination = self.coordinations.get(&tx);
-                        work.expected_reads = coordination.and_then(|open| open.reads.get(&node)).cloned().unwrap_or_default();
+                        let state = self.coordinator_states.get(&tx);
+                        work.expected_reads = state.and_then(|state| state.reads.get(&node)).cloned().unwrap_or_default();
                     }
                     self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(work), Reads::new()));
                 }
@@ -172,57 +176,57 @@ impl Node {
         if ctx.options().form == Form::Decentralised {
             self.handle_peer_vote(ctx, from, tx, &vote);
         }
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         // A participant that cannot do its work votes no without being asked.
-        let is_early = coordination.stage == Stage::Working && matches!(vote, Vote::No(_));
-        if !(is_early || coordination.stage == Stage::Voting) || !coordination.missing.remove(&from) {
+        let is_unsolicited_no = state.stage == Stage::Working && matches!(vote, Vote::No(_));
+        if !(is_unsolicited_no || state.stage == Stage::Voting) || !state.awaited.remove(&from) {
             return;
         }
         match vote {
             Vote::Yes(values) => {
-                coordination.voted_yes.insert(from);
-                coordination.reads.insert(from, values);
+                state.voted_yes.insert(from);
+                state.reads.insert(from, values);
             }
             Vote::ReadOnly(values) => {
-                coordination.done_participants.insert(from);
-                coordination.reads.insert(from, values);
+                state.done_participants.insert(from);
+                state.reads.insert(from, values);
             }
-            Vote::No(refusal) => {
-                coordination.done_participants.insert(from);
-                return self.decide(ctx, tx, Some(refusal));
+            Vote::No(abort_reason) => {
+                state.done_participants.insert(from);
+                return self.decide(ctx, tx, Some(abort_reason));
             }
         }
-        if coordination.missing.is_empty() {
-            self.decide(ctx, tx, ctx.options().cancel.then_some(Refusal::Uncovered));
+        if state.awaited.is_empty() {
+            self.decide(ctx, tx, ctx.options().cancel.then_some(AbortReason::Uncovered));
         }
     }
 
     /// Decides to commit if `refusal` is `None`, and to abort otherwise.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, refusal: Option<Refusal>) {
-        self.alarms.cancel(ctx, Alarm::VotesLate(tx));
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        coordination.stage = Stage::Deciding(refusal);
-        let (options, commit, is_own) = (ctx.options(), refusal.is_none(), tx.origin == self.me);
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: Option<AbortReason>) {
+        self.alarms.cancel(ctx, Alarm::VoteTimeout(tx));
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        state.stage = Stage::Deciding(abort_reason);
+        let (options, commit, originated_here) = (ctx.options(), abort_reason.is_none(), tx.origin == self.me);
         if options.form == Form::Decentralised {
             return self.announce_decision(ctx, tx, commit);
         }
-        let receivers = coordination.decision_receivers(commit);
-        let is_written = match options.presumption {
+        let receivers = state.decision_receivers(commit);
+        let is_logged = match options.presumption {
             // Nobody will ask for the decision.
             _ if receivers.is_empty() => false,
             Presumption::Nothing | Presumption::Commit => true,
             // Presumed abort skips the abort record, unless a duplicate `Begin` could restart the transaction.
-            Presumption::Abort | Presumption::Remember => commit || !is_own,
+            Presumption::Abort | Presumption::Remember => commit || !originated_here,
         };
-        if is_written {
+        if is_logged {
             self.journal.append(ctx, Record::Decision { tx, commit, receivers });
         } else if options.presumption == Presumption::Commit {
             // Close the `Collecting` record; recovery would otherwise abort the transaction.
             self.journal.append(ctx, Record::End(tx));
         }
-        let is_forced = is_written && (commit || options.presumption == Presumption::Nothing || !is_own);
+        let is_forced = is_logged && (commit || options.presumption == Presumption::Nothing || !originated_here);
         match is_forced && options.mistake != Some(Mistake::CoordinatorForgets) {
-            true => self.when_durable(ctx, Task::Decided { tx, commit }),
+            true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
             false => self.announce_decision(ctx, tx, commit),
         }
     }
@@ -231,80 +235,82 @@ impl Node {
     pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
         let options = ctx.options();
         if options.form == Form::Linear {
-            return self.commit_as_last(ctx, tx);
+            return self.handle_linear_commit_durable(ctx, tx);
         }
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        let Stage::Deciding(refusal) = coordination.stage else { return };
-        let (receivers, reads) = (coordination.decision_receivers(commit), std::mem::take(&mut coordination.reads));
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        let Stage::Deciding(abort_reason) = state.stage else { return };
+        let (receivers, reads) = (state.decision_receivers(commit), std::mem::take(&mut state.reads));
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Decided { tx, commit });
         self.decisions.insert(tx, commit);
-        let (is_central, is_own) = (options.form == Form::Central, tx.origin == self.me);
+        let (is_central, originated_here) = (options.form == Form::Central, tx.origin == self.me);
         if is_central && options.acknowledges(commit) && !receivers.is_empty() {
-            coordination.stage = Stage::Announced { repetitions: 0, unacknowledged: receivers.iter().copied().collect() };
-            self.alarms.set(ctx, Alarm::RepeatDecision(tx), options.commit_timeout);
+            state.stage = Stage::Announced { retransmissions: 0, unacknowledged: receivers.iter().copied().collect() };
+            self.alarms.set(ctx, Alarm::ResendDecision(tx), options.commit_timeout);
         } else {
-            self.coordinations.remove(&tx);
-            let is_foreign_abort = !commit && !is_own;
-            if is_central && !is_foreign_abort && !(commit && options.presumption == Presumption::Remember) {
+            self.coordinator_states.remove(&tx);
+            let is_abort_for_other_origin = !commit && !originated_here;
+            if is_central && !is_abort_for_other_origin && !(commit && options.presumption == Presumption::Remember) {
                 self.decisions.remove(&tx);
             }
-            if is_foreign_abort {
+            if is_abort_for_other_origin {
                 self.remember_finished(tx);
             }
         }
         for node in receivers.into_iter().filter(|_| is_central) {
-            let included_reads = if node == tx.origin && !is_own { reads.clone() } else { Reads::new() };
+            let included_reads = if node == tx.origin && !originated_here { reads.clone() } else { Reads::new() };
             let decision = Decision::without_reason(commit);
             self.send_or_handle(ctx, node, Message::Decision { tx, decision, again: false, reads: included_reads });
         }
-        if is_own {
+        if originated_here {
             match commit {
                 true => self.client_table.reply(ctx, tx.operation, &reads),
-                false => self.retry_or_refuse(ctx, tx.operation, refusal),
+                false => self.retry_or_refuse(ctx, tx.operation, abort_reason),
             }
         }
     }
 
-    pub(super) fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, refusal: Option<Refusal>) {
-        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, refusal) {
+    pub(super) fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, abort_reason: Option<AbortReason>) {
+        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, abort_reason) {
             self.alarms.set(ctx, Alarm::Retry(operation), wait);
         }
     }
 
     /// Handles a timeout while waiting for votes. A central coordinator aborts. In the other forms the participants decide, so
     /// the coordinator asks them.
-    pub(super) fn handle_late_votes(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        let Some(coordination) = self.coordinations.get(&tx) else { return };
+    pub(super) fn handle_vote_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+        let Some(state) = self.coordinator_states.get(&tx) else { return };
         ctx.fact(Fact::Suspected(tx));
         if ctx.options().form == Form::Central {
-            return self.decide(ctx, tx, Some(Refusal::Conflict));
+            return self.decide(ctx, tx, Some(AbortReason::Conflict));
         }
-        for node in coordination.parts.keys().copied().collect::<Vec<NodeId>>() {
+        for node in state.parts.keys().copied().collect::<Vec<NodeId>>() {
             self.send_or_handle(ctx, node, Message::Inquire(tx));
         }
-        if self.coordinations.contains_key(&tx) {
-            self.alarms.set(ctx, Alarm::VotesLate(tx), ctx.options().commit_timeout);
+        if self.coordinator_states.contains_key(&tx) {
+            self.alarms.set(ctx, Alarm::VoteTimeout(tx), ctx.options().commit_timeout);
         }
     }
 
     /// Adopts a decision that a participant reports. This happens when a duplicate `Begin` has restarted a finished transaction.
     pub(super) fn adopt_known_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
-        let Some(coordination) = self.coordinations.get_mut(&tx).filter(|open| open.stage == Stage::Voting) else { return };
-        coordination.voted_yes = coordination.parts.keys().copied().collect();
-        coordination.missing.clear();
-        self.decide(ctx, tx, (!commit).then_some(Refusal::Known));
+        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Voting) else {
+            return;
+        };
+        state.voted_yes = state.parts.keys().copied().collect();
+        state.awaited.clear();
+        self.decide(ctx, tx, (!commit).then_some(AbortReason::Known));
     }
 
     /// Retransmits the decision to the participants that have not acknowledged it, with exponential back-off.
-    pub(super) fn repeat_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn resend_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         let Some(&commit) = self.decisions.get(&tx) else { return };
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        let Stage::Announced { repetitions, unacknowledged } = &mut coordination.stage else { return };
-        *repetitions += 1;
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        let Stage::Announced { retransmissions, unacknowledged } = &mut state.stage else { return };
+        *retransmissions += 1;
         let (options, receivers) = (ctx.options(), unacknowledged.clone());
-        let wait = options.retry.backoff_after(options.commit_timeout, *repetitions);
-        self.alarms.set(ctx, Alarm::RepeatDecision(tx), wait);
+        let wait = options.retry.backoff_after(options.commit_timeout, *retransmissions);
+        self.alarms.set(ctx, Alarm::ResendDecision(tx), wait);
         for node in receivers {
             self.send_decision(ctx, node, tx, commit);
         }
@@ -312,15 +318,15 @@ impl Node {
 
     /// Handles an acknowledgement: the sender has the decision on disk.
     pub(super) fn handle_acknowledge(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx) {
-        let Some(coordination) = self.coordinations.get_mut(&tx) else { return };
-        let Stage::Announced { unacknowledged, .. } = &mut coordination.stage else { return };
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        let Stage::Announced { unacknowledged, .. } = &mut state.stage else { return };
         unacknowledged.remove(&from);
         if unacknowledged.is_empty() {
-            self.coordinations.remove(&tx);
+            self.coordinator_states.remove(&tx);
             self.decisions.remove(&tx);
             self.remember_finished(tx);
             self.journal.append(ctx, Record::End(tx));
-            self.alarms.cancel(ctx, Alarm::RepeatDecision(tx));
+            self.alarms.cancel(ctx, Alarm::ResendDecision(tx));
         }
     }
 
@@ -335,8 +341,8 @@ impl Node {
 
     /// Handles `Wound` (wound-wait): aborts `tx` in favour of an older transaction, unless `tx` is already decided.
     pub(super) fn handle_wound(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        match self.coordinations.get(&tx).map(|coordination| &coordination.stage) {
-            Some(Stage::Working | Stage::Collecting | Stage::Voting) => self.decide(ctx, tx, Some(Refusal::Conflict)),
+        match self.coordinator_states.get(&tx).map(|state| &state.stage) {
+            Some(Stage::Working | Stage::Collecting | Stage::Voting) => self.decide(ctx, tx, Some(AbortReason::Conflict)),
             Some(Stage::Deciding(_) | Stage::Announced { .. }) => {}
             // The wound arrived before the participant's `Begin`.
             None if tx.origin != self.me && !self.finished.contains(&tx) && !self.decisions.contains_key(&tx) => {
@@ -347,7 +353,7 @@ impl Node {
     }
 
     /// Called after a restart. Retransmits logged decisions, and aborts transactions that have only a `Collecting` record.
-    pub(super) fn resume_coordination(&mut self, ctx: Ctx<'_, '_>, receivers_by_transaction: BTreeMap<Tx, Vec<NodeId>>) {
+    pub(super) fn resume_as_coordinator(&mut self, ctx: Ctx<'_, '_>, receivers_by_transaction: BTreeMap<Tx, Vec<NodeId>>) {
         let options = ctx.options();
         for (tx, receivers) in receivers_by_transaction {
             let commit = self.decisions.get(&tx).copied().unwrap_or_else(|| {
@@ -360,9 +366,9 @@ impl Node {
                 ctx.fact(Fact::Recalled { tx, commit });
             }
             if options.acknowledges(commit) && !receivers.is_empty() {
-                let stage = Stage::Announced { repetitions: 0, unacknowledged: receivers.into_iter().collect() };
-                self.coordinations.insert(tx, Coordination { stage, ..Coordination::default() });
-                self.repeat_decision(ctx, tx);
+                let stage = Stage::Announced { retransmissions: 0, unacknowledged: receivers.into_iter().collect() };
+                self.coordinator_states.insert(tx, CoordinatorState { stage, ..CoordinatorState::default() });
+                self.resend_decision(ctx, tx);
             } else if options.presumption == Presumption::Commit {
                 // Commits are not acknowledged, so nobody needs the record.
                 self.decisions.remove(&tx);

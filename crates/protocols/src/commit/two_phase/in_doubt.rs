@@ -5,7 +5,7 @@ use super::message::{Message, Record, Vote};
 use super::node::{Alarm, Ctx, Node, Task};
 use super::options::{Form, Heuristic, Mistake, Presumption};
 use super::participant::Stage;
-use crate::commit::{CommitActor, Fact, Refusal, Tx};
+use crate::commit::{AbortReason, CommitActor, Fact, Tx};
 use quorate_engine::NodeId;
 
 impl Node {
@@ -13,12 +13,12 @@ impl Node {
     /// instead.
     pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         let options = ctx.options();
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        match participation.stage {
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        match state.stage {
             Stage::Prepared if options.mistake == Some(Mistake::UnilateralAbort) => return self.apply_decision(ctx, tx, false),
             // This node has not voted, so it may abort unilaterally. The timeout counts as a conflict, because a retry may
             // succeed.
-            Stage::Waiting | Stage::Working => return self.vote_no(ctx, tx, Refusal::Conflict),
+            Stage::Waiting | Stage::Working => return self.vote_no(ctx, tx, AbortReason::Conflict),
             Stage::Preparing | Stage::Prepared => {}
         }
         match options.form {
@@ -26,17 +26,17 @@ impl Node {
             Form::Decentralised => self.commit_if_unanimous(ctx, tx),
             // In linear 2PC the last participant decides. Its yes vote survived a crash but its commit record did not, so log the
             // commit again.
-            Form::Linear if participation.work.participants.last() == Some(&self.me) => {
-                participation.stage = Stage::Preparing;
-                return self.decide_as_last(ctx, tx);
+            Form::Linear if state.work.participants.last() == Some(&self.me) => {
+                state.stage = Stage::Preparing;
+                return self.log_linear_commit(ctx, tx);
             }
             Form::Linear => {}
         }
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        participation.inquiries += 1;
-        let participants = participation.work.participants.clone();
-        let wait = options.retry.backoff_after(options.commit_timeout, participation.inquiries);
-        self.alarms.set(ctx, Alarm::InDoubt(tx), wait);
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        state.inquiries += 1;
+        let participants = state.work.participants.clone();
+        let wait = options.retry.backoff_after(options.commit_timeout, state.inquiries);
+        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), wait);
         for node in participants.iter().filter(|node| **node != self.me) {
             ctx.send(*node, Message::Inquire(tx));
         }
@@ -63,20 +63,20 @@ impl Node {
             return self.send_decision(ctx, from, tx, *is_commit);
         }
         // A central coordinator that is still working on the transaction will announce the decision itself.
-        if options.form == Form::Central && self.coordinations.contains_key(&tx) {
+        if options.form == Form::Central && self.coordinator_states.contains_key(&tx) {
             return;
         }
-        let participation = self.participations.get(&tx);
-        match participation.map(|participation| participation.stage) {
-            // The node has not voted yet. It votes no, so that both nodes know the outcome.
+        let state = self.participant_states.get(&tx);
+        match state.map(|state| state.stage) {
+            // This node has not voted yet. Voting no settles the outcome for the inquirer too.
             Some(Stage::Waiting | Stage::Working) => {
-                self.vote_no(ctx, tx, Refusal::Conflict);
+                self.vote_no(ctx, tx, AbortReason::Conflict);
                 self.log_abort_and_reply(ctx, from, tx);
             }
             // The sender may have missed this node's vote, so send it again.
             Some(stage) if options.form == Form::Decentralised && from != self.me => {
-                if let Some(participation) = participation.filter(|_| stage == Stage::Prepared) {
-                    ctx.send(from, Message::Vote(tx, Vote::Yes(participation.values_read.clone())));
+                if let Some(state) = state.filter(|_| stage == Stage::Prepared) {
+                    ctx.send(from, Message::Vote(tx, Vote::Yes(state.values_read.clone())));
                 }
             }
             // This node is in doubt itself.
@@ -116,9 +116,9 @@ impl Node {
     /// Commits or aborts without knowing the decision, to free the locks (Mohan, Lindsay and Obermarck 1986, §2.3).
     pub(super) fn decide_heuristically(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         let commit = ctx.options().heuristic == Heuristic::Commit;
-        let Some(participation) = self.participations.get(&tx) else { return };
+        let Some(state) = self.participant_states.get(&tx) else { return };
         if commit {
-            self.resource.store.apply(&participation.parts);
+            self.resource.store.apply(&state.parts);
         }
         ctx.fact(Fact::Guessed { tx, commit });
         self.heuristic_decisions.insert(tx, commit);
@@ -131,10 +131,10 @@ impl Node {
     /// Called after a restart. Reacquires the locks of prepared transactions and asks for their decisions.
     pub(super) fn resume_in_doubt(&mut self, ctx: Ctx<'_, '_>) {
         // A participant that has decided heuristically has released its locks.
-        for (tx, participation) in self.participations.iter_mut().filter(|(tx, _)| !self.heuristic_decisions.contains_key(tx)) {
-            participation.values_read = self.resource.reacquire_locks(*tx, &participation.parts);
+        for (tx, state) in self.participant_states.iter_mut().filter(|(tx, _)| !self.heuristic_decisions.contains_key(tx)) {
+            state.values_read = self.resource.reacquire_locks(*tx, &state.parts);
         }
-        for tx in self.participations.keys().copied().collect::<Vec<Tx>>() {
+        for tx in self.participant_states.keys().copied().collect::<Vec<Tx>>() {
             match self.decisions.get(&tx) {
                 Some(is_commit) => self.apply_decision(ctx, tx, *is_commit),
                 None => {

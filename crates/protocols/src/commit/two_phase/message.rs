@@ -1,6 +1,6 @@
 //! The messages and log records of two-phase commit, in its central, linear and decentralised forms.
 
-use crate::commit::{Decision, Reads, Refusal, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, Decision, Reads, Transaction, Tx, Value, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -9,7 +9,7 @@ pub enum Vote {
     Yes(Vec<Value>),
     /// The participant's part is read-only, so it needs no decision. Holds its read results.
     ReadOnly(Vec<Value>),
-    No(Refusal),
+    No(AbortReason),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]

@@ -1,13 +1,13 @@
 //! The two-phase commit actor: its state, its recovery from the log, and the dispatch of messages and alarms.
 
-use super::coordinator::Coordination;
+use super::coordinator::CoordinatorState;
 use super::finished::FinishedTransactions;
 use super::message::{Message, Record};
 use super::options::{Form, Options, Presumption};
-use super::participant::{Participation, Stage};
+use super::participant::{ParticipantState, Stage};
 use crate::commit::{
-    Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Part, Reads, Refusal, Resource,
-    Store, Timer, Transaction, Tx,
+    AbortReason, Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Part, Reads,
+    ResourceManager, Store, Timer, Transaction, Tx,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -18,12 +18,12 @@ pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Alarm {
     /// The coordinator has timed out waiting for votes.
-    VotesLate(Tx),
-    RepeatDecision(Tx),
+    VoteTimeout(Tx),
+    ResendDecision(Tx),
     /// A participant has timed out waiting for the decision, and asks for it.
-    InDoubt(Tx),
+    DecisionTimeout(Tx),
     /// A participant has timed out waiting for locks, and votes no.
-    LocksLate(Tx),
+    LockTimeout(Tx),
     /// A participant stops waiting for the decision and guesses it.
     DecideHeuristically(Tx),
     Retry(OpId),
@@ -33,15 +33,18 @@ pub(super) enum Alarm {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
     /// Send `Prepare` to the participants in the `Collecting` record.
-    Collecting(Tx),
-    /// Vote yes.
-    Prepared(Tx),
-    /// Vote no.
-    Refused { tx: Tx, participants: Vec<NodeId>, refusal: Refusal },
-    /// Announce a decision.
-    Decided { tx: Tx, commit: bool },
-    /// Acknowledge a decision.
-    Ended(Tx),
+    SendPrepares(Tx),
+    VoteYes(Tx),
+    VoteNo {
+        tx: Tx,
+        participants: Vec<NodeId>,
+        abort_reason: AbortReason,
+    },
+    AnnounceDecision {
+        tx: Tx,
+        commit: bool,
+    },
+    AcknowledgeDecision(Tx),
     /// Tell the given node that the transaction is aborted, because this node will never vote yes.
     SendAbort(Tx, NodeId),
 }
@@ -52,11 +55,11 @@ pub struct Node {
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
     pub(super) alarms: Alarms<Alarm>,
-    pub(super) resource: Resource,
+    pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participations: BTreeMap<Tx, Participation>,
+    pub(super) participant_states: BTreeMap<Tx, ParticipantState>,
     /// As a participant: transactions whose no vote is held back until it is durable.
-    pub(super) pending_refusals: BTreeSet<Tx>,
+    pub(super) unsent_no_votes: BTreeSet<Tx>,
     /// Transactions whose abort may not be durable yet. An inquiry about one is answered only after a forced write.
     pub(super) unsynced_aborts: BTreeSet<Tx>,
     /// As a participant: guessed outcomes (`true` for commit).
@@ -64,7 +67,7 @@ pub struct Node {
     /// In the decentralised form: the participants that have voted yes. Their votes may overtake this node's `Prepare`.
     pub(super) peers_voted_yes: BTreeMap<Tx, BTreeSet<NodeId>>,
     /// As a coordinator: transactions that are not finished.
-    pub(super) coordinations: BTreeMap<Tx, Coordination>,
+    pub(super) coordinator_states: BTreeMap<Tx, CoordinatorState>,
     /// This node's decisions (`true` for commit) that other nodes may still ask for.
     pub(super) decisions: BTreeMap<Tx, bool>,
     /// As a coordinator: finished transactions of other nodes, which must not start again.
@@ -85,9 +88,10 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     fn summary(&self) -> StateSummary {
-        let in_doubt = self.participations.values().any(|participation| participation.stage == Stage::Prepared);
+        let in_doubt = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
         let role = if in_doubt { "in doubt, locks held" } else { "" };
-        let values = [("locked", self.participations.len() as u64), ("coordinates", self.coordinations.len() as u64), ("", 0)];
+        let values =
+            [("locked", self.participant_states.len() as u64), ("coordinates", self.coordinator_states.len() as u64), ("", 0)];
         StateSummary { role, is_highlighted: in_doubt, values }
     }
 
@@ -97,13 +101,13 @@ impl Actor for Node {
             journal: Journal::recovered(0),
             tasks: SyncQueue::default(),
             alarms: Alarms::default(),
-            resource: Resource::new(&options.common, options.concurrency),
-            participations: BTreeMap::new(),
-            pending_refusals: BTreeSet::new(),
+            resource: ResourceManager::new(&options.common, options.concurrency),
+            participant_states: BTreeMap::new(),
+            unsent_no_votes: BTreeSet::new(),
             unsynced_aborts: BTreeSet::new(),
             heuristic_decisions: BTreeMap::new(),
             peers_voted_yes: BTreeMap::new(),
-            coordinations: BTreeMap::new(),
+            coordinator_states: BTreeMap::new(),
             decisions: BTreeMap::new(),
             finished: FinishedTransactions::default(),
             wounded_transactions: BTreeSet::new(),
@@ -121,10 +125,10 @@ impl Actor for Node {
         for (tx, commit) in &self.resource.outcomes {
             ctx.fact(Fact::Recalled { tx: *tx, commit: *commit });
         }
-        for tx in self.participations.keys() {
+        for tx in self.participant_states.keys() {
             ctx.fact(Fact::Voted { tx: *tx, yes: true });
         }
-        self.resume_coordination(ctx, receivers);
+        self.resume_as_coordinator(ctx, receivers);
         self.resume_in_doubt(ctx);
     }
 
@@ -145,12 +149,12 @@ impl Actor for Node {
     fn timer(&mut self, ctx: Ctx<'_, '_>, _: Timer) {
         for alarm in self.alarms.take_due(ctx) {
             match alarm {
-                Alarm::VotesLate(tx) => self.handle_late_votes(ctx, tx),
-                Alarm::RepeatDecision(tx) => self.repeat_decision(ctx, tx),
-                Alarm::InDoubt(tx) => self.ask_for_decision(ctx, tx),
-                Alarm::LocksLate(tx) => {
+                Alarm::VoteTimeout(tx) => self.handle_vote_timeout(ctx, tx),
+                Alarm::ResendDecision(tx) => self.resend_decision(ctx, tx),
+                Alarm::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
+                Alarm::LockTimeout(tx) => {
                     if self.resource.store.stop_waiting(tx) {
-                        self.vote_no(ctx, tx, Refusal::Conflict);
+                        self.vote_no(ctx, tx, AbortReason::Conflict);
                     }
                 }
                 Alarm::DecideHeuristically(tx) => self.decide_heuristically(ctx, tx),
@@ -202,17 +206,17 @@ impl CommitActor for Node {
         (&mut self.journal, &mut self.tasks)
     }
 
-    fn run_task(&mut self, ctx: Ctx<'_, '_>, action: Task) {
-        match action {
-            Task::Collecting(tx) => self.send_prepares(ctx, tx),
-            Task::Prepared(tx) => self.handle_prepared(ctx, tx),
-            Task::Refused { tx, participants, refusal } => {
+    fn run_task(&mut self, ctx: Ctx<'_, '_>, task: Task) {
+        match task {
+            Task::SendPrepares(tx) => self.send_prepares(ctx, tx),
+            Task::VoteYes(tx) => self.handle_prepared(ctx, tx),
+            Task::VoteNo { tx, participants, abort_reason } => {
                 self.unsynced_aborts.remove(&tx);
-                self.pending_refusals.remove(&tx);
-                self.send_no(ctx, tx, &participants, refusal);
+                self.unsent_no_votes.remove(&tx);
+                self.send_no(ctx, tx, &participants, abort_reason);
             }
-            Task::Decided { tx, commit } => self.announce_decision(ctx, tx, commit),
-            Task::Ended(tx) => self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::Acknowledge(tx)),
+            Task::AnnounceDecision { tx, commit } => self.announce_decision(ctx, tx, commit),
+            Task::AcknowledgeDecision(tx) => self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::Acknowledge(tx)),
             Task::SendAbort(tx, to) => {
                 self.unsynced_aborts.remove(&tx);
                 self.send_decision(ctx, to, tx, false);
@@ -225,7 +229,7 @@ impl CommitActor for Node {
     }
 
     fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)> {
-        self.participations.iter().map(|(tx, open)| (*tx, open.parts.as_slice(), open.stage.description()))
+        self.participant_states.iter().map(|(tx, state)| (*tx, state.parts.as_slice(), state.stage.description()))
     }
 }
 
@@ -245,14 +249,14 @@ impl Node {
             }
             Record::Prepared(tx, work) => self.restore_prepared(*tx, (**work).clone()),
             Record::Ended { tx, commit } => {
-                let participation = self.participations.remove(tx).filter(|_| !self.heuristic_decisions.contains_key(tx));
-                self.resource.record_outcome(*tx, &participation.unwrap_or_default().parts, *commit);
+                let state = self.participant_states.remove(tx).filter(|_| !self.heuristic_decisions.contains_key(tx));
+                self.resource.record_outcome(*tx, &state.unwrap_or_default().parts, *commit);
             }
             // The participant stays in doubt, so it keeps asking for the decision and never denies having voted.
             Record::Guessed { tx, commit } => {
                 self.heuristic_decisions.insert(*tx, *commit);
-                if let Some(participation) = self.participations.get(tx).filter(|_| *commit) {
-                    self.resource.store.apply(&participation.parts);
+                if let Some(state) = self.participant_states.get(tx).filter(|_| *commit) {
+                    self.resource.store.apply(&state.parts);
                 }
             }
         }

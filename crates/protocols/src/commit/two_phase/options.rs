@@ -139,7 +139,7 @@ impl Options {
 
     /// Whether a participant with these parts must learn the decision.
     pub(super) fn needs_decision(&self, parts: &[Part]) -> bool {
-        !self.read_only || parts.iter().any(|part| part.changes())
+        !self.read_only || parts.iter().any(|part| part.is_write())
     }
 
     pub(super) fn coordinator(&self, tx: Tx) -> NodeId {

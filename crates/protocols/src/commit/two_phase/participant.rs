@@ -4,12 +4,12 @@ use super::message::{Message, Record, Vote};
 use super::node::{Alarm, Ctx, Node, Task};
 use super::options::{Form, Mistake, Presumption};
 use crate::commit::{
-    CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, Refusal, Tx, Value, Work, participant_of,
+    AbortReason, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, Tx, Value, Work, participant_of,
 };
 use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Participation {
+pub(super) struct ParticipantState {
     /// The parts on this node.
     pub(super) parts: Vec<Part>,
     /// The request as received. In the linear form, it includes the parts of all later participants.
@@ -19,7 +19,7 @@ pub(super) struct Participation {
     pub(super) earlier_reads: Reads,
     pub(super) stage: Stage,
     /// Whether the node has already been asked to vote, and so votes as soon as it holds its locks.
-    votes_at_once: bool,
+    is_vote_requested: bool,
     /// Number of times that the node has asked for the decision; determines the back-off.
     pub(super) inquiries: u32,
 }
@@ -53,7 +53,8 @@ impl Node {
     pub(super) fn restore_prepared(&mut self, tx: Tx, work: Work) {
         self.resource.restore_prepared(tx);
         let parts = work.parts.clone();
-        self.participations.insert(tx, Participation { parts, work, stage: Stage::Prepared, ..Participation::default() });
+        self.participant_states
+            .insert(tx, ParticipantState { parts, work, stage: Stage::Prepared, ..ParticipantState::default() });
     }
 
     /// Handles `Work`: takes the locks and reads the values before the vote. With optimistic concurrency, it only reads.
@@ -64,10 +65,10 @@ impl Node {
             let values = self.resource.store.evaluate(&work.parts).unwrap_or_default();
             return self.send_or_handle(ctx, from, Message::Worked(tx, values));
         }
-        if !self.resource.outcomes.contains_key(&tx) && !self.participations.contains_key(&tx) {
+        if !self.resource.outcomes.contains_key(&tx) && !self.participant_states.contains_key(&tx) {
             // The node has not voted, so it may abort if `Prepare` does not arrive in time.
-            self.alarms.set(ctx, Alarm::InDoubt(tx), options.prepare_timeout);
-            self.request_locks(ctx, tx, Participation { work, ..Participation::default() });
+            self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.prepare_timeout);
+            self.request_locks(ctx, tx, ParticipantState { work, ..ParticipantState::default() });
         }
     }
 
@@ -77,47 +78,49 @@ impl Node {
         if let Some(commit) = self.resource.outcomes.get(&tx) {
             // The node has voted no, or knows the decision already.
             match (*commit, options.form) {
-                // The vote is sent once it is on disk.
-                (false, _) if self.pending_refusals.contains(&tx) => {}
+                // The no vote is already queued, and will be sent once it is durable.
+                (false, _) if self.unsent_no_votes.contains(&tx) => {}
                 // The coordinator takes a no vote as an acknowledgement of the abort, and may forget the transaction. If a crash
                 // then erased an abort that this node had learned from a peer, the node would ask again and be told to commit.
                 (false, _) if options.presumption == Presumption::Commit => {
-                    self.when_durable(ctx, Task::Refused { tx, participants: work.participants, refusal: Refusal::Conflict });
+                    let vote = Task::VoteNo { tx, participants: work.participants, abort_reason: AbortReason::Conflict };
+                    self.when_durable(ctx, vote);
                 }
-                (false, _) => self.send_no(ctx, tx, &work.participants, Refusal::Conflict),
+                (false, _) => self.send_no(ctx, tx, &work.participants, AbortReason::Conflict),
                 (true, Form::Central) => self.send_decision(ctx, options.coordinator(tx), tx, true),
                 (true, _) => {}
             }
             return;
         }
-        match self.participations.get(&tx).map(|participation| participation.stage) {
+        match self.participant_states.get(&tx).map(|state| state.stage) {
             Some(Stage::Prepared) => self.send_yes(ctx, tx),
             Some(Stage::Working) => self.prepare_to_commit(ctx, tx),
             Some(Stage::Waiting | Stage::Preparing) => {}
             // The node no longer has the locks from the work phase, so it cannot vote yes.
             None if options.read_only => {
-                self.participations.insert(tx, Participation { parts: work.parts.clone(), work, ..Participation::default() });
-                self.vote_no(ctx, tx, Refusal::Conflict);
+                self.participant_states
+                    .insert(tx, ParticipantState { parts: work.parts.clone(), work, ..ParticipantState::default() });
+                self.vote_no(ctx, tx, AbortReason::Conflict);
             }
             None => {
-                let participation = Participation { work, earlier_reads, votes_at_once: true, ..Participation::default() };
-                self.request_locks(ctx, tx, participation);
+                let state = ParticipantState { work, earlier_reads, is_vote_requested: true, ..ParticipantState::default() };
+                self.request_locks(ctx, tx, state);
             }
         }
     }
 
-    fn request_locks(&mut self, ctx: Ctx<'_, '_>, tx: Tx, participation: Participation) {
+    fn request_locks(&mut self, ctx: Ctx<'_, '_>, tx: Tx, state: ParticipantState) {
         let (options, me) = (ctx.options(), self.me);
         let is_own = |part: &&Part| participant_of(part.key, options.common.participant_count) == me;
-        let parts: Vec<Part> = participation.work.parts.iter().filter(is_own).copied().collect();
+        let parts: Vec<Part> = state.work.parts.iter().filter(is_own).copied().collect();
         let outcome = self.resource.request_locks(tx, &parts);
-        self.participations.insert(tx, Participation { parts, ..participation });
+        self.participant_states.insert(tx, ParticipantState { parts, ..state });
         match outcome {
             LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
-            LockOutcome::Refused(refusal) => self.vote_no(ctx, tx, refusal),
+            LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
             LockOutcome::Waits(younger) => {
                 if options.concurrency == LockPolicy::Timeout {
-                    self.alarms.set(ctx, Alarm::LocksLate(tx), options.lock_timeout);
+                    self.alarms.set(ctx, Alarm::LockTimeout(tx), options.lock_timeout);
                 }
                 for wounded in younger {
                     self.send_or_handle(ctx, options.coordinator(wounded), Message::Wound(wounded));
@@ -129,50 +132,52 @@ impl Node {
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Locked(tx));
-        self.alarms.cancel(ctx, Alarm::LocksLate(tx));
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        match self.resource.read_values(&participation.parts, &participation.work.expected_reads) {
-            Ok(values) => participation.values_read = values,
-            Err(refusal) => return self.vote_no(ctx, tx, refusal),
+        self.alarms.cancel(ctx, Alarm::LockTimeout(tx));
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        match self.resource.read_values(&state.parts, &state.work.expected_reads) {
+            Ok(values) => state.values_read = values,
+            Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
-        participation.stage = Stage::Working;
-        if participation.votes_at_once {
+        state.stage = Stage::Working;
+        if state.is_vote_requested {
             return self.prepare_to_commit(ctx, tx);
         }
-        let values = participation.values_read.clone();
+        let values = state.values_read.clone();
         self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::Worked(tx, values));
     }
 
     /// Logs a yes vote. A read-only part instead releases its locks and votes without a write.
     fn prepare_to_commit(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         let options = ctx.options();
-        let Some(participation) = self.participations.get_mut(&tx) else { return };
-        participation.stage = Stage::Preparing;
-        if !options.needs_decision(&participation.parts) {
-            let values = participation.values_read.clone();
+        let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        state.stage = Stage::Preparing;
+        if !options.needs_decision(&state.parts) {
+            let values = state.values_read.clone();
             self.drop_transaction(ctx, tx);
             return self.send_vote(ctx, tx, Vote::ReadOnly(values));
         }
-        let work = Box::new(Work { parts: participation.parts.clone(), ..participation.work.clone() });
+        let work = Box::new(Work { parts: state.parts.clone(), ..state.work.clone() });
         let is_last = options.form == Form::Linear && work.participants.last() == Some(&self.me);
         self.journal.append(ctx, Record::Prepared(tx, work));
         if is_last {
-            return self.decide_as_last(ctx, tx);
+            return self.log_linear_commit(ctx, tx);
         }
         match options.mistake == Some(Mistake::PreparedAmnesia) {
             true => self.handle_prepared(ctx, tx),
-            false => self.when_durable(ctx, Task::Prepared(tx)),
+            false => self.when_durable(ctx, Task::VoteYes(tx)),
         }
     }
 
     /// Called once the yes vote is durable. Sends it and starts waiting for the decision.
     pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         let options = ctx.options();
-        let Some(participation) = self.participations.get_mut(&tx).filter(|open| open.stage == Stage::Preparing) else { return };
-        participation.stage = Stage::Prepared;
+        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
+            return;
+        };
+        state.stage = Stage::Prepared;
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
-        self.alarms.set(ctx, Alarm::InDoubt(tx), options.commit_timeout);
+        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.commit_timeout);
         self.schedule_heuristic_decision(ctx, tx);
         if options.mistake == Some(Mistake::EarlyRelease) {
             self.release_locks(ctx, tx);
@@ -183,8 +188,8 @@ impl Node {
     /// Sends the yes vote, for the first time or again.
     fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
         let (options, me) = (ctx.options(), self.me);
-        let Some(participation) = self.participations.get(&tx) else { return };
-        let values = participation.values_read.clone();
+        let Some(state) = self.participant_states.get(&tx) else { return };
+        let values = state.values_read.clone();
         match options.form {
             Form::Central => {
                 let coordinator = options.coordinator(tx);
@@ -196,7 +201,7 @@ impl Node {
                 self.send_or_handle(ctx, coordinator, message);
             }
             Form::Linear => {
-                let (mut work, mut reads) = (participation.work.clone(), participation.earlier_reads.clone());
+                let (mut work, mut reads) = (state.work.clone(), state.earlier_reads.clone());
                 let Some(next) = work.participants.iter().copied().find(|node| *node > me) else { return };
                 work.parts.retain(|part| participant_of(part.key, options.common.participant_count) > me);
                 reads.insert(me, values);
@@ -213,8 +218,8 @@ impl Node {
         if options.form != Form::Decentralised {
             return self.send_or_handle(ctx, coordinator, Message::Vote(tx, vote));
         }
-        let participation = self.participations.get(&tx);
-        let mut receivers = participation.map_or_else(Vec::new, |participation| participation.work.participants.clone());
+        let state = self.participant_states.get(&tx);
+        let mut receivers = state.map_or_else(Vec::new, |state| state.work.participants.clone());
         if !receivers.contains(&coordinator) {
             receivers.push(coordinator);
         }
@@ -224,10 +229,10 @@ impl Node {
     }
 
     /// Aborts this node's part and votes no.
-    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, refusal: Refusal) {
-        let Some(participation) = self.participations.get(&tx) else { return };
+    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
+        let Some(state) = self.participant_states.get(&tx) else { return };
         let options = ctx.options();
-        let (participants, must_vote) = (participation.work.participants.clone(), options.needs_decision(&participation.parts));
+        let (participants, must_vote) = (state.work.participants.clone(), options.needs_decision(&state.parts));
         self.resource.outcomes.insert(tx, false);
         self.unsynced_aborts.insert(tx);
         if must_vote {
@@ -238,39 +243,39 @@ impl Node {
         // Unless aborts are presumed, a no vote must be on disk before anybody relies on it.
         if must_vote && (options.acknowledges(false) || options.form != Form::Central) {
             self.journal.append(ctx, Record::Ended { tx, commit: false });
-            self.pending_refusals.insert(tx);
-            return self.when_durable(ctx, Task::Refused { tx, participants, refusal });
+            self.unsent_no_votes.insert(tx);
+            return self.when_durable(ctx, Task::VoteNo { tx, participants, abort_reason });
         }
-        self.send_no(ctx, tx, &participants, refusal);
+        self.send_no(ctx, tx, &participants, abort_reason);
     }
 
     /// Sends a no vote or, in the linear form, the abort that follows from it.
-    pub(super) fn send_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, participants: &[NodeId], refusal: Refusal) {
+    pub(super) fn send_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, participants: &[NodeId], abort_reason: AbortReason) {
         let (options, me) = (ctx.options(), self.me);
         let coordinator = options.coordinator(tx);
         match options.form {
-            // No other node knows of the transaction.
+            // This node started the transaction and has not sent `Begin`, so only the client needs to know.
             Form::Central if tx.origin == me && coordinator != me => self.client_table.refuse_aborted(ctx, tx),
-            Form::Central => self.send_or_handle(ctx, coordinator, Message::Vote(tx, Vote::No(refusal))),
+            Form::Central => self.send_or_handle(ctx, coordinator, Message::Vote(tx, Vote::No(abort_reason))),
             Form::Linear => {
-                let decision = Decision::Abort(Some(refusal));
-                let previous = self.previous_in_chain(participants, coordinator);
+                let decision = Decision::Abort(Some(abort_reason));
+                let previous = self.predecessor_in_chain(participants, coordinator);
                 self.send_or_handle(ctx, previous, Message::Decision { tx, decision, again: false, reads: Reads::new() });
             }
             Form::Decentralised => {
                 let others = participants.iter().copied().filter(|node| *node != me && *node != coordinator);
                 for node in others.chain([coordinator]) {
-                    self.send_or_handle(ctx, node, Message::Vote(tx, Vote::No(refusal)));
+                    self.send_or_handle(ctx, node, Message::Vote(tx, Vote::No(abort_reason)));
                 }
             }
         }
     }
 
     fn drop_transaction(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        if self.participations.remove(&tx).is_some() {
+        if self.participant_states.remove(&tx).is_some() {
             self.resource.allow_retry(tx);
         }
-        for alarm in [Alarm::InDoubt(tx), Alarm::DecideHeuristically(tx), Alarm::LocksLate(tx)] {
+        for alarm in [Alarm::DecisionTimeout(tx), Alarm::DecideHeuristically(tx), Alarm::LockTimeout(tx)] {
             self.alarms.cancel(ctx, alarm);
         }
         self.release_locks(ctx, tx);
@@ -286,7 +291,7 @@ impl Node {
     pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, decision: Decision, reads: Reads) {
         let options = ctx.options();
         if options.form != Form::Central {
-            return self.handle_decision_without_center(ctx, tx, decision, reads);
+            return self.handle_peer_decision(ctx, tx, decision, reads);
         }
         let (commit, coordinator) = (decision == Decision::Commit, options.coordinator(tx));
         if coordinator == self.me && from != self.me {
@@ -300,7 +305,7 @@ impl Node {
             }
         }
         if options.acknowledges(commit) && from == coordinator {
-            self.when_durable(ctx, Task::Ended(tx));
+            self.when_durable(ctx, Task::AcknowledgeDecision(tx));
         }
     }
 
@@ -310,15 +315,15 @@ impl Node {
             return;
         }
         let options = ctx.options();
-        let participation = self.participations.get(&tx);
-        let had_vote = participation.is_some_and(|participation| options.needs_decision(&participation.parts));
+        let state = self.participant_states.get(&tx);
+        let had_vote = state.is_some_and(|state| options.needs_decision(&state.parts));
         if let Some(guess) = self.heuristic_decisions.get(&tx) {
             if *guess != commit {
                 ctx.fact(Fact::Damaged(tx));
             }
-        } else if let Some(participation) = participation {
+        } else if let Some(state) = state {
             if commit {
-                self.resource.store.apply(&participation.parts);
+                self.resource.store.apply(&state.parts);
             }
             ctx.add_cause(tx.operation);
             if had_vote {
