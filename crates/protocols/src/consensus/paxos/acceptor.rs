@@ -58,9 +58,9 @@ impl<I: Ord + Copy, V: Clone> Acceptor<I, V> {
         is_accepted
     }
 
-    /// Stores a value that is known to be chosen, overwriting any accepted proposal. Also promises the proposal's ballot, so
-    /// that a delayed request from a lower ballot cannot replace the chosen value.
-    pub fn store_chosen(&mut self, instance: I, proposal: Proposal<V>) {
+    /// Stores a proposal regardless of the promise, for values that are known to be chosen or are replayed from disk. Also
+    /// promises the proposal's ballot, so that a delayed request from a lower ballot cannot replace the value.
+    pub fn force_accept(&mut self, instance: I, proposal: Proposal<V>) {
         self.prepare(proposal.ballot);
         self.accepted_proposals.insert(instance, Accepted { proposal, accepted_at: 0 });
     }
@@ -107,7 +107,7 @@ mod tests {
     fn a_lower_ballot_does_not_replace_a_chosen_value() {
         let mut acceptor = Acceptor::<u32, char>::default();
         let chosen = Proposal { ballot: ballot(2), value: 'b' };
-        acceptor.store_chosen(7, chosen.clone());
+        acceptor.force_accept(7, chosen.clone());
         assert!(!acceptor.accept(7, Proposal { ballot: ballot(1), value: 'a' }, 0, None));
         assert_eq!(acceptor.accepted_proposal(7), Some(&chosen));
     }

@@ -61,9 +61,9 @@ impl Configuration {
     /// set from each configuration always intersect.
     pub fn overlaps(&self, other: &Configuration) -> bool {
         let majority = |set: &BTreeSet<Server>| set.len() / 2 + 1;
-        let must_meet =
+        let always_intersect =
             |set: &BTreeSet<Server>, next: &BTreeSet<Server>| majority(set) + majority(next) > set.union(next).count();
-        self.voter_sets().any(|set| other.voter_sets().any(|next| must_meet(set, next)))
+        self.voter_sets().any(|set| other.voter_sets().any(|next| always_intersect(set, next)))
     }
 
     /// The voter sets that each need a majority: two during joint consensus, otherwise one.

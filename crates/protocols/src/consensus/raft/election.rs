@@ -69,9 +69,9 @@ impl Raft {
         if ctx.options().makes(Mistake::PreVoteIsContact) && self.leader == Some(from) {
             self.handle_leader_contact(ctx, from);
         }
-        let is_granted = term > self.term && self.is_up_to_date(ctx, last) && !self.hears_leader;
+        let is_granted = term > self.term && self.is_up_to_date(ctx, last) && !self.has_recent_leader_contact;
         let term = if is_granted { term } else { self.term };
-        let leader = self.leader.filter(|_| !is_granted && self.hears_leader);
+        let leader = self.leader.filter(|_| !is_granted && self.has_recent_leader_contact);
         ctx.send(from, Message::Vote(Vote { term, is_pre_vote: true, leader, ..self.vote(is_granted) }));
     }
 
@@ -80,14 +80,14 @@ impl Raft {
         self.notify_if_removed(ctx, from);
         // "If a server receives a RequestVote request within the minimum election timeout of hearing from a current leader, it
         // does not update its term or grant its vote" (thesis §4.2.3).
-        if ctx.options().check_quorum && !is_transfer && term > self.term && self.hears_leader {
+        if ctx.options().check_quorum && !is_transfer && term > self.term && self.has_recent_leader_contact {
             return ctx.send(from, Message::Vote(Vote { leader: self.leader, ..self.vote(false) }));
         }
         self.observe_term(ctx, term);
         // "Reply false if term < currentTerm." "If votedFor is null or candidateId, and candidate's log is at least as up-to-date
         // as receiver's log, grant vote."
-        let has_free_vote = self.voted_for.is_none_or(|candidate| candidate == from);
-        if term == self.term && has_free_vote && matches!(self.role, Role::Follower) && self.is_up_to_date(ctx, last) {
+        let can_vote = self.voted_for.is_none_or(|candidate| candidate == from);
+        if term == self.term && can_vote && matches!(self.role, Role::Follower) && self.is_up_to_date(ctx, last) {
             if self.voted_for.is_none() {
                 self.set_term_and_vote(ctx, term, Some(from));
             }
@@ -117,7 +117,7 @@ impl Raft {
         self.observe_term(ctx, vote.term);
         if let Some(leader) = vote.leader.filter(|leader| self.leader.is_none() && *leader != self.me.node) {
             self.leader = Some(leader);
-            self.redirect_waiting(ctx);
+            self.redirect_waiting_clients(ctx);
         }
     }
 
@@ -145,13 +145,13 @@ impl Raft {
 
     /// Takes over as leader. Appends a no-op entry if the option `noop` is set or a joint configuration must be completed.
     fn become_leader(&mut self, ctx: Ctx<'_, '_>) {
-        let unapplied_entries = self.log.iter().filter(|(index, _)| *index > self.applied);
+        let unapplied_entries = self.log.iter().filter(|(index, _)| *index > self.last_applied);
         let unapplied_operations = unapplied_entries.filter_map(|(_, entry)| entry.operation()).collect();
         // `durable_index` begins at 0, because entries of the log may not be on disk yet.
         self.role = Role::Leader(Box::new(Leader { term: self.term, unapplied_operations, ..Leader::default() }));
         self.leader = Some(self.me.node);
         self.update_followers(ctx);
-        self.hears_leader = true;
+        self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::Silence);
         ctx.set_timer(Timer::Quorum, ctx.options().election_max);
@@ -159,9 +159,9 @@ impl Raft {
         if ctx.options().leader_noop || self.configuration.is_joint() {
             self.append_entry(ctx, Entry { term: self.term, payload: Payload::Noop });
         }
-        self.when_durable(ctx, AfterSync::LogStored(self.term, self.log.last_index()));
+        self.when_durable(ctx, AfterSync::LogDurable(self.term, self.log.last_index()));
         self.send_heartbeats(ctx);
-        self.serve_waiting(ctx);
+        self.serve_waiting_requests(ctx);
     }
 
     /// Whether this candidate's vote for itself is not yet durable. The server must not start another term then: the new vote

@@ -89,7 +89,7 @@ pub(super) enum SendState {
 
 impl Leader {
     /// Returns the pending requests that are not in the log. Called when the leader steps down.
-    pub(super) fn into_unserved(self) -> impl Iterator<Item = (OpId, Request)> {
+    pub(super) fn into_pending_requests(self) -> impl Iterator<Item = (OpId, Request)> {
         let changes = self.pending_changes.into_iter().map(|pending| (pending.operation, Request::Change(pending.change)));
         self.queued_commands.into_iter().chain(self.reads.into_pending()).chain(changes)
     }
@@ -158,9 +158,9 @@ impl Progress {
         self.next_index = self.next_index.max(self.match_index + 1);
         match &mut self.send_state {
             SendState::Replicate { in_flight, is_stale } => {
-                let unanswered = in_flight.len();
+                let previous_count = in_flight.len();
                 in_flight.retain(|last| *last > index);
-                *is_stale &= in_flight.len() == unanswered;
+                *is_stale &= in_flight.len() == previous_count;
             }
             // A successful probe ends probing. Index 0 does not count: followers use it to acknowledge a heartbeat without
             // reporting on their log.

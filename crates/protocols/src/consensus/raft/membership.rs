@@ -45,7 +45,7 @@ impl Raft {
             let Role::Leader(leader) = &self.role else { return };
             // At most one configuration may be uncommitted. During a leadership transfer, leave the change to the next leader,
             // because new entries would put the target behind.
-            if leader.has_settled_membership || self.configuration_index > self.commit || leader.transfer.is_some() {
+            if leader.has_settled_membership || self.configuration_index > self.commit_index || leader.transfer.is_some() {
                 return;
             }
             for node in self.update_followers(ctx) {
@@ -55,8 +55,8 @@ impl Raft {
                 let next = Configuration { outgoing: BTreeSet::new(), ..self.configuration.clone() };
                 return self.append_configuration(ctx, next);
             }
-            let members = self.wanted_members();
-            let target = self.wanted_configuration(&members);
+            let members = self.target_members();
+            let target = self.target_configuration(&members);
             // Refuse a change that leaves fewer voters than `voters-min`, unless it leaves at least as many as there are now.
             let has_too_few_voters = members.voters.len() < ctx.options().voters_min.min(self.configuration.voters.len());
             if target.as_ref() == Some(&self.configuration) || has_too_few_voters {
@@ -68,15 +68,15 @@ impl Raft {
             // Wait until every future member has responded, and every new voter is within one batch of the end of the log.
             let Some(target) = target else { return };
             let Role::Leader(leader) = &self.role else { return };
-            let lacks_entries = |server: &Server| {
+            let is_lagging = |server: &Server| {
                 leader.match_index_of(self.me, *server) + (ctx.options().batch_max as Index) < self.log.last_index()
             };
-            if target.voters.difference(&self.configuration.voters).any(lacks_entries) {
+            if target.voters.difference(&self.configuration.voters).any(is_lagging) {
                 return;
             }
             // Commit an entry of this term first, because an earlier leader may have left a competing uncommitted change (Ongaro,
             // raft-dev, 10 July 2015).
-            let has_committed_own_term = self.log.term(self.commit) == Some(self.term);
+            let has_committed_own_term = self.log.term(self.commit_index) == Some(self.term);
             if !has_committed_own_term && !ctx.options().makes(Mistake::ChangeBeforeOwnTerm) {
                 return self.ensure_entry_of_own_term(ctx);
             }
@@ -90,20 +90,20 @@ impl Raft {
         }
     }
 
-    /// Confirms the first pending change to its operator if `is_carried_out`, and refuses it otherwise. Returns whether a change
+    /// Confirms the first pending change to its operator if `is_successful`, and refuses it otherwise. Returns whether a change
     /// was removed from the queue. If the queue is empty, a leader that is no longer a voter hands over (thesis §4.2.2).
-    fn finish_change(&mut self, ctx: Ctx<'_, '_>, is_carried_out: bool) -> bool {
+    fn finish_change(&mut self, ctx: Ctx<'_, '_>, is_successful: bool) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         if let Some(PendingChange { operation, last_index_at_request, .. }) = leader.pending_changes.front() {
             let (operation, last_index_at_request) = (*operation, *last_index_at_request);
             // A change without effect has committed nothing, so this leader may have been deposed unnoticed. Commit a new entry
             // before confirming.
-            if is_carried_out && self.commit <= last_index_at_request {
+            if is_successful && self.commit_index <= last_index_at_request {
                 self.ensure_entry_after(ctx, last_index_at_request);
                 return false;
             }
             leader.pending_changes.pop_front();
-            match is_carried_out {
+            match is_successful {
                 true => ctx.reply(operation, Response::Done),
                 false => ctx.refuse(operation),
             }
@@ -126,7 +126,7 @@ impl Raft {
     }
 
     /// The current members with the first pending change, if any, applied.
-    fn wanted_members(&self) -> MemberNodes {
+    fn target_members(&self) -> MemberNodes {
         let mut members = MemberNodes::of(&self.configuration);
         if let Role::Leader(leader) = &self.role
             && let Some(pending) = leader.pending_changes.front()
@@ -137,7 +137,7 @@ impl Raft {
     }
 
     /// Resolves node ids to their current generations. Returns `None` if some node has never responded.
-    fn wanted_configuration(&self, members: &MemberNodes) -> Option<Configuration> {
+    fn target_configuration(&self, members: &MemberNodes) -> Option<Configuration> {
         let Role::Leader(leader) = &self.role else { return None };
         let server = |node: &NodeId| match *node == self.me.node {
             true => Some(self.me),
@@ -154,7 +154,7 @@ impl Raft {
     /// Recomputes the replication targets: members, joining nodes, and removed members until their removal commits. Returns the
     /// nodes that were added.
     pub(super) fn update_followers(&mut self, ctx: Ctx<'_, '_>) -> Vec<NodeId> {
-        let MemberNodes { voters, learners } = self.wanted_members();
+        let MemberNodes { voters, learners } = self.target_members();
         let mut wanted: BTreeMap<NodeId, Option<u64>> = voters.into_iter().chain(learners).map(|node| (node, None)).collect();
         for server in self.configuration.members() {
             let generation = wanted.entry(server.node).or_default();
@@ -163,7 +163,7 @@ impl Raft {
         wanted.remove(&self.me.node);
         let last = self.log.last_index();
         let Role::Leader(leader) = &mut self.role else { return Vec::new() };
-        let is_committed = self.configuration_index <= self.commit;
+        let is_committed = self.configuration_index <= self.commit_index;
         let removed: Vec<NodeId> = leader.followers.keys().filter(|node| is_committed && !wanted.contains_key(node)).collect();
         let added: Vec<NodeId> = wanted.keys().copied().filter(|node| leader.followers.get(*node).is_none()).collect();
         for node in &added {
@@ -182,13 +182,13 @@ impl Raft {
     /// a future voter has been silent for too long.
     pub(super) fn refuse_stalled_change(&mut self, ctx: Ctx<'_, '_>, responders: &BTreeSet<Server>) {
         let is_silent = |node: &NodeId| *node != self.me.node && responders.iter().all(|server| server.node != *node);
-        let is_waiting = self.wanted_members().voters.iter().any(is_silent);
-        if self.configuration_index > self.commit || self.configuration.is_joint() {
+        let has_silent_voter = self.target_members().voters.iter().any(is_silent);
+        if self.configuration_index > self.commit_index || self.configuration.is_joint() {
             return;
         }
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(pending) = leader.pending_changes.front_mut() else { return };
-        pending.unanswered_quorum_checks = if is_waiting { pending.unanswered_quorum_checks + 1 } else { 0 };
+        pending.unanswered_quorum_checks = if has_silent_voter { pending.unanswered_quorum_checks + 1 } else { 0 };
         if pending.unanswered_quorum_checks >= UNANSWERED_QUORUM_CHECKS_MAX {
             self.finish_change(ctx, false);
             self.advance_membership(ctx);
@@ -217,7 +217,7 @@ impl Raft {
         self.configuration = if was_removed {
             Configuration::default()
         } else if options.makes(Mistake::ConfigOnCommit) {
-            self.configuration_at(options, self.commit).1
+            self.configuration_at(options, self.commit_index).1
         } else {
             latest
         };
@@ -239,10 +239,10 @@ impl Raft {
     pub(super) fn may_start_election(&self, ctx: Ctx<'_, '_>) -> bool {
         let previous_configuration = || self.configuration_at(ctx.options(), self.configuration_index - 1).1;
         self.configuration.is_voter(self.me)
-            || (self.configuration_index > self.commit
+            || (self.configuration_index > self.commit_index
                 && self.removed_as_of.is_none_or(|removed_index| removed_index < self.configuration_index)
                 && previous_configuration().is_voter(self.me))
-            || (self.log.last_index() > self.commit && !self.configuration.voters.is_empty())
+            || (self.log.last_index() > self.commit_index && !self.configuration.voters.is_empty())
     }
 
     /// Called when the configuration entry at `index` has been committed and applied.
@@ -263,7 +263,7 @@ impl Raft {
         let knows_members = self.configuration_index > 0 && !self.configuration.voters.is_empty();
         if knows_members && self.configuration.members().all(|server| server.node != node) {
             let voters = self.configuration.voters.iter().map(|server| server.node).collect();
-            ctx.send(node, Message::Removed { configured: self.configuration_index, commit: self.commit, voters });
+            ctx.send(node, Message::Removed { configured: self.configuration_index, commit: self.commit_index, voters });
         }
     }
 
@@ -288,8 +288,8 @@ impl Raft {
     /// server has a newer configuration. If the removal is not known to be committed, the server only remembers `voters` to ask
     /// them later.
     pub(super) fn handle_removed(&mut self, ctx: Ctx<'_, '_>, configured: Index, commit: Index, voters: BTreeSet<NodeId>) {
-        let is_later = self.configuration_index > configured && self.configuration_index > commit;
-        if is_later || self.leading_term().is_some() {
+        let has_newer_configuration = self.configuration_index > configured && self.configuration_index > commit;
+        if has_newer_configuration || self.leading_term().is_some() {
             return;
         }
         self.known_voters.extend(voters);

@@ -251,8 +251,10 @@ impl Invariants {
         server.leading_term = None;
         server.applied = last_included;
         server.log.split_off(last_included + 1);
-        let acted = server.term;
-        ensure(PROMISES, term >= acted, || format!("{node} restarts in term {term}, although it voted or led in term {acted}"))
+        let last_voted_term = server.term;
+        ensure(PROMISES, term >= last_voted_term, || {
+            format!("{node} restarts in term {term}, although it voted or led in term {last_voted_term}")
+        })
     }
 
     /// Checks a new leader: it is the only one of its term, has all committed entries, and has a majority of votes on disk.
@@ -287,8 +289,10 @@ impl Invariants {
     /// Checks that a server votes at most once per term, and never goes back to an earlier term.
     fn check_voted(&mut self, node: NodeId, term: Term, candidate: NodeId) -> CheckResult {
         let server = self.server(node);
-        let acted = server.term;
-        ensure(PROMISES, term >= acted, || format!("{node} votes in term {term}, although it has acted in term {acted}"))?;
+        let last_voted_term = server.term;
+        ensure(PROMISES, term >= last_voted_term, || {
+            format!("{node} votes in term {term}, although it has acted in term {last_voted_term}")
+        })?;
         if term > server.term {
             (server.term, server.voted_for) = (term, None);
         }

@@ -37,12 +37,12 @@ impl Raft {
         }
         // 1. "If the leader has not yet marked an entry from its current term committed, it waits until it has done so."
         let has_committed_own_term =
-            self.log.term(self.commit) == Some(self.term) || ctx.options().makes(Mistake::ReadBeforeOwnTerm);
+            self.log.term(self.commit_index) == Some(self.term) || ctx.options().makes(Mistake::ReadBeforeOwnTerm);
         if !has_committed_own_term {
             return self.ensure_entry_of_own_term(ctx);
         }
         // 2. "The leader saves its current commit index in a local variable readIndex."
-        leader.reads.set_read_index(self.commit);
+        leader.reads.set_read_index(self.commit_index);
         if ctx.options().read_mode == ReadMode::Lease && self.has_lease(ctx) {
             return self.answer_ready_reads(ctx, true);
         }
@@ -71,7 +71,7 @@ impl Raft {
         }
         let confirmed_round = self.confirmed_round();
         let Role::Leader(leader) = &mut self.role else { return };
-        while let Some((operation, request)) = leader.reads.pop_ready(self.applied, confirmed_round, has_lease) {
+        while let Some((operation, request)) = leader.reads.pop_ready(self.last_applied, confirmed_round, has_lease) {
             ctx.reply(operation, self.machine.read(&request));
         }
     }
@@ -122,7 +122,7 @@ impl Raft {
             return self.become_follower(ctx, None);
         }
         leader.disk.check(&self.journal);
-        if leader.disk.is_hung(1) && self.commit > leader.durable_index {
+        if leader.disk.is_hung(1) && self.commit_index > leader.durable_index {
             return self.step_down_for_successor(ctx);
         }
         // Only an entry of this term settles the entries of earlier terms (§8). Without the option `noop`, an idle cluster would

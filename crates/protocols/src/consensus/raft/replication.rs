@@ -42,7 +42,7 @@ impl Raft {
         self.merge_entries(ctx, previous.index, &entries.0);
         // 5. "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)."
         let match_index = previous.index + entries.0.len() as u64;
-        self.advance_commit(ctx, matched_commit(ctx.options(), commit, match_index));
+        self.advance_commit(ctx, commit_for_follower(ctx.options(), commit, match_index));
         if entries.0.is_empty() && !self.journal.is_durable() {
             // Acknowledge the heartbeat without waiting for the disk. `Matches(0)` claims nothing about the log, which is not
             // durable yet.
@@ -93,12 +93,12 @@ impl Raft {
                 if !follower.record_conflict(missing) {
                     return self.answer_reads(ctx);
                 }
-                let last_shared = self.log.last_with_term_at_most(hint.term, hint.index);
-                follower.next_index = (last_shared + 1).max(follower.match_index + 1);
+                let last_common_index = self.log.last_with_term_at_most(hint.term, hint.index);
+                follower.next_index = (last_common_index + 1).max(follower.match_index + 1);
             }
         }
         self.send_entries(ctx, from.node, AppendReason::New);
-        self.advance_own_commit(ctx);
+        self.advance_leader_commit(ctx);
         self.advance_membership(ctx);
         self.send_timeout_now_if_ready(ctx);
         self.answer_reads(ctx);
@@ -127,7 +127,7 @@ impl Raft {
     }
 
     /// Called once the log that this server had as leader of `term` is durable up to `index`.
-    pub(super) fn handle_log_stored(&mut self, ctx: Ctx<'_, '_>, term: Term, index: Index) {
+    pub(super) fn handle_log_durable(&mut self, ctx: Ctx<'_, '_>, term: Term, index: Index) {
         if let Role::Leader(leader) = &mut self.role
             && leader.term == term
         {
@@ -135,21 +135,21 @@ impl Raft {
             if ctx.options().makes(Mistake::StoreBeforeSend) {
                 self.send_to_followers(ctx);
             }
-            self.advance_own_commit(ctx);
+            self.advance_leader_commit(ctx);
         }
     }
 
     /// "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and log[N].term == currentTerm: set
     /// commitIndex = N" (figure 2).
-    fn advance_own_commit(&mut self, ctx: Ctx<'_, '_>) {
+    fn advance_leader_commit(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &self.role else { return };
-        if self.commit >= self.log.last_index() {
+        if self.commit_index >= self.log.last_index() {
             return;
         }
         let majority_index =
             self.configuration.reached_by_quorum(|server| leader.match_index_of(self.me, server)).min(self.log.last_index());
         let is_own_term = self.log.term(majority_index) == Some(self.term) || ctx.options().makes(Mistake::CommitEarlierTerm);
-        if majority_index > self.commit && is_own_term {
+        if majority_index > self.commit_index && is_own_term {
             self.advance_commit(ctx, majority_index);
             self.advance_membership(ctx);
             self.answer_reads(ctx);
@@ -178,7 +178,7 @@ impl Raft {
         let Some(follower) = leader.followers.get(to) else { return };
         let index = follower.match_index;
         let previous = self.log.term(index).map_or_else(Position::default, |term| Position { term, index });
-        let commit = matched_commit(ctx.options(), self.commit, index);
+        let commit = commit_for_follower(ctx.options(), self.commit_index, index);
         let append = Append { term: self.term, previous, entries: no_entries.clone(), commit, round: leader.reads.round() };
         ctx.send(to, Message::Append(AppendReason::Heartbeat, append));
     }
@@ -218,7 +218,7 @@ impl Raft {
             };
             let reason = if follower.is_probing() { AppendReason::Again } else { reason };
             follower.record_sent(entries.0.len() as u64);
-            let append = Append { term: self.term, previous, entries, commit: self.commit, round: leader.reads.round() };
+            let append = Append { term: self.term, previous, entries, commit: self.commit_index, round: leader.reads.round() };
             ctx.send(to, Message::Append(reason, append));
             has_sent = true;
         }
@@ -227,7 +227,7 @@ impl Raft {
     /// Handles a client's command.
     pub(super) fn handle_command(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         let Role::Leader(leader) = &mut self.role else { return };
-        self.awaiting_reply.insert(operation, self.term);
+        self.unanswered_operations.insert(operation, self.term);
         // A retry does not append the command again.
         if leader.unapplied_operations.insert(operation) {
             leader.queued_commands.push_back((operation, request));
@@ -277,7 +277,7 @@ impl Raft {
     /// it, even if that majority excludes the leader (thesis §10.2.1).
     pub(super) fn replicate_to_all(&mut self, ctx: Ctx<'_, '_>) {
         self.send_to_followers(ctx);
-        self.when_durable(ctx, AfterSync::LogStored(self.term, self.log.last_index()));
+        self.when_durable(ctx, AfterSync::LogDurable(self.term, self.log.last_index()));
     }
 
     fn send_to_followers(&mut self, ctx: Ctx<'_, '_>) {
@@ -316,12 +316,12 @@ impl Raft {
 
     /// "If commitIndex > lastApplied: increment lastApplied, apply log[lastApplied] to state machine" (figure 2).
     pub(super) fn advance_commit(&mut self, ctx: Ctx<'_, '_>, commit: Index) {
-        self.commit = self.commit.max(commit);
-        let previously_applied = self.applied;
-        while self.applied < self.commit {
-            let index = self.applied + 1;
+        self.commit_index = self.commit_index.max(commit);
+        let previously_applied = self.last_applied;
+        while self.last_applied < self.commit_index {
+            let index = self.last_applied + 1;
             let Some(entry) = self.log.get(index).cloned() else { break };
-            self.applied = index;
+            self.last_applied = index;
             match &entry.payload {
                 Payload::Command(command) => self.apply_command(ctx, command),
                 Payload::Configuration(_) => self.handle_configuration_committed(ctx, index),
@@ -329,11 +329,12 @@ impl Raft {
             }
             ctx.fact(Fact::Applied { index, term: entry.term, commit_term: self.term, digest: self.machine.digest() });
         }
-        if self.applied > previously_applied {
+        if self.last_applied > previously_applied {
             if self.is_member {
                 ctx.publish(self.machine.digest());
             }
-            if self.log.term(self.applied) != self.log.term(previously_applied) {
+            // Compare the terms before a snapshot can compact the log.
+            if self.log.term(self.last_applied) != self.log.term(previously_applied) {
                 self.redirect_lost_commands(ctx);
             }
             self.take_snapshot_if_due(ctx);
@@ -355,7 +356,7 @@ impl Raft {
     /// Answers the client that waits for a command, if the command was applied.
     pub(super) fn answer_if_applied(&mut self, ctx: Ctx<'_, '_>, operation: OpId) {
         if let Some(answer) = self.machine.answer(operation)
-            && self.awaiting_reply.remove(&operation).is_some()
+            && self.unanswered_operations.remove(&operation).is_some()
         {
             ctx.reply(operation, answer.clone());
         }
@@ -364,8 +365,8 @@ impl Raft {
     /// Redirects the clients whose commands this server accepted as leader, but which can no longer commit. Terms never decrease
     /// along a log, so once an entry is applied, no entry of an earlier term can follow it.
     pub(super) fn redirect_lost_commands(&mut self, ctx: Ctx<'_, '_>) {
-        let (Some(leader), Some(applied_term)) = (self.leader, self.log.term(self.applied)) else { return };
-        self.awaiting_reply.retain(|operation, accepted_term| {
+        let (Some(leader), Some(applied_term)) = (self.leader, self.log.term(self.last_applied)) else { return };
+        self.unanswered_operations.retain(|operation, accepted_term| {
             let is_lost = *accepted_term < applied_term;
             if is_lost {
                 ctx.redirect(*operation, leader);
@@ -376,6 +377,6 @@ impl Raft {
 }
 
 /// Caps the commit index for a follower at the last entry that is known to match the leader's log.
-fn matched_commit(options: &Options, commit: Index, match_index: Index) -> Index {
+fn commit_for_follower(options: &Options, commit: Index, match_index: Index) -> Index {
     if options.makes(Mistake::CommitPastMatch) { commit } else { commit.min(match_index) }
 }

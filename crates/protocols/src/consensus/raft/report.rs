@@ -35,7 +35,7 @@ pub(super) fn report(view: &RunView<'_, Raft>, report: &mut Report) {
         .iter()
         .filter_map(|(time, node, fact)| if let Fact::Elected(term) = fact { Some((*time, *node, *term)) } else { None })
         .collect();
-    let committed = view.live().map(|(_, server)| server.commit).max().unwrap_or(0);
+    let committed = view.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
     let longest_log = view.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
     let largest_snapshot = view.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
     report.metrics.extend([

@@ -19,13 +19,13 @@ pub(super) fn validate(job: &Job<'_>) -> Result<(), JobError> {
     let mut members = MemberNodes::of(&options.initial_members);
     for (index, scheduled) in job.workload.iter().enumerate() {
         if let ClientOperation::Administer(change) = &scheduled.ask {
-            apply_change(&mut members, change, options.voters_min).map_err(|why| JobError::Workload(index, why))?;
+            apply_change(&mut members, change, options.voters_min).map_err(|reason| JobError::Workload(index, reason))?;
         }
     }
     Ok(())
 }
 
-/// Applies a change, or says why it is impossible.
+/// Applies a change to `members`. The error explains to the user why the change is impossible.
 fn apply_change(members: &mut MemberNodes, change: &AdminCommand, voters_min: usize) -> Result<(), String> {
     let MemberNodes { voters, learners } = &*members;
     match change {

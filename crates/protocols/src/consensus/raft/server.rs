@@ -31,9 +31,9 @@ pub struct Raft {
     /// Actions that are deferred until the records they depend on are durable.
     after_sync: SyncQueue<AfterSync>,
     /// `commitIndex`. Never below `lastApplied`, and never above the last entry of the log.
-    pub(super) commit: Index,
-    /// `lastApplied`.
-    pub(super) applied: Index,
+    pub(super) commit_index: Index,
+    /// `lastApplied`: the index of the last entry that `machine` has applied.
+    pub(super) last_applied: Index,
     pub(super) machine: Machine,
     /// The latest configuration in the log, whether it is committed or not (§6).
     pub(super) configuration: Configuration,
@@ -49,13 +49,13 @@ pub struct Raft {
     /// The presumed leader, known from its own messages or from a hint in a rejected vote.
     pub(super) leader: Option<NodeId>,
     /// Whether this server has heard from the leader within the minimum election timeout.
-    pub(super) hears_leader: bool,
+    pub(super) has_recent_leader_contact: bool,
     /// The snapshot that is being received: the index of its last entry, and the bytes so far.
     pub(super) incoming_snapshot: Option<(Index, u64)>,
     /// Requests that wait until a leader is known.
     waiting_requests: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied, each with the term in which this server accepted it as leader.
-    pub(super) awaiting_reply: BTreeMap<OpId, Term>,
+    pub(super) unanswered_operations: BTreeMap<OpId, Term>,
     /// The operation and target of a leadership transfer whose outcome was still unknown when this server stepped down.
     pub(super) unconfirmed_transfer: Option<(OpId, NodeId)>,
 }
@@ -83,7 +83,7 @@ pub(super) enum AfterSync {
     /// Send RequestVote for this term, since the candidate's own vote is now durable.
     RequestVotes { term: Term, is_transfer: bool },
     /// Count the leader's log as durable up to this index, if the server still leads this term.
-    LogStored(Term, Index),
+    LogDurable(Term, Index),
 }
 
 impl Actor for Raft {
@@ -102,7 +102,7 @@ impl Actor for Raft {
             Role::PreCandidate(_) | Role::Candidate(_) => "candidate",
             Role::Leader(_) => "leader",
         };
-        let values = [("term", self.term), ("committed", self.commit), ("log", self.log.last_index())];
+        let values = [("term", self.term), ("committed", self.commit_index), ("log", self.log.last_index())];
         StateSummary { role, is_highlighted: self.leading_term().is_some(), values }
     }
 
@@ -116,8 +116,8 @@ impl Actor for Raft {
             snapshot: None,
             journal: Journal::recovered(0),
             after_sync: SyncQueue::default(),
-            commit: 0,
-            applied: 0,
+            commit_index: 0,
+            last_applied: 0,
             machine: Machine::new(options.object),
             configuration: options.initial_members.clone(),
             configuration_index: 0,
@@ -127,10 +127,10 @@ impl Actor for Raft {
             is_member: true,
             role: Role::Follower,
             leader: None,
-            hears_leader: false,
+            has_recent_leader_contact: false,
             incoming_snapshot: None,
             waiting_requests: VecDeque::new(),
-            awaiting_reply: BTreeMap::new(),
+            unanswered_operations: BTreeMap::new(),
             unconfirmed_transfer: None,
         }
     }
@@ -166,7 +166,7 @@ impl Actor for Raft {
         }
         if let Some(snapshot) = &self.snapshot {
             self.machine = snapshot.machine.clone();
-            (self.commit, self.applied) = (snapshot.last.index, snapshot.last.index);
+            (self.commit_index, self.last_applied) = (snapshot.last.index, snapshot.last.index);
         }
         self.adopt_configuration(ctx);
         if self.is_member {
@@ -176,7 +176,7 @@ impl Actor for Raft {
         // A leader's lease may depend on a response that this server sent before the crash. Refuse votes until any such lease has
         // expired.
         if ctx.options().read_mode == ReadMode::Lease {
-            self.hears_leader = true;
+            self.has_recent_leader_contact = true;
             ctx.set_timer(Timer::Silence, ctx.options().election_min);
         }
         self.restart_election_timer(ctx);
@@ -204,7 +204,7 @@ impl Actor for Raft {
     fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
         match timer {
             Timer::Election => self.handle_election_timeout(ctx),
-            Timer::Silence => self.hears_leader = false,
+            Timer::Silence => self.has_recent_leader_contact = false,
             Timer::Heartbeat => self.send_heartbeats(ctx),
             Timer::Quorum => self.check_leadership(ctx),
             Timer::Transfer => self.abort_transfer(ctx),
@@ -272,7 +272,7 @@ impl Raft {
             AfterSync::Send(to, message) => ctx.send(to, message),
             AfterSync::Vote(term, candidate) => self.send_vote(ctx, term, candidate),
             AfterSync::RequestVotes { term, is_transfer } => self.request_votes(ctx, term, is_transfer),
-            AfterSync::LogStored(term, index) => self.handle_log_stored(ctx, term, index),
+            AfterSync::LogDurable(term, index) => self.handle_log_durable(ctx, term, index),
         }
     }
 
@@ -309,23 +309,23 @@ impl Raft {
             ctx.cancel_timer(Timer::Heartbeat);
             ctx.cancel_timer(Timer::Quorum);
             ctx.cancel_timer(Timer::Transfer);
-            self.hears_leader = false;
+            self.has_recent_leader_contact = false;
             self.unconfirmed_transfer = leader.transfer.as_ref().and_then(|transfer| Some((transfer.operation?, transfer.to)));
             // Queued commands go back to `waiting_requests`, and their clients must not be redirected twice.
             for (operation, _) in &leader.queued_commands {
-                self.awaiting_reply.remove(operation);
+                self.unanswered_operations.remove(operation);
             }
-            self.waiting_requests.extend(leader.into_unserved());
+            self.waiting_requests.extend(leader.into_pending_requests());
             self.restart_election_timer(ctx);
         }
         self.leader = leader;
         if leader.is_some() || !self.is_member {
-            self.redirect_waiting(ctx);
+            self.redirect_waiting_clients(ctx);
         }
     }
 
     /// Redirects waiting clients to the leader, or to a random voter if no leader is known.
-    pub(super) fn redirect_waiting(&mut self, ctx: Ctx<'_, '_>) {
+    pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>) {
         let mut operations: Vec<OpId> = self.waiting_requests.drain(..).map(|(operation, _)| operation).collect();
         if !self.is_member {
             // A non-member will never learn the outcome of its transfer, so redirect the operator too. Clients whose commands are
@@ -349,13 +349,13 @@ impl Raft {
     pub(super) fn handle_leader_contact(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
         self.answer_transfer_request(ctx, leader);
         self.become_follower(ctx, Some(leader));
-        self.hears_leader = true;
+        self.has_recent_leader_contact = true;
         ctx.set_timer(Timer::Silence, ctx.options().election_min);
         self.restart_election_timer(ctx);
     }
 
     /// Called on becoming leader. Handles the requests that were waiting for a leader.
-    pub(super) fn serve_waiting(&mut self, ctx: Ctx<'_, '_>) {
+    pub(super) fn serve_waiting_requests(&mut self, ctx: Ctx<'_, '_>) {
         for (operation, request) in std::mem::take(&mut self.waiting_requests) {
             self.handle_client_request(ctx, operation, request);
         }
@@ -385,7 +385,8 @@ impl Raft {
         };
         let names = |servers: &BTreeSet<Server>| servers.iter().map(Server::to_string).collect::<Vec<_>>().join(" ");
         let mut description = serde_json::json!({
-            "role": role, "term": self.term, "last": self.log.last_index(), "committed": self.commit, "snapshot": self.log.base().index,
+            "role": role, "term": self.term, "last": self.log.last_index(), "committed": self.commit_index,
+            "snapshot": self.log.base().index,
             "voters": names(&self.configuration.voters), "outgoing": names(&self.configuration.outgoing),
         });
         if let Role::Leader(leader) = &self.role {

@@ -12,12 +12,12 @@ use quorate_engine::{NodeId, SharedContent, Wire};
 impl Raft {
     /// Takes a snapshot if enough entries were applied since the last one.
     pub(super) fn take_snapshot_if_due(&mut self, ctx: Ctx<'_, '_>) {
-        if !ctx.options().snapshots || self.applied - self.log.base().index < ctx.options().snapshot_every {
+        if !ctx.options().snapshots || self.last_applied - self.log.base().index < ctx.options().snapshot_every {
             return;
         }
-        let Some(term) = self.log.term(self.applied) else { return };
-        let last = Position { term, index: self.applied };
-        let (configured, configuration) = self.configuration_at(ctx.options(), self.applied);
+        let Some(term) = self.log.term(self.last_applied) else { return };
+        let last = Position { term, index: self.last_applied };
+        let (configured, configuration) = self.configuration_at(ctx.options(), self.last_applied);
         let snapshot = SharedContent::new(Snapshot { last, configuration, configured, machine: self.machine.clone() });
         ctx.fact(Fact::Snapshot { last: last.index, digest: self.machine.digest() });
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
@@ -69,7 +69,7 @@ impl Raft {
         self.handle_leader_contact(ctx, from);
         let total_bytes = snapshot.wire_len();
         let received = match self.incoming_snapshot {
-            _ if last <= self.commit => total_bytes,
+            _ if last <= self.commit_index => total_bytes,
             Some((incoming, bytes)) if incoming == last => bytes,
             _ => 0,
         };
@@ -93,7 +93,7 @@ impl Raft {
         let old_machine = std::mem::replace(&mut self.machine, snapshot.machine.clone());
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
         self.replace_log_prefix(snapshot);
-        (self.commit, self.applied) = (last, last);
+        (self.commit_index, self.last_applied) = (last, last);
         ctx.fact(Fact::Installed { last: self.log.base(), digest: self.machine.digest(), keeps_suffix });
         self.machine.report_replaced(ctx, &old_machine);
         self.adopt_configuration(ctx);
@@ -101,7 +101,7 @@ impl Raft {
             self.machine.report_held(ctx);
             ctx.publish(self.machine.digest());
         }
-        for operation in self.awaiting_reply.clone().into_keys() {
+        for operation in self.unanswered_operations.clone().into_keys() {
             self.answer_if_applied(ctx, operation);
         }
         self.redirect_lost_commands(ctx);

@@ -48,16 +48,16 @@ impl Raft {
         // A removed leader will not hear from its successor, so it first commits and answers its own commands. It does not wait
         // for entries of earlier terms, which it may be unable to commit.
         let is_own_command = |entry: &Entry| entry.term == self.term && entry.operation().is_some();
-        if !self.is_member && self.log.iter().any(|(index, entry)| index > self.commit && is_own_command(entry)) {
+        if !self.is_member && self.log.iter().any(|(index, entry)| index > self.commit_index && is_own_command(entry)) {
             return;
         }
         if !transfer.is_timeout_sent && target.match_index == self.log.last_index() {
             transfer.is_timeout_sent = true;
             leader.is_lease_void = true;
-            let (to, is_voter) = (transfer.to, transfer.operation.is_some());
+            let (to, is_operator_request) = (transfer.to, transfer.operation.is_some());
             ctx.fact(Fact::HandsOver(to));
             ctx.send(to, Message::TimeoutNow { term: self.term });
-            if !is_voter {
+            if !is_operator_request {
                 // The next leader will not contact a non-member, so a removed server assumes that the target wins.
                 self.become_follower(ctx, Some(to).filter(|_| !self.is_member));
             }

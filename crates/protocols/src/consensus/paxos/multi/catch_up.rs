@@ -9,7 +9,7 @@ use quorate_engine::{NodeId, SharedContent};
 impl MultiPaxos {
     /// Asks `peer` for the values after the chosen prefix, if a client is waiting for the outcome of a command.
     pub(super) fn request_catch_up(&self, ctx: Ctx<'_, '_>, peer: NodeId) {
-        if !self.awaiting_reply.is_empty() {
+        if !self.unanswered_operations.is_empty() {
             ctx.send(peer, Message::CatchUp(self.chosen_upto + 1));
         }
     }

@@ -28,7 +28,7 @@ impl MultiPaxos {
             has_majority: false,
         });
         self.journal.append(ctx, Record::Attempted(ballot.round));
-        self.when_durable(ctx, AfterSync::Campaign(ballot));
+        self.when_durable(ctx, AfterSync::SendPrepare(ballot));
     }
 
     /// Phase 1a: requests promises for all slots after the chosen prefix (§3).
@@ -44,7 +44,7 @@ impl MultiPaxos {
     pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, first_slot: Slot) {
         self.highest_round = self.highest_round.max(ballot.round);
         // While the leader is alive, withhold the promise and tell the candidate who leads.
-        if ctx.options().check_quorum && self.hears_leader && self.leader != Some(from) {
+        if ctx.options().check_quorum && self.has_recent_leader_contact && self.leader != Some(from) {
             if let Some(leader) = self.leader {
                 ctx.send(from, Message::Keeps(leader));
             }
@@ -60,12 +60,12 @@ impl MultiPaxos {
         }
         if ballot > previous_promise {
             self.become_follower(ctx, None);
-            self.record(ctx, Record::Promised(ballot));
+            self.log_acceptor_state(ctx, Record::Promised(ballot));
         }
         self.restart_election_timer(ctx);
-        let now = self.expiry_clock(ctx);
+        let now = self.clock_for_state_ttl(ctx);
         let accepted = self.acceptor.accepted_in(first_slot.., now).collect();
-        self.when_durable(ctx, AfterSync::Promise(from, ballot, accepted));
+        self.when_durable(ctx, AfterSync::SendPromise(from, ballot, accepted));
     }
 
     pub(super) fn handle_promise(
@@ -92,13 +92,13 @@ impl MultiPaxos {
             return self.become_follower(ctx, None);
         }
         candidate.has_majority = true;
-        self.record(ctx, Record::Promised(ballot));
-        self.when_durable(ctx, AfterSync::Lead(ballot));
+        self.log_acceptor_state(ctx, Record::Promised(ballot));
+        self.when_durable(ctx, AfterSync::BecomeLeader(ballot));
     }
 
     /// Takes over as leader. Re-proposes every value that may have been chosen, and fills gaps with no-ops (§3).
     pub(super) fn become_leader(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot) {
-        let now = self.expiry_clock(ctx);
+        let now = self.clock_for_state_ttl(ctx);
         let own_proposals = self.acceptor.accepted_in(self.chosen_upto + 1.., now).collect();
         let Some(candidate) = self.candidate_in(ballot).filter(|candidate| candidate.has_majority) else { return };
         candidate.merge(own_proposals);
@@ -108,7 +108,7 @@ impl MultiPaxos {
         let last_slot = recovered.last_key_value().map_or(self.chosen_upto, |(slot, _)| (*slot).max(self.chosen_upto));
         self.role = Role::Leader(Box::new(Leader::new(ballot, ctx.others().iter(), self.chosen_upto, last_slot)));
         self.leader = Some(self.me);
-        self.hears_leader = true;
+        self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::Silence);
         ctx.set_timer(Timer::Quorum, ctx.options().election_max);
@@ -119,12 +119,12 @@ impl MultiPaxos {
             self.propose(ctx, batch.to_vec());
         }
         self.send_heartbeats(ctx);
-        self.serve_waiting(ctx);
+        self.serve_waiting_requests(ctx);
     }
 
     /// Steps down, because an acceptor has promised a higher ballot. With `check_quorum`, a leader immediately starts a new
     /// ballot, because its followers would refuse any other candidate.
-    pub(super) fn handle_refuse(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot, promised: Ballot) {
+    pub(super) fn handle_ballot_refused(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot, promised: Ballot) {
         self.highest_round = self.highest_round.max(promised.round);
         if self.leader_in(ballot).is_some() {
             self.become_follower(ctx, None);
@@ -138,11 +138,11 @@ impl MultiPaxos {
 
     /// Handles `Keeps`: another server still hears from a leader that this server cannot hear. Redirects waiting clients to that
     /// leader, but keeps campaigning, because a majority may be unable to hear the leader too.
-    pub(super) fn handle_keeps(&mut self, ctx: Ctx<'_, '_>, from: NodeId, leader: NodeId) {
+    pub(super) fn handle_leader_hint(&mut self, ctx: Ctx<'_, '_>, from: NodeId, leader: NodeId) {
         self.request_catch_up(ctx, from);
         if self.leader.is_none() && leader != self.me {
             self.leader = Some(leader);
-            self.redirect_waiting(ctx, leader);
+            self.redirect_waiting_clients(ctx, leader);
         }
     }
 

@@ -16,14 +16,14 @@ pub(super) struct Leader {
     /// Every value chosen before this leader's election is in a slot up to and including this one.
     pub(super) inherited_upto: Slot,
     /// Proposals in flight: (value, acceptors that have accepted it) by slot.
-    pub(super) open_proposals: BTreeMap<Slot, (Value, BTreeSet<NodeId>)>,
+    pub(super) in_flight_proposals: BTreeMap<Slot, (Value, BTreeSet<NodeId>)>,
     /// The leader's own acceptances are durable up to this slot. A majority of the followers can choose later slots without the
     /// leader.
     pub(super) durable_upto: Slot,
     pub(super) disk: DiskWatch,
     /// The last slot of each batch in flight. The length is limited by the `pipeline` option.
-    pub(super) open_batches: VecDeque<Slot>,
-    /// The last slot proposed before the previous heartbeat. The next heartbeat retransmits open proposals up to this slot.
+    pub(super) in_flight_batches: VecDeque<Slot>,
+    /// The last slot proposed before the previous heartbeat. The next heartbeat retransmits in-flight proposals up to this slot.
     pub(super) resend_upto: Slot,
     pub(super) followers: BTreeMap<NodeId, Progress>,
     /// Servers heard from since the last quorum check.
@@ -61,16 +61,16 @@ impl Leader {
     }
 
     /// The queued commands and pending reads, which must be requeued when the leader steps down.
-    pub(super) fn into_unserved(self) -> impl Iterator<Item = (OpId, Request)> {
+    pub(super) fn into_pending_requests(self) -> impl Iterator<Item = (OpId, Request)> {
         self.queued_commands.into_iter().chain(self.reads.into_pending())
     }
 
     /// Drops the proposals up to `chosen_upto`, whose outcome is now known.
     pub(super) fn drop_chosen(&mut self, chosen_upto: Slot) {
-        self.open_proposals = self.open_proposals.split_off(&(chosen_upto + 1));
+        self.in_flight_proposals = self.in_flight_proposals.split_off(&(chosen_upto + 1));
         self.next_slot = self.next_slot.max(chosen_upto + 1);
-        while self.open_batches.front().is_some_and(|last| *last <= chosen_upto) {
-            self.open_batches.pop_front();
+        while self.in_flight_batches.front().is_some_and(|last| *last <= chosen_upto) {
+            self.in_flight_batches.pop_front();
         }
     }
 
@@ -84,7 +84,8 @@ impl Leader {
     /// The overdue slots that `server` has not accepted, as inclusive (first, last) ranges.
     pub(super) fn unaccepted_ranges(&self, server: NodeId) -> Vec<(Slot, Slot)> {
         let mut ranges: Vec<(Slot, Slot)> = Vec::new();
-        for (slot, _) in self.open_proposals.range(..=self.resend_upto).filter(|(_, (_, acceptors))| !acceptors.contains(&server))
+        for (slot, _) in
+            self.in_flight_proposals.range(..=self.resend_upto).filter(|(_, (_, acceptors))| !acceptors.contains(&server))
         {
             match ranges.last_mut() {
                 Some((_, last)) if *last + 1 == *slot => *last = *slot,
@@ -102,10 +103,10 @@ mod tests {
     fn leader() -> Leader {
         let mut leader = Leader::new(Ballot { round: 1, proposer: 0 }, (1..5).map(NodeId), 10, 10);
         for slot in 11..=16 {
-            leader.open_proposals.insert(slot, (Value::Noop, BTreeSet::new()));
+            leader.in_flight_proposals.insert(slot, (Value::Noop, BTreeSet::new()));
         }
         (leader.next_slot, leader.resend_upto) = (17, 15);
-        leader.open_batches = VecDeque::from([12, 14, 16]);
+        leader.in_flight_batches = VecDeque::from([12, 14, 16]);
         leader
     }
 
@@ -113,15 +114,15 @@ mod tests {
     fn overdue_proposals_are_sent_again_in_ranges() {
         let mut leader = leader();
         for slot in [11, 13] {
-            leader.open_proposals.get_mut(&slot).expect("it is open").1.insert(NodeId(3));
+            leader.in_flight_proposals.get_mut(&slot).expect("it is open").1.insert(NodeId(3));
         }
         assert_eq!(leader.unaccepted_ranges(NodeId(3)), [(12, 12), (14, 15)]);
         assert_eq!(leader.unaccepted_ranges(NodeId(1)), [(11, 15)]);
         leader.drop_chosen(14);
         assert_eq!(leader.unaccepted_ranges(NodeId(3)), [(15, 15)]);
-        assert_eq!((leader.open_batches.len(), leader.next_slot), (1, 17));
+        assert_eq!((leader.in_flight_batches.len(), leader.next_slot), (1, 17));
         leader.drop_chosen(20);
-        assert_eq!((leader.open_batches.len(), leader.open_proposals.len(), leader.next_slot), (0, 0, 21));
+        assert_eq!((leader.in_flight_batches.len(), leader.in_flight_proposals.len(), leader.next_slot), (0, 0, 21));
     }
 
     #[test]

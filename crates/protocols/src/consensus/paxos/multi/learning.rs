@@ -14,7 +14,7 @@ use quorate_engine::{NodeId, SharedContent};
 impl MultiPaxos {
     /// Handles a heartbeat: learns chosen values, and confirms to the leader that this server follows it.
     pub(super) fn handle_heartbeat(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, round: u64, commit: Slot) {
-        if !self.accept_leader(ctx, from, ballot) {
+        if !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
         self.learn_upto(ctx, ballot, commit);
@@ -26,9 +26,9 @@ impl MultiPaxos {
         // with lower ballots are rejected.
         if ballot > self.acceptor.promised_ballot() {
             self.acceptor.prepare(ballot);
-            self.record(ctx, Record::Promised(ballot));
+            self.log_acceptor_state(ctx, Record::Promised(ballot));
         }
-        self.when_durable(ctx, AfterSync::Confirm(from, ballot, response));
+        self.when_durable(ctx, AfterSync::GrantLease(from, ballot, response));
     }
 
     /// Applies values up to `upto`, the commit index of `ballot`'s leader. Stops at a value accepted in another ballot, which may
@@ -81,7 +81,7 @@ impl MultiPaxos {
         if let Role::Leader(leader) = &mut self.role {
             leader.pending_operations.remove(&command.operation);
         }
-        if self.awaiting_reply.remove(&command.operation)
+        if self.unanswered_operations.remove(&command.operation)
             && let Some(answer) = self.machine.answer(command.operation)
         {
             ctx.reply(command.operation, answer.clone());
@@ -89,7 +89,7 @@ impl MultiPaxos {
     }
 
     /// Handles a follower's reply to a heartbeat, to chosen values or to a snapshot.
-    pub(super) fn handle_heard(
+    pub(super) fn handle_follower_progress(
         &mut self,
         ctx: Ctx<'_, '_>,
         from: NodeId,
@@ -134,7 +134,7 @@ impl MultiPaxos {
     /// Handles catch-up values from the leader. They are chosen, so they overwrite any accepted proposals.
     pub(super) fn handle_chosen(&mut self, ctx: Ctx<'_, '_>, from: NodeId, batch: Batch) {
         let Batch { ballot, first, values, commit } = batch;
-        if first > self.chosen_upto + 1 || !self.accept_leader(ctx, from, ballot) {
+        if first > self.chosen_upto + 1 || !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
         self.learn_chosen(ctx, (first..).zip(values.iter().map(|value| Proposal { ballot, value: value.clone() })));
@@ -146,7 +146,7 @@ impl MultiPaxos {
         let mut last_stored = self.chosen_upto;
         for (slot, proposal) in chosen {
             if slot == last_stored + 1 {
-                self.acceptor.store_chosen(slot, proposal.clone());
+                self.acceptor.force_accept(slot, proposal.clone());
                 self.journal.append(ctx, Record::Chosen(slot, proposal));
                 last_stored = slot;
             }
@@ -174,7 +174,7 @@ impl MultiPaxos {
     ) {
         if snapshot.last > self.chosen_upto {
             self.restore_snapshot(ctx, snapshot);
-            self.continue_after_learning(ctx);
+            self.handle_commit_advanced(ctx);
         }
         ctx.send(from, Message::Heard { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: true });
     }
@@ -201,9 +201,9 @@ impl MultiPaxos {
     /// Answers the clients whose commands are included in an installed snapshot.
     fn answer_clients_from_snapshot(&mut self, ctx: Ctx<'_, '_>) {
         let answered: Vec<_> =
-            self.awaiting_reply.iter().copied().filter(|operation| self.machine.answer(*operation).is_some()).collect();
+            self.unanswered_operations.iter().copied().filter(|operation| self.machine.answer(*operation).is_some()).collect();
         for operation in answered {
-            self.awaiting_reply.remove(&operation);
+            self.unanswered_operations.remove(&operation);
             if let Role::Leader(leader) = &mut self.role {
                 leader.pending_operations.remove(&operation);
             }

@@ -7,7 +7,7 @@
 //! | phase 1 for all instances at once (§3) | `election`; an acceptor has one promise for all slots |
 //! | "no-op" command for a gap (§3) | [`message::Value::Noop`] |
 //! | phase 2 for each command (§3) | `proposing` |
-//! | master lease ("Paxos made live", §5.2) | `hears_leader`, the options `reads` and `check-quorum` |
+//! | master lease ("Paxos made live", §5.2) | `has_recent_leader_contact`, the options `reads` and `check-quorum` |
 //! | snapshots, catch-up ("Paxos made live", §5.5) | `learning` |
 //! | decision ("Paxos made moderately complex") | the leader's `commit` index, part of each of its messages |
 //!

@@ -1,5 +1,5 @@
-//! Phase 2 ("Paxos made simple", §3). The leader proposes commands in pipelined batches, and retransmits open proposals with its
-//! heartbeats. This module also serves reads.
+//! Phase 2 ("Paxos made simple", §3). The leader proposes commands in pipelined batches, and retransmits unanswered proposals
+//! with its heartbeats. This module also serves reads.
 
 use super::leader::Leader;
 use super::message::{Batch, Message, Slot, Timer, Value};
@@ -24,7 +24,7 @@ impl MultiPaxos {
             leader.reads.push(operation, request);
             return self.answer_reads(ctx);
         }
-        self.awaiting_reply.insert(operation);
+        self.unanswered_operations.insert(operation);
         if leader.pending_operations.insert(operation) {
             let command = Command { operation, request };
             ctx.fact(Fact::Step(Step::Requested(command.wire_digest())));
@@ -39,7 +39,7 @@ impl MultiPaxos {
         let options = ctx.options();
         loop {
             let Role::Leader(leader) = &mut self.role else { return };
-            if leader.queued_commands.is_empty() || leader.open_batches.len() >= options.pipeline_max {
+            if leader.queued_commands.is_empty() || leader.in_flight_batches.len() >= options.pipeline_max {
                 return;
             }
             let batch_size = leader.queued_commands.len().min(options.batch_max);
@@ -60,10 +60,10 @@ impl MultiPaxos {
         for value in &values {
             ctx.fact(Fact::Step(Step::Proposed { instance: leader.next_slot, ballot, value: value.digest() }));
             leader.pending_operations.extend(value.operation());
-            leader.open_proposals.insert(leader.next_slot, (value.clone(), BTreeSet::new()));
+            leader.in_flight_proposals.insert(leader.next_slot, (value.clone(), BTreeSet::new()));
             leader.next_slot += 1;
         }
-        leader.open_batches.push_back(leader.next_slot - 1);
+        leader.in_flight_batches.push_back(leader.next_slot - 1);
         let batch = Batch { ballot, first, values: SharedContent::new(values), commit: self.chosen_upto };
         ctx.broadcast(Message::Accept { batch: batch.clone(), again: false });
         self.handle_accept(ctx, self.me, batch);
@@ -77,21 +77,21 @@ impl MultiPaxos {
         if from == me {
             leader.durable_upto = leader.durable_upto.max(first + Slot::from(count) - 1);
         }
-        for (_, (_, acceptors)) in leader.open_proposals.range_mut(first..first + Slot::from(count)) {
+        for (_, (_, acceptors)) in leader.in_flight_proposals.range_mut(first..first + Slot::from(count)) {
             acceptors.insert(from);
         }
-        let open_proposals = &leader.open_proposals;
+        let in_flight_proposals = &leader.in_flight_proposals;
         let is_chosen =
-            |slot: &Slot| open_proposals.get(slot).is_some_and(|(_, acceptors)| is_majority(acceptors.len(), ctx.nodes()));
+            |slot: &Slot| in_flight_proposals.get(slot).is_some_and(|(_, acceptors)| is_majority(acceptors.len(), ctx.nodes()));
         if let Some(last) = (chosen_upto + 1..).take_while(is_chosen).last() {
             self.apply_while(ctx, |slot, _| slot <= last);
             self.record_chosen_upto(ctx);
-            self.continue_after_learning(ctx);
+            self.handle_commit_advanced(ctx);
         }
     }
 
     /// Called when the commit index advances: drops the decided proposals, proposes queued commands, and answers reads.
-    pub(super) fn continue_after_learning(&mut self, ctx: Ctx<'_, '_>) {
+    pub(super) fn handle_commit_advanced(&mut self, ctx: Ctx<'_, '_>) {
         let chosen_upto = self.chosen_upto;
         if let Role::Leader(leader) = &mut self.role {
             leader.drop_chosen(chosen_upto);
@@ -100,8 +100,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Sends a heartbeat round. Also retransmits each proposal that has been open since the previous heartbeat to the followers
-    /// that have not accepted it.
+    /// Sends a heartbeat round. Also retransmits each proposal that has been in flight since the previous heartbeat to the
+    /// followers that have not accepted it.
     pub(super) fn send_heartbeats(&mut self, ctx: Ctx<'_, '_>) {
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
         self.send_heartbeat_round(ctx);
@@ -113,7 +113,7 @@ impl MultiPaxos {
         for follower in followers {
             for (first, last) in leader.unaccepted_ranges(follower) {
                 let last = last.min(first + ctx.options().batch_max as Slot - 1);
-                let values = leader.open_proposals.range(first..=last).map(|(_, (value, _))| value.clone()).collect();
+                let values = leader.in_flight_proposals.range(first..=last).map(|(_, (value, _))| value.clone()).collect();
                 let batch = Batch { ballot: leader.ballot, first, values: SharedContent::new(values), commit: self.chosen_upto };
                 ctx.send(follower, Message::Accept { batch, again: true });
             }

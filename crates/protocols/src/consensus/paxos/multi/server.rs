@@ -38,11 +38,11 @@ pub struct MultiPaxos {
     pub(super) leader: Option<NodeId>,
     /// Whether a leader has been heard within the minimum election timeout. With `check_quorum`, the acceptor then refuses other
     /// candidates.
-    pub(super) hears_leader: bool,
+    pub(super) has_recent_leader_contact: bool,
     /// Requests queued until a leader is known.
     waiting_requests: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied.
-    pub(super) awaiting_reply: BTreeSet<OpId>,
+    pub(super) unanswered_operations: BTreeSet<OpId>,
     /// Set if the disk has ever lost durable records. The server then withdraws, because it may have forgotten promises.
     has_lost_disk: bool,
 }
@@ -70,15 +70,15 @@ pub(super) struct Candidate {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
     /// Send `Prepare`, once the ballot is durable and so cannot be reused.
-    Campaign(Ballot),
+    SendPrepare(Ballot),
     /// Become leader, once the local promise that completes the majority is durable.
-    Lead(Ballot),
+    BecomeLeader(Ballot),
     /// Send a promise to a candidate.
-    Promise(NodeId, Ballot, Vec<(Slot, Proposal<Value>)>),
+    SendPromise(NodeId, Ballot, Vec<(Slot, Proposal<Value>)>),
     /// Reply to a heartbeat, once the promise to its leader is durable.
-    Confirm(NodeId, Ballot, Message),
+    GrantLease(NodeId, Ballot, Message),
     /// Send the leader `Accepted` for the slots starting at this one. The digests of the values are for the monitor.
-    Accepted(NodeId, Ballot, Slot, Vec<Digest>),
+    SendAccepted(NodeId, Ballot, Slot, Vec<Digest>),
 }
 
 impl Actor for MultiPaxos {
@@ -116,9 +116,9 @@ impl Actor for MultiPaxos {
             after_sync: SyncQueue::default(),
             role: Role::Follower,
             leader: None,
-            hears_leader: false,
+            has_recent_leader_contact: false,
             waiting_requests: VecDeque::new(),
-            awaiting_reply: BTreeSet::new(),
+            unanswered_operations: BTreeSet::new(),
             has_lost_disk: false,
         }
     }
@@ -140,7 +140,7 @@ impl Actor for MultiPaxos {
                 Record::Accepted(slot, proposal) => {
                     self.acceptor.accept(*slot, proposal.clone(), 0, ctx.options().mistake);
                 }
-                Record::Chosen(slot, proposal) => self.acceptor.store_chosen(*slot, proposal.clone()),
+                Record::Chosen(slot, proposal) => self.acceptor.force_accept(*slot, proposal.clone()),
                 Record::ChosenUpto(slot) => chosen_upto = chosen_upto.max(*slot),
                 Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
                 Record::DiskLost => unreachable!("this server takes no part"),
@@ -155,7 +155,7 @@ impl Actor for MultiPaxos {
         ctx.publish(self.machine.digest());
         // Before the crash, this server may have granted a lease. Refuse other candidates until any such lease has expired.
         if ctx.options().reads == ReadMode::Lease {
-            self.hears_leader = true;
+            self.has_recent_leader_contact = true;
             ctx.set_timer(Timer::Silence, ctx.options().election_min);
         }
         self.restart_election_timer(ctx);
@@ -170,14 +170,14 @@ impl Actor for MultiPaxos {
             Message::Promise(ballot, accepted) => self.handle_promise(ctx, from, ballot, accepted),
             Message::Accept { batch, .. } => self.handle_accept(ctx, from, batch),
             Message::Accepted { ballot, first, count } => self.handle_accepted(ctx, from, ballot, first, count),
-            Message::Refuse { ballot, promised } => self.handle_refuse(ctx, ballot, promised),
+            Message::Refuse { ballot, promised } => self.handle_ballot_refused(ctx, ballot, promised),
             Message::Heartbeat { ballot, round, commit } => self.handle_heartbeat(ctx, from, ballot, round, commit),
             Message::Heard { ballot, round, chosen_upto, is_behind } => {
-                self.handle_heard(ctx, from, ballot, round, chosen_upto, is_behind)
+                self.handle_follower_progress(ctx, from, ballot, round, chosen_upto, is_behind)
             }
             Message::Chosen(batch) => self.handle_chosen(ctx, from, batch),
             Message::InstallSnapshot(ballot, snapshot) => self.handle_install_snapshot(ctx, from, ballot, snapshot),
-            Message::Keeps(leader) => self.handle_keeps(ctx, from, leader),
+            Message::Keeps(leader) => self.handle_leader_hint(ctx, from, leader),
             Message::CatchUp(first) => self.handle_catch_up(ctx, from, first),
             Message::CaughtUp { snapshot, chosen } => self.handle_caught_up(ctx, from, snapshot, chosen),
         }
@@ -186,7 +186,7 @@ impl Actor for MultiPaxos {
     fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
         match timer {
             Timer::Election => self.start_election(ctx),
-            Timer::Silence => self.hears_leader = false,
+            Timer::Silence => self.has_recent_leader_contact = false,
             Timer::Heartbeat => self.send_heartbeats(ctx),
             Timer::Quorum => self.check_leadership(ctx),
         }
@@ -234,30 +234,30 @@ impl MultiPaxos {
     /// Phase 2b: accepts a batch of proposals or refuses it.
     pub(super) fn handle_accept(&mut self, ctx: Ctx<'_, '_>, from: NodeId, batch: Batch) {
         let Batch { ballot, first, values, commit } = batch;
-        if !self.accept_leader(ctx, from, ballot) {
+        if !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
         let snapshot_end = self.snapshot_end();
         if first <= snapshot_end {
             return self.send_snapshot(ctx, from, ballot);
         }
-        let accepted_at = self.expiry_clock(ctx).unwrap_or(0);
+        let accepted_at = self.clock_for_state_ttl(ctx).unwrap_or(0);
         for (value, slot) in values.iter().zip(first..) {
             let proposal = Proposal { ballot, value: value.clone() };
             let is_new = self.acceptor.accepted_proposal(slot) != Some(&proposal);
             self.acceptor.accept(slot, proposal.clone(), accepted_at, ctx.options().mistake);
             if is_new {
-                self.record(ctx, Record::Accepted(slot, proposal));
+                self.log_acceptor_state(ctx, Record::Accepted(slot, proposal));
             }
         }
         let digests = values.iter().map(Value::digest).collect();
         self.learn_upto(ctx, ballot, commit);
-        self.when_durable(ctx, AfterSync::Accepted(from, ballot, first, digests));
+        self.when_durable(ctx, AfterSync::SendAccepted(from, ballot, first, digests));
     }
 
     /// Follows `from` as the leader of `ballot` and returns `true`. If a higher ballot has been promised, sends `Refuse` and
     /// returns `false`.
-    pub(super) fn accept_leader(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot) -> bool {
+    pub(super) fn try_follow_leader(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot) -> bool {
         self.highest_round = self.highest_round.max(ballot.round);
         let promised = self.acceptor.promised_ballot();
         if ballot < promised {
@@ -266,7 +266,7 @@ impl MultiPaxos {
         }
         if from != self.me {
             self.become_follower(ctx, Some(from));
-            self.hears_leader = true;
+            self.has_recent_leader_contact = true;
             ctx.set_timer(Timer::Silence, ctx.options().election_min);
             self.restart_election_timer(ctx);
         }
@@ -274,14 +274,14 @@ impl MultiPaxos {
     }
 
     /// Logs a change of acceptor state, which must be durable before the acceptor replies.
-    pub(super) fn record(&mut self, ctx: Ctx<'_, '_>, record: Record) {
+    pub(super) fn log_acceptor_state(&mut self, ctx: Ctx<'_, '_>, record: Record) {
         if ctx.options().mistake != Some(Mistake::AcceptorAmnesia) {
             self.journal.append(ctx, record);
         }
     }
 
     /// The wall-clock time with the planted mistake [`Mistake::StateTtl`], and otherwise `None`.
-    pub(super) fn expiry_clock(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
+    pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall())
     }
 
@@ -296,17 +296,17 @@ impl MultiPaxos {
 
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
         match action {
-            AfterSync::Campaign(ballot) => self.send_prepare(ctx, ballot),
-            AfterSync::Lead(ballot) => self.become_leader(ctx, ballot),
-            AfterSync::Promise(to, ballot, accepted) => {
+            AfterSync::SendPrepare(ballot) => self.send_prepare(ctx, ballot),
+            AfterSync::BecomeLeader(ballot) => self.become_leader(ctx, ballot),
+            AfterSync::SendPromise(to, ballot, accepted) => {
                 ctx.fact(Fact::Step(Step::Promised { scope: 0, ballot }));
                 ctx.send(to, Message::Promise(ballot, accepted));
             }
-            AfterSync::Confirm(to, ballot, answer) => {
+            AfterSync::GrantLease(to, ballot, answer) => {
                 ctx.fact(Fact::Step(Step::Promised { scope: 0, ballot }));
                 ctx.send(to, answer);
             }
-            AfterSync::Accepted(to, ballot, first, digests) => {
+            AfterSync::SendAccepted(to, ballot, first, digests) => {
                 for (value, instance) in digests.iter().zip(first..) {
                     ctx.fact(Fact::Step(Step::Accepted { scope: 0, instance, ballot, value: *value }));
                 }
@@ -326,18 +326,18 @@ impl MultiPaxos {
             ctx.fact(Fact::Deposed(leader.ballot));
             ctx.cancel_timer(Timer::Heartbeat);
             ctx.cancel_timer(Timer::Quorum);
-            self.hears_leader = false;
-            self.waiting_requests.extend(leader.into_unserved());
+            self.has_recent_leader_contact = false;
+            self.waiting_requests.extend(leader.into_pending_requests());
             self.restart_election_timer(ctx);
         }
         self.leader = leader;
         if let Some(leader) = leader {
-            self.redirect_waiting(ctx, leader);
+            self.redirect_waiting_clients(ctx, leader);
         }
     }
 
     /// Redirects the clients that wait for a leader.
-    pub(super) fn redirect_waiting(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
+    pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
         for (operation, _) in self.waiting_requests.drain(..) {
             ctx.redirect(operation, leader);
         }
@@ -349,7 +349,7 @@ impl MultiPaxos {
     }
 
     /// Serves the requests that were queued before this server became leader.
-    pub(super) fn serve_waiting(&mut self, ctx: Ctx<'_, '_>) {
+    pub(super) fn serve_waiting_requests(&mut self, ctx: Ctx<'_, '_>) {
         for (operation, request) in std::mem::take(&mut self.waiting_requests) {
             self.handle_client_request(ctx, operation, request);
         }

@@ -19,14 +19,14 @@ impl Paxos {
         }
         ctx.fact(Fact::Step(Step::Learned { instance: key.into(), value: Some(command.wire_digest()) }));
         let record_number = self.journal.append(ctx, Record::Chosen(key, command.clone()));
-        self.learning_order.push((record_number, key));
+        self.learned_keys.push((record_number, key));
         self.machine.apply(ctx, &command, NodeId(0));
         self.chosen_values.insert(key, command);
         ctx.publish(self.machine.digest());
         for (operation, request) in self.waiting_clients.remove(&key).into_iter().flatten() {
             self.answer_client(ctx, operation, &request);
         }
-        self.finish_round(ctx, key);
+        self.stop_proposing(ctx, key);
     }
 
     /// Replies to a client. The value for the request's key must already be chosen.
@@ -59,7 +59,7 @@ impl Paxos {
         if !other_nodes.is_empty() {
             let choice = ctx.choose(u64::from(other_nodes.len())) as u32;
             let learner = other_nodes.get(choice);
-            ctx.send(learner, Message::Ask(self.list_positions.get(&learner).copied().unwrap_or(0)));
+            ctx.send(learner, Message::Ask(self.catch_up_cursors.get(&learner).copied().unwrap_or(0)));
         }
         let undecided_acceptors = self
             .acceptors
@@ -74,17 +74,17 @@ impl Paxos {
 
     /// Sends a page of this node's list of learned values, starting at position `first`. Only durable values are included, so
     /// that a crash never shortens the list.
-    pub(super) fn handle_ask(&self, ctx: Ctx<'_, '_>, to: NodeId, first: u64) {
-        let durable_count = self.learning_order.partition_point(|(record_number, _)| *record_number <= self.journal.durable());
+    pub(super) fn handle_catch_up_request(&self, ctx: Ctx<'_, '_>, to: NodeId, first: u64) {
+        let durable_count = self.learned_keys.partition_point(|(record_number, _)| *record_number <= self.journal.durable());
         let start = durable_count.min(first as usize);
-        let keys = self.learning_order[start..durable_count.min(start + VALUES_PER_MESSAGE_MAX)].iter().map(|(_, key)| *key);
+        let keys = self.learned_keys[start..durable_count.min(start + VALUES_PER_MESSAGE_MAX)].iter().map(|(_, key)| *key);
         let chosen = keys.filter_map(|key| self.chosen_values.get(&key).map(|command| (key, command.clone()))).collect();
         ctx.send(to, Message::Learned { first: start as u64, chosen, total: durable_count as u64 });
     }
 
     /// Stores a page of another learner's list, and requests the next page.
     pub(super) fn handle_learned(&mut self, ctx: Ctx<'_, '_>, from: NodeId, first: u64, chosen: Vec<(u32, Command)>, total: u64) {
-        let position = self.list_positions.entry(from).or_insert(0);
+        let position = self.catch_up_cursors.entry(from).or_insert(0);
         if first > *position {
             return;
         }

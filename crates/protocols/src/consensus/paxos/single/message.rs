@@ -60,20 +60,20 @@ pub enum Timer {
     CatchUp,
 }
 
-/// Maximum number of concurrent rounds per proposer. Each round occupies one timer slot.
-pub const ROUNDS_MAX: u8 = 63;
+/// Maximum number of keys for which a node proposes at once. Each proposer occupies one timer slot.
+pub const PROPOSERS_MAX: u8 = 63;
 
 impl quorate_engine::Timer for Timer {
-    type Slots = [TimerSlot; ROUNDS_MAX as usize + 1];
+    type Slots = [TimerSlot; PROPOSERS_MAX as usize + 1];
 
     fn index(self) -> usize {
         match self {
             Timer::Round(round) => round as usize,
-            Timer::CatchUp => ROUNDS_MAX as usize,
+            Timer::CatchUp => PROPOSERS_MAX as usize,
         }
     }
 
     fn from_index(index: usize) -> Timer {
-        if index == ROUNDS_MAX as usize { Timer::CatchUp } else { Timer::Round(index as u8) }
+        if index == PROPOSERS_MAX as usize { Timer::CatchUp } else { Timer::Round(index as u8) }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::message::{Message, Record, Timer};
 use super::options::Options;
-use super::proposer::Round;
+use super::proposer::Proposer;
 use crate::consensus::paxos::acceptor::Acceptor;
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use crate::consensus::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, Step, VALIDITY};
@@ -23,18 +23,18 @@ pub struct Paxos {
     pub(super) me: NodeId,
     /// The acceptor state of each key. Persistent, although the latest changes may not be on disk yet.
     pub(super) acceptors: BTreeMap<u32, Acceptor<(), Command>>,
-    /// The proposer's rounds, by key.
-    pub(super) rounds: BTreeMap<u32, Round>,
+    /// The active proposers, by key.
+    pub(super) proposers: BTreeMap<u32, Proposer>,
     /// Clients that wait for a chosen value, by key.
     pub(super) waiting_clients: BTreeMap<u32, Vec<(OpId, Request)>>,
-    /// Keys queued until a timer slot is free for their round.
+    /// Keys queued until a timer slot is free for their proposer.
     pub(super) waiting_keys: VecDeque<u32>,
     /// The chosen values that this node has learned, by key.
     pub(super) chosen_values: BTreeMap<u32, Command>,
     /// (record number, key) of each learned value, in the order learned. Other learners page through this list.
-    pub(super) learning_order: Vec<(u64, u32)>,
-    /// How far this node has read each other learner's `learning_order`.
-    pub(super) list_positions: BTreeMap<NodeId, u64>,
+    pub(super) learned_keys: Vec<(u64, u32)>,
+    /// How far this node has read each other learner's `learned_keys`.
+    pub(super) catch_up_cursors: BTreeMap<NodeId, u64>,
     /// Keys that had an accepted value but no known chosen value at the last `catch_up`.
     pub(super) undecided_keys: BTreeSet<u32>,
     /// The registers, which hold the chosen values.
@@ -50,11 +50,11 @@ pub struct Paxos {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
     /// Send `Prepare` to the other acceptors, once the local acceptor's promise is durable.
-    Prepare(u32, Ballot),
+    SendPrepare(u32, Ballot),
     /// Send the proposer a promise, with the highest accepted proposal.
-    Promise(NodeId, u32, Ballot, Option<Proposal<Command>>),
+    SendPromise(NodeId, u32, Ballot, Option<Proposal<Command>>),
     /// Send the proposer an acceptance. The `u64` is the value's digest, for the monitor.
-    Accepted(NodeId, u32, Ballot, u64),
+    SendAccepted(NodeId, u32, Ballot, u64),
 }
 
 /// Events that a node reports for checks, triggers and traces.
@@ -94,7 +94,7 @@ impl Actor for Paxos {
     type Monitor = ConsensusMonitor;
 
     fn summary(&self) -> StateSummary {
-        let is_proposing = !self.rounds.is_empty();
+        let is_proposing = !self.proposers.is_empty();
         StateSummary {
             role: if is_proposing { "proposer" } else { "" },
             is_highlighted: is_proposing,
@@ -106,12 +106,12 @@ impl Actor for Paxos {
         Paxos {
             me: node,
             acceptors: BTreeMap::new(),
-            rounds: BTreeMap::new(),
+            proposers: BTreeMap::new(),
             waiting_clients: BTreeMap::new(),
             waiting_keys: VecDeque::new(),
             chosen_values: BTreeMap::new(),
-            learning_order: Vec::new(),
-            list_positions: BTreeMap::new(),
+            learned_keys: Vec::new(),
+            catch_up_cursors: BTreeMap::new(),
             undecided_keys: BTreeSet::new(),
             machine: Machine::default(),
             journal: Journal::recovered(0),
@@ -139,7 +139,7 @@ impl Actor for Paxos {
                 Record::DiskLost => unreachable!("this node takes no part"),
                 Record::Chosen(key, command) => {
                     self.chosen_values.insert(*key, command.clone());
-                    self.learning_order.push((record_number, *key));
+                    self.learned_keys.push((record_number, *key));
                     self.machine.apply(ctx, command, NodeId(0));
                 }
             }
@@ -159,14 +159,14 @@ impl Actor for Paxos {
             Message::Accepted(key, ballot) => self.handle_accepted(ctx, from, key, ballot),
             Message::Refuse { key, ballot, promised } => self.handle_refuse(ctx, key, ballot, promised),
             Message::Chosen(key, command) => self.store_chosen(ctx, key, command),
-            Message::Ask(first) => self.handle_ask(ctx, from, first),
+            Message::Ask(first) => self.handle_catch_up_request(ctx, from, first),
             Message::Learned { first, chosen, total } => self.handle_learned(ctx, from, first, chosen, total),
         }
     }
 
     fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
         match timer {
-            Timer::Round(round) => self.continue_round(ctx, round),
+            Timer::Round(timer_slot) => self.handle_proposer_timeout(ctx, timer_slot),
             Timer::CatchUp => self.catch_up(ctx),
         }
     }
@@ -217,7 +217,7 @@ impl Actor for Paxos {
 impl Paxos {
     /// Phase 1b: promises the ballot or refuses it.
     fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, ballot: Ballot) {
-        let now = self.expiry_clock(ctx);
+        let now = self.clock_for_state_ttl(ctx);
         let acceptor = self.acceptors.entry(key).or_default();
         let previous_promise = acceptor.promised_ballot();
         if !acceptor.prepare(ballot) {
@@ -225,14 +225,14 @@ impl Paxos {
         }
         let accepted = acceptor.accepted_in(.., now).next().map(|(_, proposal)| proposal);
         if ballot > previous_promise {
-            self.record(ctx, Record::Promised(key, ballot));
+            self.log_acceptor_state(ctx, Record::Promised(key, ballot));
         }
-        self.when_durable(ctx, AfterSync::Promise(from, key, ballot, accepted));
+        self.when_durable(ctx, AfterSync::SendPromise(from, key, ballot, accepted));
     }
 
     /// Phase 2b: accepts the proposal or refuses it.
     pub(super) fn handle_accept(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, proposal: Proposal<Command>) {
-        let accepted_at = self.expiry_clock(ctx).unwrap_or(0);
+        let accepted_at = self.clock_for_state_ttl(ctx).unwrap_or(0);
         let acceptor = self.acceptors.entry(key).or_default();
         let (ballot, digest) = (proposal.ballot, proposal.value.wire_digest());
         let is_new = acceptor.accepted_proposal(()) != Some(&proposal);
@@ -241,20 +241,20 @@ impl Paxos {
             return self.send_or_handle(ctx, from, refusal);
         }
         if is_new {
-            self.record(ctx, Record::Accepted(key, proposal));
+            self.log_acceptor_state(ctx, Record::Accepted(key, proposal));
         }
-        self.when_durable(ctx, AfterSync::Accepted(from, key, ballot, digest));
+        self.when_durable(ctx, AfterSync::SendAccepted(from, key, ballot, digest));
     }
 
     /// Logs a change of acceptor state, which must be durable before the acceptor replies.
-    pub(super) fn record(&mut self, ctx: Ctx<'_, '_>, record: Record) {
+    pub(super) fn log_acceptor_state(&mut self, ctx: Ctx<'_, '_>, record: Record) {
         if ctx.options().mistake != Some(Mistake::AcceptorAmnesia) {
             self.journal.append(ctx, record);
         }
     }
 
     /// The wall-clock time with the planted mistake [`Mistake::StateTtl`], and otherwise `None`.
-    pub(super) fn expiry_clock(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
+    pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall())
     }
 
@@ -269,12 +269,12 @@ impl Paxos {
 
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
         match action {
-            AfterSync::Prepare(key, ballot) => self.send_prepare(ctx, key, ballot),
-            AfterSync::Promise(to, key, ballot, accepted) => {
+            AfterSync::SendPrepare(key, ballot) => self.send_prepare(ctx, key, ballot),
+            AfterSync::SendPromise(to, key, ballot, accepted) => {
                 ctx.fact(Fact::Step(Step::Promised { scope: key.into(), ballot }));
                 ctx.send(to, Message::Promise(key, ballot, accepted));
             }
-            AfterSync::Accepted(to, key, ballot, value) => {
+            AfterSync::SendAccepted(to, key, ballot, value) => {
                 let (scope, instance) = (key.into(), key.into());
                 ctx.fact(Fact::Step(Step::Accepted { scope, instance, ballot, value: Some(value) }));
                 self.send_or_handle(ctx, to, Message::Accepted(key, ballot));

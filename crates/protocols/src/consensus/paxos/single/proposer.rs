@@ -1,7 +1,7 @@
 //! The proposer ("Paxos made simple", §2.2). It retransmits a phase's request while replies are missing. When preempted by a
 //! higher ballot it backs off for a random time, so that duelling proposers do not livelock (§2.4).
 
-use super::message::{Message, ROUNDS_MAX, Record, Timer};
+use super::message::{Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use crate::consensus::paxos::is_majority;
@@ -10,10 +10,10 @@ use crate::replication::machine::{Command, Response};
 use quorate_engine::{NodeId, OpId, Wire};
 use std::collections::BTreeSet;
 
-/// A proposer's effort to get a value chosen for one key. It may take several ballots.
+/// The proposer for one key. It starts ballots until a value is chosen.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Round {
-    /// The timer slot that this round occupies.
+pub(super) struct Proposer {
+    /// The timer slot that this proposer occupies.
     pub(super) timer: u8,
     ballot: Ballot,
     /// The highest `Ballot::round` that the proposer has seen for this key.
@@ -36,17 +36,18 @@ enum Phase {
 }
 
 impl Paxos {
-    /// Starts a round for `key` unless one is running. If all timer slots are in use, queues the key.
+    /// Starts a proposer for `key` unless one is running. If all timer slots are in use, queues the key.
     pub(super) fn propose(&mut self, ctx: Ctx<'_, '_>, key: u32) {
-        if self.rounds.contains_key(&key) || self.waiting_keys.contains(&key) {
+        if self.proposers.contains_key(&key) || self.waiting_keys.contains(&key) {
             return;
         }
-        let used_timers: BTreeSet<u8> = self.rounds.values().map(|round| round.timer).collect();
-        let Some(timer) = (0..ROUNDS_MAX).find(|timer| !used_timers.contains(timer)) else {
+        let used_timers: BTreeSet<u8> = self.proposers.values().map(|proposer| proposer.timer).collect();
+        let Some(timer) = (0..PROPOSERS_MAX).find(|timer| !used_timers.contains(timer)) else {
             return self.waiting_keys.push_back(key);
         };
-        let round = Round { timer, ballot: Ballot::default(), highest_round: 0, phase: Phase::Preempted, reads: Vec::new() };
-        self.rounds.insert(key, round);
+        let proposer =
+            Proposer { timer, ballot: Ballot::default(), highest_round: 0, phase: Phase::Preempted, reads: Vec::new() };
+        self.proposers.insert(key, proposer);
         self.start_ballot(ctx, key);
     }
 
@@ -55,29 +56,29 @@ impl Paxos {
     fn start_ballot(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         let options = ctx.options();
         let acceptor = self.acceptors.entry(key).or_default();
-        let Some(round) = self.rounds.get_mut(&key) else { return };
-        let ballot = Ballot::above(round.highest_round.max(acceptor.promised_ballot().round), self.me, options.mistake);
+        let Some(proposer) = self.proposers.get_mut(&key) else { return };
+        let ballot = Ballot::above(proposer.highest_round.max(acceptor.promised_ballot().round), self.me, options.mistake);
         acceptor.prepare(ballot);
-        (round.ballot, round.phase) = (ballot, Phase::PersistingPromise);
+        (proposer.ballot, proposer.phase) = (ballot, Phase::PersistingPromise);
         let waiting = self.waiting_clients.get(&key).into_iter().flatten();
-        round.reads = waiting.filter(|(_, request)| !request.may_change_state()).map(|(operation, _)| *operation).collect();
-        ctx.set_timer_within(Timer::Round(round.timer), options.retry_min, options.retry_max);
+        proposer.reads = waiting.filter(|(_, request)| !request.may_change_state()).map(|(operation, _)| *operation).collect();
+        ctx.set_timer_within(Timer::Round(proposer.timer), options.retry_min, options.retry_max);
         ctx.fact(Fact::Began(ballot));
-        self.record(ctx, Record::Promised(key, ballot));
-        self.when_durable(ctx, AfterSync::Prepare(key, ballot));
+        self.log_acceptor_state(ctx, Record::Promised(key, ballot));
+        self.when_durable(ctx, AfterSync::SendPrepare(key, ballot));
     }
 
     /// Phase 1a: asks the other acceptors for promises.
     pub(super) fn send_prepare(&mut self, ctx: Ctx<'_, '_>, key: u32, ballot: Ballot) {
-        let now = self.expiry_clock(ctx);
+        let now = self.clock_for_state_ttl(ctx);
         let acceptor = self.acceptors.entry(key).or_default();
-        let Some(round) = self.rounds.get_mut(&key).filter(|round| round.ballot == ballot) else { return };
+        let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
         if acceptor.promised_ballot() != ballot {
             let promised = acceptor.promised_ballot();
             return self.handle_refuse(ctx, key, ballot, promised);
         }
         let own_proposal = acceptor.accepted_in(.., now).next().map(|(_, proposal)| proposal);
-        round.phase = Phase::Preparing(BTreeSet::from([self.me]), own_proposal);
+        proposer.phase = Phase::Preparing(BTreeSet::from([self.me]), own_proposal);
         ctx.fact(Fact::Step(Step::Promised { scope: key.into(), ballot }));
         ctx.broadcast(Message::Prepare(key, ballot));
         self.propose_if_majority_promised(ctx, key);
@@ -91,8 +92,8 @@ impl Paxos {
         ballot: Ballot,
         accepted: Option<Proposal<Command>>,
     ) {
-        let Some(round) = self.rounds.get_mut(&key).filter(|round| round.ballot == ballot) else { return };
-        let Phase::Preparing(promises, highest) = &mut round.phase else { return };
+        let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
+        let Phase::Preparing(promises, highest) = &mut proposer.phase else { return };
         promises.insert(from);
         if let Some(accepted) = accepted {
             Proposal::keep_higher(highest, accepted);
@@ -104,8 +105,8 @@ impl Paxos {
     /// proposal among the responses, or is any value if the responses reported no proposals".
     fn propose_if_majority_promised(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         let options = ctx.options();
-        let Some(round) = self.rounds.get_mut(&key) else { return };
-        let Phase::Preparing(promises, highest) = &mut round.phase else { return };
+        let Some(proposer) = self.proposers.get_mut(&key) else { return };
+        let Phase::Preparing(promises, highest) = &mut proposer.phase else { return };
         if !is_majority(promises.len(), ctx.nodes()) {
             return;
         }
@@ -116,9 +117,9 @@ impl Paxos {
             Some(Command { operation: *operation, request: request.clone() })
         };
         let Some(value) = accepted.or_else(first_update) else { return self.answer_unset_reads(ctx, key) };
-        let (ballot, digest) = (round.ballot, value.wire_digest());
-        round.phase = Phase::Accepting(value.clone(), BTreeSet::new());
-        ctx.set_timer_within(Timer::Round(round.timer), options.retry_min, options.retry_max);
+        let (ballot, digest) = (proposer.ballot, value.wire_digest());
+        proposer.phase = Phase::Accepting(value.clone(), BTreeSet::new());
+        ctx.set_timer_within(Timer::Round(proposer.timer), options.retry_min, options.retry_max);
         ctx.fact(Fact::Step(Step::Proposed { instance: key.into(), ballot, value: Some(digest) }));
         let proposal = Proposal { ballot, value };
         ctx.broadcast(Message::Accept(key, proposal.clone()));
@@ -128,14 +129,14 @@ impl Paxos {
     /// Answers "unset" to the reads that arrived before the ballot started. This is safe because a majority had accepted nothing
     /// and has promised to reject lower ballots, so no value was chosen at that time.
     fn answer_unset_reads(&mut self, ctx: Ctx<'_, '_>, key: u32) {
-        let Some(round) = self.rounds.get(&key) else { return };
+        let Some(proposer) = self.proposers.get(&key) else { return };
         let waiting = self.waiting_clients.entry(key).or_default();
-        for (operation, _) in waiting.extract_if(.., |(operation, _)| round.reads.contains(operation)) {
+        for (operation, _) in waiting.extract_if(.., |(operation, _)| proposer.reads.contains(operation)) {
             ctx.reply(operation, Response::Value(None));
         }
         if waiting.is_empty() {
             self.waiting_clients.remove(&key);
-            self.finish_round(ctx, key);
+            self.stop_proposing(ctx, key);
         } else {
             self.start_ballot(ctx, key);
         }
@@ -143,8 +144,8 @@ impl Paxos {
 
     /// Counts an acceptance. The proposer acts as the distinguished learner (§2.3).
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, ballot: Ballot) {
-        let Some(round) = self.rounds.get_mut(&key).filter(|round| round.ballot == ballot) else { return };
-        let Phase::Accepting(value, acceptors) = &mut round.phase else { return };
+        let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
+        let Phase::Accepting(value, acceptors) = &mut proposer.phase else { return };
         acceptors.insert(from);
         if is_majority(acceptors.len(), ctx.nodes()) {
             let value = value.clone();
@@ -157,27 +158,27 @@ impl Paxos {
     /// Backs off after a refusal. If an acceptor has promised a higher ballot, "it is probably a good idea to abandon a proposal"
     /// (§2.2).
     pub(super) fn handle_refuse(&mut self, ctx: Ctx<'_, '_>, key: u32, ballot: Ballot, promised: Ballot) {
-        let Some(round) = self.rounds.get_mut(&key).filter(|round| round.ballot == ballot) else { return };
-        round.highest_round = round.highest_round.max(promised.round);
-        if round.phase != Phase::Preempted {
-            round.phase = Phase::Preempted;
+        let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
+        proposer.highest_round = proposer.highest_round.max(promised.round);
+        if proposer.phase != Phase::Preempted {
+            proposer.phase = Phase::Preempted;
             let options = ctx.options();
-            ctx.set_timer_within(Timer::Round(round.timer), options.backoff_min, options.backoff_max);
+            ctx.set_timer_within(Timer::Round(proposer.timer), options.backoff_min, options.backoff_max);
             ctx.fact(Fact::Preempted(ballot));
         }
     }
 
-    /// Handles a round's timer: retransmits to the acceptors that have not replied, or starts a new ballot after a backoff.
-    pub(super) fn continue_round(&mut self, ctx: Ctx<'_, '_>, timer: u8) {
-        let Some((&key, round)) = self.rounds.iter().find(|(_, round)| round.timer == timer) else { return };
+    /// Handles a proposer's timeout: retransmits to the acceptors that have not replied, or starts a new ballot after a backoff.
+    pub(super) fn handle_proposer_timeout(&mut self, ctx: Ctx<'_, '_>, timer: u8) {
+        let Some((&key, proposer)) = self.proposers.iter().find(|(_, proposer)| proposer.timer == timer) else { return };
         let others = ctx.others();
         let silent_nodes = |responders| others.iter().filter(move |node| !BTreeSet::contains(responders, node));
-        match &round.phase {
+        match &proposer.phase {
             Phase::Preempted => return self.start_ballot(ctx, key),
             Phase::PersistingPromise => {}
-            Phase::Preparing(promises, _) => ctx.multicast(silent_nodes(promises), Message::Prepare(key, round.ballot)),
+            Phase::Preparing(promises, _) => ctx.multicast(silent_nodes(promises), Message::Prepare(key, proposer.ballot)),
             Phase::Accepting(value, acceptors) => {
-                let proposal = Proposal { ballot: round.ballot, value: value.clone() };
+                let proposal = Proposal { ballot: proposer.ballot, value: value.clone() };
                 ctx.multicast(silent_nodes(acceptors), Message::Accept(key, proposal));
             }
         }
@@ -185,11 +186,11 @@ impl Paxos {
         ctx.set_timer_within(Timer::Round(timer), options.retry_min, options.retry_max);
     }
 
-    /// Ends the round for `key`, and gives its timer slot to the next queued key.
-    pub(super) fn finish_round(&mut self, ctx: Ctx<'_, '_>, key: u32) {
+    /// Removes the proposer for `key`, and gives its timer slot to the next queued key.
+    pub(super) fn stop_proposing(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         self.waiting_keys.retain(|waiting_key| *waiting_key != key);
-        let Some(round) = self.rounds.remove(&key) else { return };
-        ctx.cancel_timer(Timer::Round(round.timer));
+        let Some(proposer) = self.proposers.remove(&key) else { return };
+        ctx.cancel_timer(Timer::Round(proposer.timer));
         if let Some(next_key) = self.waiting_keys.pop_front() {
             self.propose(ctx, next_key);
         }

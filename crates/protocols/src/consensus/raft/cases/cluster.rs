@@ -316,7 +316,7 @@ impl Cluster {
 
     pub(super) fn committed_terms(&self, id: Id) -> Vec<Term> {
         let server = self.server(id);
-        server.log.iter().filter(|(index, _)| *index <= server.commit).map(|(_, entry)| entry.term).collect()
+        server.log.iter().filter(|(index, _)| *index <= server.commit_index).map(|(_, entry)| entry.term).collect()
     }
 
     /// Converts a configuration's servers to the ids of the case files.

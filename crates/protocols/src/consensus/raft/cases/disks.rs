@@ -17,7 +17,7 @@ fn cluster_led_by_1(hung: impl IntoIterator<Item = Id>) -> Cluster {
 fn commits_write(cluster: &mut Cluster) -> bool {
     cluster.propose(1);
     cluster.stabilize();
-    cluster.server(1).commit == cluster.server(1).log.last_index()
+    cluster.server(1).commit_index == cluster.server(1).log.last_index()
 }
 
 /// Fires the leader's quorum check `timeouts` times.
@@ -50,7 +50,7 @@ fn the_log_of_the_leader_counts_only_once_it_is_on_disk() {
     assert!(!commits_write(&mut cluster), "only one of three servers has the entry on disk");
     cluster.hung_disks.remove(&1);
     cluster.stabilize();
-    assert_eq!(cluster.server(1).commit, cluster.server(1).log.last_index());
+    assert_eq!(cluster.server(1).commit_index, cluster.server(1).log.last_index());
 }
 
 #[test]

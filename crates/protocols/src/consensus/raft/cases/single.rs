@@ -101,7 +101,7 @@ impl ServerUnderTest {
     /// from a heartbeat.
     fn reach_commit_index(&mut self, commit: Option<Index>, term: Term) -> CaseResult<()> {
         let (cluster, me) = (&mut self.cluster, self.me);
-        let Some(commit) = commit.filter(|commit| *commit > cluster.server(me).commit) else { return Ok(()) };
+        let Some(commit) = commit.filter(|commit| *commit > cluster.server(me).commit_index) else { return Ok(()) };
         let other_servers: Vec<Id> = cluster.ids().filter(|id| *id != me).collect();
         if cluster.server(me).leading_term().is_some() {
             for server in other_servers {
@@ -110,7 +110,7 @@ impl ServerUnderTest {
         } else if let Some(leader) = other_servers.first() {
             cluster.heartbeat_from(*leader, me, term, commit);
         }
-        check_equal("the commit index set up", cluster.server(me).commit, commit)
+        check_equal("the commit index set up", cluster.server(me).commit_index, commit)
     }
 
     /// Checks the expectations that all kinds of cases share.
@@ -122,7 +122,7 @@ impl ServerUnderTest {
         }
         let numbers: [(&[&str], u64); 5] = [
             (&["term"], server.term),
-            (&["commit", "commit_index"], server.commit),
+            (&["commit", "commit_index"], server.commit_index),
             (&["last_index"], server.log.last_index()),
             (&["leader", "lead"], server.leader.map_or(0, id_of)),
             (&["voted_for", "vote"], server.voted_for.map_or(0, id_of)),
@@ -357,7 +357,7 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
     let expect = case.object("expect")?;
     if let Some(committed) = expect.flag("committed")? {
         let server = test.cluster.server(me);
-        check_equal("committed", server.commit == server.log.last_index(), committed)?;
+        check_equal("committed", server.commit_index == server.log.last_index(), committed)?;
     }
     test.check_expectations(&expect)
 }

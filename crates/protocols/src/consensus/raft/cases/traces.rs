@@ -146,7 +146,7 @@ impl ScriptRun {
     fn begin_step(&mut self) {
         let cluster = &mut self.cluster;
         cluster.delivered_messages.clear();
-        self.commits_before = cluster.ids().map(|id| (id, cluster.server(id).commit)).collect();
+        self.commits_before = cluster.ids().map(|id| (id, cluster.server(id).commit_index)).collect();
         self.terms_before = cluster.ids().map(|id| (id, cluster.server(id).term)).collect();
         self.snapshot_installs_before = cluster.count_facts(|_, fact| matches!(fact, Fact::Installed { .. }));
         self.leader_before = cluster.leader();
@@ -394,7 +394,7 @@ impl ScriptRun {
                 && append.round == leadership.reads.round()
             {
                 let match_index = leadership.followers.get(sent.to).map_or(0, |follower| follower.match_index);
-                self.heartbeats.push((id_of(sent.to), append.commit, server.commit.min(match_index)));
+                self.heartbeats.push((id_of(sent.to), append.commit, server.commit_index.min(match_index)));
             }
         }
         Ok(())
@@ -452,7 +452,7 @@ impl ScriptRun {
         self.send_heartbeats(leader)?;
         self.cluster.stabilize();
         self.heartbeats.clear();
-        let commit_before = self.cluster.server(follower).commit;
+        let commit_before = self.cluster.server(follower).commit_index;
         self.cluster.propose(leader);
         self.cluster.deliver(|_, to, message| {
             to != follower || !matches!(message, Message::Append(_, append) if append.commit > commit_before)
@@ -460,13 +460,13 @@ impl ScriptRun {
         self.cluster.drop_messages(|_, to, _| to == follower);
         let (leader_server, follower_server) = (self.cluster.server(leader), self.cluster.server(follower));
         check_equal("whether the follower has the leader's log", follower_server.log == leader_server.log, true)?;
-        if follower_server.commit >= leader_server.commit {
+        if follower_server.commit_index >= leader_server.commit_index {
             return Err(format!(
                 "expected the commit index of server {follower} ({}) to be below that of leader {leader} ({})",
-                follower_server.commit, leader_server.commit
+                follower_server.commit_index, leader_server.commit_index
             ));
         }
-        self.commits_before.insert(follower, follower_server.commit);
+        self.commits_before.insert(follower, follower_server.commit_index);
         Ok(())
     }
 }

@@ -108,7 +108,7 @@ impl ScriptRun {
                 check_equal(name, !has_changed, flag()?)
             }
             "commit" | "commit_index" => ids.iter().try_for_each(|id| {
-                check_equal(&format!("the commit index of {id}"), cluster.server(*id).commit, parse_number(name, value)?)
+                check_equal(&format!("the commit index of {id}"), cluster.server(*id).commit_index, parse_number(name, value)?)
             }),
             "log_terms" => {
                 let log = parse_numbers(name, value)?;
@@ -126,14 +126,14 @@ impl ScriptRun {
                 check_equal(name, logs.len() == 1 && entries, flag()?)
             }
             "all_commits_equal" | "commits_equal" => {
-                let commits: BTreeSet<Index> = ids.iter().map(|id| cluster.server(*id).commit).collect();
+                let commits: BTreeSet<Index> = ids.iter().map(|id| cluster.server(*id).commit_index).collect();
                 check_equal(name, commits.len() == 1, flag()?)
             }
             "config" | "voters" | "configuration" => {
                 let server = cluster.server(server_or_leader()?);
                 check_equal(name, Cluster::server_ids(&server.configuration.voters), expected_ids()?)?;
                 check_equal("whether the configuration is joint", server.configuration.is_joint(), false)?;
-                let committed = cluster.live().map(|id| cluster.server(id).commit).max().unwrap_or(0);
+                let committed = cluster.live().map(|id| cluster.server(id).commit_index).max().unwrap_or(0);
                 check_equal("whether the configuration is committed", server.configuration_index <= committed, true)
             }
             "learners" => {
@@ -163,7 +163,7 @@ impl ScriptRun {
             }
             "commit_caught_up_by_heartbeat_response" | "commit_caught_up" | "commit_caught_up_by_heartbeat" => {
                 let (follower, leader) = (subject.ok_or("of whom?")?, cluster.leader().ok_or("nobody leads")?);
-                let (commit, leader_commit) = (cluster.server(follower).commit, cluster.server(leader).commit);
+                let (commit, leader_commit) = (cluster.server(follower).commit_index, cluster.server(leader).commit_index);
                 check_equal(
                     "whether it lagged before and has caught up",
                     self.commits_before[&follower] < leader_commit && commit == leader_commit,
@@ -185,7 +185,7 @@ impl ScriptRun {
             "follower_catches_up" | "catches_up" | "caught_up" => {
                 let (follower, leader) =
                     (subject.or(self.lagging_follower).ok_or("nobody fell behind")?, cluster.leader().ok_or("nobody leads")?);
-                let ends = [follower, leader].map(|id| (cluster.server(id).log.last_position(), cluster.server(id).commit));
+                let ends = [follower, leader].map(|id| (cluster.server(id).log.last_position(), cluster.server(id).commit_index));
                 check_equal("whether it has what the leader has", ends[0], ends[1])?;
                 let installed =
                     cluster.count_facts(|reporter, fact| reporter == follower && matches!(fact, Fact::Installed { .. }));
