@@ -170,9 +170,12 @@ fn a_diagram_shows_what_happened() {
 #[test]
 fn the_diagram_shows_only_the_causes_of_a_violation() {
     let svg = run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--seed", "7"], &[]);
-    for label in
-        [">truncated: 10<", ">leader, term 1<", ">committed-kept is violated here<", "5 of 117 messages, those that led to it"]
-    {
+    for label in [
+        ">truncated: from 10, term 1<",
+        ">leader, term 1<",
+        ">committed-kept is violated here<",
+        "5 of 117 messages, those that led to it",
+    ] {
         assert!(svg.contains(label), "{label}: {svg}");
     }
     assert!(svg.matches("<title>").count() < 10, "{svg}");

@@ -22,7 +22,8 @@ fn cut(faults: &mut Vec<ScheduledFault>, period_ms: [u64; 2], senders: &[u32], r
     }
 }
 
-/// Makes node 0 the leader, sends it one write, and asserts that the write succeeds in time and that all checks hold.
+/// Makes node 0 the leader, and sends it a write at [`WRITE_MS`]. Asserts that the write succeeds by `deadline_ms` and that all
+/// checks hold.
 fn check(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<ScheduledFault>, deadline_ms: u64) {
     // At first, only node 0 can reach a majority.
     cut(&mut faults, [0, WRITE_MS - 500], &[1, 2, 3, 4], &[1, 2, 3, 4]);
@@ -31,11 +32,13 @@ fn check(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<Sc
     overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
     let mut write = operation_at(WRITE_MS, 0, ClientOperation::Update { key: 0, amount: 1 });
     write.timeout = Some((deadline_ms - WRITE_MS) * MILLISECOND);
+    // An earlier write ends the leader's probing of its followers.
+    let workload = [operation_at(WRITE_MS - 200, 0, ClientOperation::Update { key: 1, amount: 1 }), write];
     let setup = setup_with_faults(NODE_COUNT, faults);
     let job =
-        Job { setup: &setup, options: &options, variant: "right", workload: &[write], text: None, keep: ReportDetail::Evidence };
+        Job { setup: &setup, options: &options, variant: "right", workload: &workload, text: None, keep: ReportDetail::Evidence };
     let report = (protocol.run)(&job).expect("the job must be valid");
-    assert_eq!(report.outcome.operations[0].status, OperationStatus::Ok, "{overrides:?}");
+    assert_eq!(report.outcome.operations[1].status, OperationStatus::Ok, "{overrides:?}");
     assert_no_violation(&report);
 }
 
@@ -58,17 +61,17 @@ fn a_deposed_raft_leader_redirects_the_client_of_an_overwritten_entry() {
     }
 }
 
-/// The followers accept the write, but the leader is isolated before it hears of that. Node 1 takes over. After two seconds, the
-/// old leader can reach every server except node 1.
+/// The followers accept the write, but the leader is isolated before it hears their replies. After two seconds, the old leader
+/// can reach every server except one. The test tries each server, so that in one run the unreachable server is the successor.
 #[test]
 fn a_deposed_paxos_leader_learns_the_outcome_from_its_peers() {
-    for snapshot_every in [1_000, 1] {
+    for (unreachable, snapshot_every) in (1..NODE_COUNT).flat_map(|node| [(node, 1_000), (node, 1)]) {
         let mut faults = Vec::new();
-        cut(&mut faults, [WRITE_MS, 10_000], &[2, 3, 4], &[2, 3, 4]);
-        cut(&mut faults, [WRITE_MS, 10_000], &[1], &[0]);
-        cut(&mut faults, [WRITE_MS, 5_000], &[2, 3, 4], &[0]);
-        cut(&mut faults, [WRITE_MS + 10, 10_000], &[0], &[1]);
-        cut(&mut faults, [WRITE_MS + 10, 5_000], &[0], &[2, 3, 4]);
-        check("multi-paxos", &[("snapshot-every", Value::Integer(snapshot_every))], faults, 6_000);
+        cut(&mut faults, [WRITE_MS, 5_000], &[1, 2, 3, 4], &[0]);
+        cut(&mut faults, [WRITE_MS + 10, 5_000], &[0], &[1, 2, 3, 4]);
+        cut(&mut faults, [4_000, 10_000], &[unreachable], &[0]);
+        cut(&mut faults, [4_000, 10_000], &[0], &[unreachable]);
+        let options = [("check-quorum", Value::Flag(true)), ("snapshot-every", Value::Integer(snapshot_every))];
+        check("multi-paxos", &options, faults, 6_000);
     }
 }

@@ -23,6 +23,8 @@ pub(super) struct Leader {
     pub(super) disk: DiskWatch,
     /// Servers heard from since the last quorum check.
     pub(super) heard_from: BTreeSet<Server>,
+    /// Set by the first quorum check of this term.
+    pub(super) has_checked_quorum: bool,
     pub(super) reads: PendingReads,
     /// Commands that wait for the end of a leadership transfer.
     pub(super) queued_commands: VecDeque<(OpId, Request)>,

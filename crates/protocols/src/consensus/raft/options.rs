@@ -32,7 +32,7 @@ pub struct Options {
     #[option(default = true)]
     pub check_quorum: bool, // thesis §6.2, §4.2.3
     /// A new leader starts with an empty entry, which commits the entries of earlier terms. If false, it appends one only when a
-    /// request needs it, or after election-max without any entry.
+    /// request needs it, or after twice election-max without any entry.
     #[option(name = "noop", default = true)]
     pub leader_noop: bool, // §8
     /// How a leader answers reads.

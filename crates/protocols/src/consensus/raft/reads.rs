@@ -126,8 +126,10 @@ impl Raft {
             return self.step_down_for_successor(ctx);
         }
         // Only an entry of this term settles the entries of earlier terms (§8). Without the option `noop`, an idle cluster would
-        // otherwise never apply an acknowledged write, nor answer the clients of a deposed leader.
-        if leader.transfer.is_none() {
+        // otherwise never apply an acknowledged write, nor answer the clients of a deposed leader. Wait for the second
+        // check: a leader that was cut off right after its election passes the first one, and could not commit the entry.
+        let is_established = std::mem::replace(&mut leader.has_checked_quorum, true);
+        if is_established && leader.transfer.is_none() {
             self.ensure_entry_of_own_term(ctx);
         }
         self.refuse_stalled_change(ctx, &responders);
