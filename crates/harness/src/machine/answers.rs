@@ -4,6 +4,9 @@ use super::Response;
 use quorate_derive::Wire;
 use quorate_engine::OpId;
 
+/// The number of entries at the end that are searched linearly.
+const RECENT_ENTRIES: usize = 8;
+
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Answers {
     /// Each applied operation with its response, in ascending order of operations.
@@ -24,10 +27,12 @@ impl Answers {
 
     /// The index of an operation, or the index at which to insert it.
     fn search(&self, operation: OpId) -> Result<usize, usize> {
-        match self.entries.last() {
-            // Fast path: a new operation usually has the highest id, so the binary search can be skipped.
-            Some((last, _)) if *last >= operation => self.entries.binary_search_by_key(&operation, |(other, _)| *other),
-            _ => Err(self.entries.len()),
+        // Operations are applied roughly in the order of their ids, so most searches end among the last few entries.
+        let recent_start = self.entries.len().saturating_sub(RECENT_ENTRIES);
+        match self.entries[recent_start..].iter().rposition(|(other, _)| *other <= operation) {
+            Some(offset) if self.entries[recent_start + offset].0 == operation => Ok(recent_start + offset),
+            Some(offset) => Err(recent_start + offset + 1),
+            None => self.entries[..recent_start].binary_search_by_key(&operation, |(other, _)| *other),
         }
     }
 }

@@ -36,6 +36,9 @@ impl<T> ByIndex<T> {
     /// Removes and returns the values at `from` and above.
     pub(super) fn split_off(&mut self, from: Index) -> ByIndex<T> {
         let offset = self.clamped_offset(from);
+        if offset == self.values.len() {
+            return ByIndex::default();
+        }
         let mut removed = ByIndex { first: self.first + offset as u64, values: self.values.split_off(offset) };
         self.trim_gaps();
         removed.trim_gaps();
@@ -71,8 +74,8 @@ impl<T> ByIndex<T> {
             self.first = index;
         }
         let offset = (index - self.first) as usize;
-        if offset >= self.values.len() {
-            self.values.resize_with(offset + 1, || None);
+        while offset >= self.values.len() {
+            self.values.push(None);
         }
         &mut self.values[offset]
     }

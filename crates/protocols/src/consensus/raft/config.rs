@@ -81,24 +81,23 @@ impl Configuration {
     }
 }
 
-/// Returns the highest value that a majority of `set` has reached. This runs on every response, so it avoids allocating for small
-/// sets.
+/// Returns the highest value that a majority of `set` has reached. This runs on every response, so for up to five servers it
+/// neither allocates nor sorts.
 fn reached_by_majority(set: &BTreeSet<Server>, value_of: impl Fn(Server) -> u64) -> u64 {
-    let mut small_buffer = [0; 9];
-    let mut large_buffer = Vec::new();
-    let values: &mut [u64] = match small_buffer.get_mut(..set.len()) {
-        Some(values) => values,
-        None => {
-            large_buffer.resize(set.len(), 0);
-            &mut large_buffer[..]
-        }
-    };
-    for (value, server) in values.iter_mut().zip(set) {
-        *value = value_of(*server);
+    let majority = set.len() / 2 + 1;
+    // The highest values so far, in descending order.
+    let mut highest = [0; 3];
+    if majority > highest.len() {
+        let mut values: Vec<u64> = set.iter().map(|server| value_of(*server)).collect();
+        return *values.select_nth_unstable(set.len() - majority).1;
     }
-    values.sort_unstable();
-    // The values from this position to the end belong to a minimal majority.
-    values.get(set.len().saturating_sub(1) / 2).copied().unwrap_or(0)
+    for server in set {
+        let mut value = value_of(*server);
+        for kept in &mut highest {
+            (*kept, value) = (value.max(*kept), value.min(*kept));
+        }
+    }
+    highest[majority - 1]
 }
 
 impl fmt::Display for Server {

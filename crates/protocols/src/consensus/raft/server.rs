@@ -326,6 +326,9 @@ impl Raft {
 
     /// Redirects waiting clients to the leader, or to a random voter if no leader is known.
     pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>) {
+        if self.is_member && self.waiting_requests.is_empty() {
+            return;
+        }
         let mut operations: Vec<OpId> = self.waiting_requests.drain(..).map(|(operation, _)| operation).collect();
         if !self.is_member {
             // A non-member will never learn the outcome of its transfer, so redirect the operator too. Clients whose commands are

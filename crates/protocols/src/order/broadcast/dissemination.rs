@@ -76,9 +76,12 @@ impl Dissemination {
         others: impl Iterator<Item = NodeId>,
     ) -> Vec<(Update, Vec<NodeId>)> {
         let responsive = std::mem::take(&mut self.responsive);
+        if self.has_nothing_to_retransmit() {
+            return Vec::new();
+        }
         let with_limit = |node: NodeId| (node, if responsive.contains(&node) { limit } else { 1 });
-        // Remaining message budget per receiver.
-        let mut remaining_by_node: BTreeMap<NodeId, usize> =
+        // Remaining message budget per receiver, in the order of `others`.
+        let mut remaining_by_node: Vec<(NodeId, usize)> =
             others.filter(|node| !self.lost_disk.contains(node)).map(with_limit).collect();
         let mut due = Vec::new();
         for (id, holders) in self.holders_by_message.iter_mut().filter(|(_, holders)| holders.is_retransmitting) {
