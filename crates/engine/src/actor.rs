@@ -129,6 +129,39 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     fn reads_clocks(_options: &Self::Options) -> bool {
         false
     }
+
+    // The engine reads the following through the options, because the actor of `crate::erased` learns them only at run time.
+    // Protocols keep the defaults.
+
+    #[doc(hidden)]
+    fn message_kinds(_options: &Self::Options) -> &'static [MessageKind] {
+        Self::Message::KINDS
+    }
+
+    #[doc(hidden)]
+    fn fact_kinds(_options: &Self::Options) -> &'static [FactKind] {
+        Self::Fact::KINDS
+    }
+
+    #[doc(hidden)]
+    fn unarmed_timers(_options: &Self::Options) -> <Self::Timer as Timer>::Slots {
+        Slots::UNARMED
+    }
+
+    #[doc(hidden)]
+    fn new_monitor(_options: &Self::Options) -> Self::Monitor {
+        Self::Monitor::default()
+    }
+
+    #[doc(hidden)]
+    fn forge_response_with(_options: &Self::Options, response: &Self::Response, choice: u64) -> Option<Self::Response> {
+        Self::forge_response(response, choice)
+    }
+
+    #[doc(hidden)]
+    fn observed_value_with(_options: &Self::Options, request: &Self::Request, response: &Self::Response) -> Option<(u32, u64)> {
+        Self::observed_value(request, response)
+    }
 }
 
 /// A client's next step after a response.

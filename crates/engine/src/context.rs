@@ -294,7 +294,20 @@ impl<'a, A: Actor> Context<'a, A> {
     where
         A: Embeds<B>,
     {
-        let mut effects = Vec::new();
+        self.embed_with(A::inner_options(self.options), &mut Vec::new(), handler)
+    }
+
+    /// Like [`Context::embed`], with a reusable buffer for the inner effects. The buffer is empty before and after the call.
+    #[inline]
+    pub(crate) fn embed_with<B: Actor, R>(
+        &mut self,
+        options: &B::Options,
+        effects: &mut Vec<Effect<B>>,
+        handler: impl FnOnce(&mut Context<'_, B>) -> R,
+    ) -> R
+    where
+        A: Embeds<B>,
+    {
         let result = handler(&mut Context {
             node: self.node,
             nodes: self.nodes,
@@ -306,12 +319,16 @@ impl<'a, A: Actor> Context<'a, A> {
             damage: self.damage,
             disk_is_new: self.disk_is_new,
             restarts: self.restarts,
-            options: A::inner_options(self.options),
+            options,
             choices: self.choices,
             signatures: self.signatures,
-            effects: &mut effects,
+            effects,
         });
-        self.effects.extend(effects.into_iter().filter_map(wrap_effect::<A, B>));
+        for effect in effects.drain(..) {
+            if let Some(effect) = wrap_effect::<A, B>(effect) {
+                self.effects.push(effect);
+            }
+        }
         result
     }
 }

@@ -18,6 +18,7 @@ pub mod context;
 pub mod convergence;
 pub mod disk;
 mod drivers;
+pub mod erased;
 pub mod fault;
 pub mod histogram;
 pub mod id;

@@ -100,6 +100,22 @@ impl<const N: usize> Slots for [TimerSlot; N] {
     }
 }
 
+/// For actors whose number of timers is known only at run time; see [`crate::Actor::unarmed_timers`].
+impl Slots for Vec<TimerSlot> {
+    const COUNT: usize = 0;
+    const UNARMED: Self = Vec::new();
+
+    #[inline]
+    fn slots(&self) -> &[TimerSlot] {
+        self
+    }
+
+    #[inline]
+    fn slots_mut(&mut self) -> &mut [TimerSlot] {
+        self
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -80,8 +80,15 @@ pub trait Declaration: 'static {
 }
 
 impl Protocol {
-    /// Builds the registry entry of a declared protocol.
+    /// Builds the registry entry of a declared protocol. The compiler builds a copy of the engine for the protocol, which gives
+    /// the fastest runs.
     pub const fn of<D: Declaration>() -> Protocol {
+        Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::erased::<D>() }
+    }
+
+    /// Like [`Protocol::of`], but the protocol runs on a precompiled engine ([`quorate_engine::erased`]). The results are the
+    /// same. The protocol compiles several times faster, and each message takes a little longer.
+    pub const fn erased<D: Declaration>() -> Protocol {
         Protocol {
             name: D::NAME,
             family: D::FAMILY,
@@ -97,13 +104,13 @@ impl Protocol {
             facts: <<D::Actor as Actor>::Fact as Fact>::KINDS,
             metrics: D::METRICS,
             scenarios: D::SCENARIOS,
-            run: run::run::<D>,
+            run: run::run_erased::<D>,
             explore: |job, bounds| match D::UNEXPLORABLE {
                 None => run::explore::<D>(job, bounds),
                 Some(reason) => Err(JobError::Unexplorable(reason)),
             },
             replay: run::replay::<D>,
-            trace: run::trace::<D>,
+            trace: run::trace_erased::<D>,
             laws: D::LAWS,
         }
     }

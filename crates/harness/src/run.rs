@@ -7,14 +7,14 @@ use crate::registry::{Check, CheckInfo, ClientOperation, Job, JobError, Replayed
 use crate::{history, judge};
 use quorate_check::{Verdict, eventual};
 use quorate_engine::convergence::{UpdateCoverage, UpdateGuarantee};
-use quorate_engine::explore::{self, SearchBounds, SearchResult};
+use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::setup::{PlannedOperation, Population, Workload};
 use quorate_engine::simulate::{self, Run};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::workload::AdminCommand;
-use quorate_engine::{Actor, Monitor, NodeId, NodeSet, replay};
+use quorate_engine::{Actor, Monitor, NodeId, NodeSet, erased};
 use std::rc::Rc;
 
 /// The view of a finished run from which a protocol writes its part of the report. The engine's outcome is in the [`Report`].
@@ -68,7 +68,7 @@ pub const CONVERGES: CheckInfo = CheckInfo::new(
 pub const VERIFIED: CheckInfo =
     CheckInfo::new("verified", "the state digests that replicas publish match their states; checked with --verify");
 
-/// Simulates a job.
+/// Simulates a job on a copy of the engine that is compiled for the protocol.
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let run = simulate::simulate::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
@@ -81,6 +81,22 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
     let describe_operations = |exchanges: &[_]| history::describe_operations(&D::history(&options), exchanges);
     let (run, trace) =
         simulate::trace::<D::Actor>(job.setup, &options, workload, selection, describe_operations).map_err(JobError::Run)?;
+    Ok((report::<D>(job, &options, run), trace))
+}
+
+/// Like [`run`], on the engine that all protocols share.
+pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
+    let (options, workload) = prepare::<D>(job)?;
+    let run = erased::simulate::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
+    Ok(report::<D>(job, &options, run))
+}
+
+/// Like [`trace`], on the engine that all protocols share.
+pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
+    let (options, workload) = prepare::<D>(job)?;
+    let describe_operations = |exchanges: &[_]| history::describe_operations(&D::history(&options), exchanges);
+    let (run, trace) =
+        erased::trace::<D::Actor>(job.setup, &options, workload, selection, &describe_operations).map_err(JobError::Run)?;
     Ok((report::<D>(job, &options, run), trace))
 }
 
@@ -131,13 +147,13 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
 /// Explores all schedules of a job within the bounds.
 pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    Ok(explore::explore::<D::Actor>(job.setup, &options, workload, bounds))
+    Ok(erased::explore::<D::Actor>(job.setup, &options, workload, bounds))
 }
 
 /// Simulates a job, replays its schedule, and compares the two executions.
 pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
     let (options, workload) = prepare::<D>(job)?;
-    let (record, difference) = replay::replay::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
+    let (record, difference) = erased::replay::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
     Ok(Replayed { steps: record.len() as u64, difference })
 }
 

@@ -193,6 +193,12 @@ pub struct Trace {
 }
 
 impl Trace {
+    /// Names the timers of a freshly recorded trace whose actor knew them only by index.
+    pub(crate) fn with_timer_names<T: crate::Timer>(mut self) -> Trace {
+        Rc::get_mut(&mut self.details).expect("a fresh trace has no clones").timers = LazyTexts::of_timers::<T>();
+        self
+    }
+
     /// The text of an event: the content of a sent message, the name of a timer, or a fact. Empty for other events.
     pub fn text(&self, event: &TraceEvent) -> &str {
         match event.kind {

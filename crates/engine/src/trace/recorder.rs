@@ -6,7 +6,7 @@ use super::text::LazyTexts;
 use super::{
     EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
-use crate::actor::{Actor, Fact, Message, Timer};
+use crate::actor::{Actor, Fact, Message};
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
 use crate::ledger::DropCause;
@@ -14,7 +14,6 @@ use crate::monitor::PropertyViolation;
 use crate::network::Ends;
 use crate::outcome::Outcome;
 use crate::time::Time;
-use crate::timers::Slots;
 use crate::wire::Wire;
 use crate::world::ReplyBody;
 use std::collections::BTreeMap;
@@ -355,7 +354,6 @@ impl<A: Actor> Recording<A> {
                 status: outcome.status,
             })
         });
-        let timer_count = <A::Timer as Timer>::Slots::UNARMED.slots().len();
         Trace {
             nodes,
             kinds: outcome.ledger.kinds().to_vec(),
@@ -371,7 +369,7 @@ impl<A: Actor> Recording<A> {
                 client_messages: LazyTexts::new(self.client_messages),
                 fact_summaries: self.facts.iter().map(Fact::summary).collect(),
                 facts: LazyTexts::new(self.facts),
-                timers: LazyTexts::new((0..timer_count).map(A::Timer::from_index).collect()),
+                timers: LazyTexts::of_timers::<A::Timer>(),
                 states: self.states,
                 violations: self.violations,
             }),

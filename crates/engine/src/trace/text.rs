@@ -1,5 +1,7 @@
 //! Lazily formatted `Debug` text for the values in a trace. Most values are never shown, so each is formatted on first use.
 
+use crate::actor::Timer;
+use crate::timers;
 use std::cell::OnceCell;
 use std::fmt::{Debug, Formatter, Write};
 use std::rc::Rc;
@@ -36,6 +38,11 @@ impl<V: Debug> DebugValues for DebugTexts<V> {
 impl LazyTexts {
     pub(super) fn new<V: Debug + 'static>(values: Vec<V>) -> LazyTexts {
         LazyTexts(Rc::new(DebugTexts { values, texts: OnceCell::new() }))
+    }
+
+    /// The names of all timers of a protocol.
+    pub(super) fn of_timers<T: Timer>() -> LazyTexts {
+        LazyTexts::new((0..timers::count::<T>()).map(T::from_index).collect())
     }
 
     pub(super) fn get(&self, index: u32) -> &str {

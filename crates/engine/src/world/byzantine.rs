@@ -212,7 +212,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     _ => (active_behaviour.seed ^ u64::from(self.operations.outcomes[reply.operation.index()].client)) & 1 != 0,
                 };
                 let forged = match &reply.body {
-                    ReplyBody::Response(response) if should_forge => A::forge_response(response, lane(draw, 0)),
+                    ReplyBody::Response(response) if should_forge => {
+                        A::forge_response_with(&self.options, response, lane(draw, 0))
+                    }
                     _ => None,
                 };
                 self.fault_records[fault].messages_changed += u64::from(forged.is_some());

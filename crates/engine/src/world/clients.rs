@@ -6,7 +6,7 @@
 use super::World;
 use super::byzantine::DelayedSend;
 use super::operations::{ClientReply, ReplyBody};
-use crate::actor::{Actor, Message};
+use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::{Ends, Transit};
@@ -67,8 +67,13 @@ impl ClientPath {
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// In the ledger, requests and responses are numbered after the protocol's own message kinds.
-    const REQUEST_KIND: usize = A::Message::KINDS.len();
-    const RESPONSE_KIND: usize = Self::REQUEST_KIND + 1;
+    fn request_kind(&self) -> usize {
+        A::message_kinds(&self.options).len()
+    }
+
+    fn response_kind(&self) -> usize {
+        self.request_kind() + 1
+    }
 
     /// The pseudo-node of a client.
     pub(super) fn client_node(&self, client: u32) -> NodeId {
@@ -162,7 +167,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         let bytes = self.wire_bytes(&path, self.operations.request(operation, message_number).wire_len());
         let delay = self.client_delay(&path, bytes);
-        self.observer.on_send(&mut O::Node::default(), Self::REQUEST_KIND, LinkClass::CLIENT, || bytes, delay.ok());
+        self.observer.on_send(&mut O::Node::default(), self.request_kind(), LinkClass::CLIENT, || bytes, delay.ok());
         self.record_request(operation, to, message_number, delay.map(|delay| self.now + delay));
         match delay {
             Err(cause) => self.drop_request(&path, message_number, cause),
@@ -193,17 +198,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     fn request_header(&self, operation: OpId, to: NodeId, message_number: u32) -> MessageHeader {
         let from = self.client_of(operation);
-        MessageHeader { message: MessageKey::Request(message_number), from, to, kind: Self::REQUEST_KIND as u16 }
+        MessageHeader { message: MessageKey::Request(message_number), from, to, kind: self.request_kind() as u16 }
     }
 
     fn reply_header(&self, message: MessageKey, reply: &ClientReply<A>) -> MessageHeader {
         let to = self.client_of(reply.operation);
-        MessageHeader { message, from: reply.from, to, kind: Self::RESPONSE_KIND as u16 }
+        MessageHeader { message, from: reply.from, to, kind: self.response_kind() as u16 }
     }
 
     fn drop_request(&mut self, path: &ClientPath, message_number: u32, cause: DropCause) {
         self.operations.follow_up_requests.remove(&message_number);
-        self.record_client_loss(path, Self::REQUEST_KIND, cause);
+        self.record_client_loss(path, self.request_kind(), cause);
     }
 
     /// Drops an arriving request if a partition began while it was in flight. Returns whether the request was dropped.
@@ -222,7 +227,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let header = self.request_header(operation, id, message_number);
         self.recorder.record(|trace| trace.add_receive(self.now, header));
         if self.path_for_operation(operation, id).is_some() {
-            self.observer.on_client_delivery(Self::REQUEST_KIND);
+            self.observer.on_client_delivery(self.request_kind());
         }
         let request = match self.operations.follow_up_requests.remove(&message_number) {
             None => self.operations.exchanges[operation.index()].0.clone(),
@@ -300,11 +305,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let message_number = self.operations.take_message_number();
         let bytes = self.wire_bytes(&path, reply.body.wire_len());
         let delay = self.client_delay(&path, bytes);
-        let observer_state = &mut self.nodes[id.index()].observer_state;
-        self.observer.on_send(observer_state, Self::RESPONSE_KIND, LinkClass::CLIENT, || bytes, delay.ok());
+        let kind = self.response_kind();
+        self.observer.on_send(&mut self.nodes[id.index()].observer_state, kind, LinkClass::CLIENT, || bytes, delay.ok());
         self.record_reply_sent(MessageKey::Response(message_number), &reply, delay.map(|delay| self.now + delay));
         match delay {
-            Err(cause) => self.record_client_loss(&path, Self::RESPONSE_KIND, cause),
+            Err(cause) => self.record_client_loss(&path, self.response_kind(), cause),
             Ok(delay) => {
                 self.operations.replies_in_flight.insert(message_number, reply);
                 let key = Key::new((self.now + delay).0, rank, sequence);
@@ -319,10 +324,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if let Some(path) = path.filter(|path| path.blocked_leg(&self.partitions).is_some()) {
             let message = MessageKey::Response(message_number);
             self.recorder.record(|trace| trace.add_loss(self.now, path.ends.1, message, DropCause::Partition));
-            return self.record_client_loss(&path, Self::RESPONSE_KIND, DropCause::Partition);
+            return self.record_client_loss(&path, self.response_kind(), DropCause::Partition);
         }
         self.record_reply_received(MessageKey::Response(message_number), &reply);
-        self.observer.on_client_delivery(Self::RESPONSE_KIND);
+        self.observer.on_client_delivery(self.response_kind());
         self.handle_reply(reply, depth);
     }
 }

@@ -3,14 +3,13 @@
 use super::triggers::is_recovery;
 use super::{NodeStatus, TimelineEvent, World, configured_drift};
 use crate::activations::EndedActivations;
-use crate::actor::{Actor, Fact, Timer};
+use crate::actor::Actor;
 use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};
 use crate::ledger::Observer;
 use crate::network::DegradationStats;
 use crate::outcome::{APPLICATIONS_KEPT_MAX, RunError};
 use crate::schedule::Schedule;
-use crate::timers::Slots;
 use crate::trace::{StateSummary, TraceEventKind};
 use std::collections::VecDeque;
 
@@ -94,7 +93,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let chosen = match target.selector {
             TargetSelector::TriggeringNode => triggered_by,
             TargetSelector::LastToState(fact) => {
-                let kind = A::Fact::KINDS.iter().position(|kind| kind.name == fact);
+                let kind = A::fact_kinds(&self.options).iter().position(|kind| kind.name == fact);
                 let stated_by = kind.and_then(|kind| self.last_stated_by[kind]);
                 let role = self.activation_role(index, target.number);
                 let targets = self.dynamic_targets.entry(target.number).or_default();
@@ -277,7 +276,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         let node = &mut self.nodes[id.index()];
         node.incarnation = node.incarnation.wrapping_add(1);
-        node.timers = <A::Timer as Timer>::Slots::UNARMED;
+        node.timers = A::unarmed_timers(&self.options);
         // Replace the actor, so that no volatile state survives the crash.
         node.actor = A::new(id, self.setup.nodes, &self.options);
         self.signatures.crash(id);

@@ -1,7 +1,7 @@
 //! Tracks whether the system has an available leader: one that is up and reaches at least half of the members.
 
 use super::{NodeStatus, World};
-use crate::actor::{Actor, Fact, Leadership};
+use crate::actor::{Actor, Leadership};
 use crate::id::{NodeId, NodeSet};
 use crate::ledger::Observer;
 use crate::schedule::Schedule;
@@ -27,7 +27,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Call this after a partition has begun or ended, or the membership has changed.
     pub(super) fn update_leader_reachability(&mut self) {
-        if A::Fact::KINDS.iter().any(|kind| kind.leads) {
+        if A::fact_kinds(&self.options).iter().any(|kind| kind.leads) {
             let members = NodeSet::range(0, self.setup.nodes).without(&self.absent);
             self.partitions.update_isolated(&members);
             self.record_leader_availability();

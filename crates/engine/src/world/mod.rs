@@ -20,7 +20,7 @@ mod send;
 mod timeline;
 mod triggers;
 
-use crate::actor::{Actor, Fact, Message, Timer};
+use crate::actor::{Actor, Timer};
 use crate::choices::{ChoiceScript, ChoiceSource};
 use crate::clock::Clock;
 use crate::collections::HashMap;
@@ -40,7 +40,6 @@ use crate::script::{ActiveScript, NodeDraw};
 use crate::setup::{Setup, TieBreak};
 use crate::signature::Signatures;
 use crate::time::Time;
-use crate::timers::Slots;
 use crate::trace::Recorder;
 use crate::workload::{RequestFactory, Workload};
 use byzantine::ByzantineNodes;
@@ -209,11 +208,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             TieBreak::Permuted if S::TIMED => Permutation::new(streams.stream(Purpose::Order)),
             _ => Permutation::identity(),
         };
-        let mut kinds = A::Message::KINDS.to_vec();
+        let mut kinds = A::message_kinds(options).to_vec();
         kinds.extend(CLIENT_KINDS);
         let new_node = |id: u32| Node {
             actor: A::new(NodeId(id), setup.nodes, options),
-            timers: <A::Timer as Timer>::Slots::UNARMED,
+            timers: A::unarmed_timers(options),
             next_sequence: 0,
             sent: 0,
             received: 0,
@@ -224,7 +223,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             observer_state: O::Node::default(),
         };
         let planned_events = timeline::planned_events(setup, &workload.planned);
-        let triggers = Triggers::new::<A>(setup);
+        let triggers = Triggers::new(setup, A::message_kinds(options), A::fact_kinds(options));
         let (mut links, error) = match Links::new(setup) {
             Ok(links) => (links, None),
             Err(invalid) => (Links::placeholder(setup), Some(RunError::Topology(invalid))),
@@ -250,11 +249,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             observer: O::new(kinds, &setup.network.classes),
             recorder: Recorder::new(None),
             convergence: Convergence::new(setup.nodes, setup.round, A::update_guarantee(options)),
-            monitor: A::Monitor::default(),
+            monitor: A::new_monitor(options),
             violations: Vec::new(),
             facts: Vec::new(),
             fact_depths: Vec::new(),
-            last_stated_by: vec![None; A::Fact::KINDS.len()],
+            last_stated_by: vec![None; A::fact_kinds(options).len()],
             delivers_on_arrival: setup.hosts.iter().all(|hosts| hosts.service.is_none()) && !triggers.has_receipt_triggers(),
             leaders: LeaderTracker::new(),
             absent: absent_at_start(&setup.faults),

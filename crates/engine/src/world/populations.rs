@@ -198,7 +198,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if mix.cas | mix.locks == 0 {
             return;
         }
-        match A::observed_value(request, response) {
+        match A::observed_value_with(&self.options, request, response) {
             Some((key, value)) if mix.cas > 0 => drop(self.last_values.insert((client, key), value)),
             // A fencing token of 0 means that the client does not hold the lock.
             Some((_, 0)) => drop(self.requested_locks.remove(&client)),

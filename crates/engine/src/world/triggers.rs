@@ -2,7 +2,7 @@
 //! the fault is applied immediately, so that a node can crash between two sends of one handler.
 
 use super::{TimelineEvent, World};
-use crate::actor::{Actor, Fact, Message};
+use crate::actor::{Actor, FactKind, MessageKind};
 use crate::fault::{Fault, TriggerEvent};
 use crate::id::NodeId;
 use crate::ledger::Observer;
@@ -37,10 +37,10 @@ pub(super) enum NodeAction {
 impl Triggers {
     /// # Panics
     /// If a trigger names a fact or a message that the protocol does not have.
-    pub(super) fn new<A: Actor>(setup: &Setup) -> Triggers {
+    pub(super) fn new(setup: &Setup, message_kinds: &[MessageKind], fact_kinds: &[FactKind]) -> Triggers {
         let mut triggers = Triggers { occurrence_counts: vec![0; setup.faults.len()], ..Triggers::default() };
-        let message_names: Vec<&str> = A::Message::KINDS.iter().map(|kind| kind.name).collect();
-        let fact_names: Vec<&str> = A::Fact::KINDS.iter().map(|kind| kind.name).collect();
+        let message_names: Vec<&str> = message_kinds.iter().map(|kind| kind.name).collect();
+        let fact_names: Vec<&str> = fact_kinds.iter().map(|kind| kind.name).collect();
         for (index, scheduled_fault) in setup.faults.iter().enumerate() {
             let Some(trigger) = &scheduled_fault.trigger else { continue };
             match trigger.event {

@@ -1,0 +1,205 @@
+//! An [`Actor`] that embeds an actor whose type is known only at run time.
+
+use super::monitor::ErasedMonitor;
+use super::protocol::ErasedProtocol;
+use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedTimer, ErasedValue, compare_by_value, downcast};
+use crate::actor::{Actor, ClientStep, FactKind, MessageKind, Timer};
+use crate::context::{Context, Embeds};
+use crate::convergence::UpdateGuarantee;
+use crate::id::{NodeId, OpId};
+use crate::signature::SignatureCosts;
+use crate::timers::TimerSlot;
+use crate::trace::StateSummary;
+use std::rc::Rc;
+
+/// Clones share the actor until one of them handles an event, which makes explored states cheap to copy.
+#[derive(Clone)]
+pub(super) struct ErasedActor(Rc<dyn ActorObject>);
+
+compare_by_value!(ErasedActor);
+
+/// The event that a handler is called for.
+enum Input<'a> {
+    Recover(&'a [ErasedValue]),
+    Message(NodeId, ErasedMessage),
+    Timer(ErasedTimer),
+    Synced(u64),
+    DiskFull(u64),
+    Request(OpId, ErasedValue),
+}
+
+/// The methods of [`Actor`], for trait objects.
+trait ActorObject: Comparable {
+    fn deep_clone(&self) -> ErasedActor;
+    fn handle(&mut self, ctx: &mut Context<'_, ErasedActor>, input: Input<'_>);
+    fn state_digest(&self) -> Option<u64>;
+    fn state_summary(&self) -> StateSummary;
+}
+
+impl<A: Actor> ActorObject for A {
+    fn deep_clone(&self) -> ErasedActor {
+        ErasedActor::wrap(self.clone())
+    }
+
+    fn handle(&mut self, ctx: &mut Context<'_, ErasedActor>, input: Input<'_>) {
+        let protocol = ctx.options().typed::<A>();
+        ctx.embed_with(&protocol.options, &mut protocol.effects.borrow_mut(), |ctx| match input {
+            Input::Recover(records) => {
+                let records: Vec<A::Record> = records.iter().map(|record| record.get::<A::Record>().clone()).collect();
+                self.recover(ctx, &records);
+            }
+            Input::Message(from, message) => self.message(ctx, from, message.into_inner()),
+            Input::Timer(timer) => self.timer(ctx, A::Timer::from_index(timer.0)),
+            Input::Synced(upto) => self.synced(ctx, upto),
+            Input::DiskFull(from) => self.disk_full(ctx, from),
+            Input::Request(operation, request) => self.request(ctx, operation, request.into_inner()),
+        });
+    }
+
+    fn state_digest(&self) -> Option<u64> {
+        self.replica_digest()
+    }
+
+    fn state_summary(&self) -> StateSummary {
+        self.summary()
+    }
+}
+
+impl ErasedActor {
+    pub(super) fn wrap<A: Actor>(actor: A) -> ErasedActor {
+        ErasedActor(Rc::new(actor))
+    }
+
+    pub(super) fn into_inner<A: Actor>(self) -> A {
+        downcast(self.0)
+    }
+
+    #[inline]
+    fn dispatch(&mut self, ctx: &mut Context<'_, ErasedActor>, input: Input<'_>) {
+        if Rc::strong_count(&self.0) > 1 {
+            *self = self.0.deep_clone();
+        }
+        Rc::get_mut(&mut self.0).expect("a fresh clone has one owner").handle(ctx, input);
+    }
+}
+
+impl Actor for ErasedActor {
+    type Options = ErasedProtocol;
+    type Message = ErasedMessage;
+    type Timer = ErasedTimer;
+    type Record = ErasedValue;
+    type Fact = ErasedFact;
+    type Request = ErasedValue;
+    type Response = ErasedValue;
+    type Monitor = ErasedMonitor;
+
+    fn new(node: NodeId, nodes: u32, protocol: &ErasedProtocol) -> ErasedActor {
+        protocol.functions.new_actor(node, nodes)
+    }
+
+    fn recover(&mut self, ctx: &mut Context<'_, Self>, records: &[ErasedValue]) {
+        self.dispatch(ctx, Input::Recover(records));
+    }
+
+    fn message(&mut self, ctx: &mut Context<'_, Self>, from: NodeId, message: ErasedMessage) {
+        self.dispatch(ctx, Input::Message(from, message));
+    }
+
+    fn timer(&mut self, ctx: &mut Context<'_, Self>, timer: ErasedTimer) {
+        self.dispatch(ctx, Input::Timer(timer));
+    }
+
+    fn synced(&mut self, ctx: &mut Context<'_, Self>, upto: u64) {
+        self.dispatch(ctx, Input::Synced(upto));
+    }
+
+    fn disk_full(&mut self, ctx: &mut Context<'_, Self>, from: u64) {
+        self.dispatch(ctx, Input::DiskFull(from));
+    }
+
+    fn request(&mut self, ctx: &mut Context<'_, Self>, operation: OpId, request: ErasedValue) {
+        self.dispatch(ctx, Input::Request(operation, request));
+    }
+
+    fn replica_digest(&self) -> Option<u64> {
+        self.0.state_digest()
+    }
+
+    fn summary(&self) -> StateSummary {
+        self.0.state_summary()
+    }
+
+    fn keeps_state(protocol: &ErasedProtocol, node: NodeId, nodes: u32) -> bool {
+        protocol.functions.keeps_state(node, nodes)
+    }
+
+    fn update_guarantee(protocol: &ErasedProtocol) -> UpdateGuarantee {
+        protocol.update_guarantee
+    }
+
+    fn request_targets(protocol: &ErasedProtocol, nodes: u32, request: &ErasedValue, preferred: NodeId, to: &mut Vec<NodeId>) {
+        protocol.functions.request_targets(nodes, request, preferred, to);
+    }
+
+    fn on_replies(protocol: &ErasedProtocol, request: &ErasedValue, replies: &[(NodeId, ErasedValue)]) -> ClientStep<Self> {
+        protocol.functions.on_replies(request, replies)
+    }
+
+    fn signature_costs(protocol: &ErasedProtocol) -> SignatureCosts {
+        protocol.signature_costs
+    }
+
+    fn reads_clocks(protocol: &ErasedProtocol) -> bool {
+        protocol.reads_clocks
+    }
+
+    fn message_kinds(protocol: &ErasedProtocol) -> &'static [MessageKind] {
+        protocol.message_kinds
+    }
+
+    fn fact_kinds(protocol: &ErasedProtocol) -> &'static [FactKind] {
+        protocol.fact_kinds
+    }
+
+    fn unarmed_timers(protocol: &ErasedProtocol) -> Vec<TimerSlot> {
+        vec![TimerSlot::UNARMED; protocol.timer_count]
+    }
+
+    fn new_monitor(protocol: &ErasedProtocol) -> ErasedMonitor {
+        protocol.functions.new_monitor()
+    }
+
+    fn forge_response_with(protocol: &ErasedProtocol, response: &ErasedValue, choice: u64) -> Option<ErasedValue> {
+        protocol.functions.forge_response(response, choice)
+    }
+
+    fn observed_value_with(protocol: &ErasedProtocol, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)> {
+        protocol.functions.observed_value(request, response)
+    }
+}
+
+impl<A: Actor> Embeds<A> for ErasedActor {
+    fn inner_options(protocol: &ErasedProtocol) -> &A::Options {
+        &protocol.typed::<A>().options
+    }
+
+    fn wrap_message(inner: A::Message) -> ErasedMessage {
+        ErasedMessage::new(inner)
+    }
+
+    fn wrap_timer(inner: A::Timer) -> ErasedTimer {
+        ErasedTimer(inner.index())
+    }
+
+    fn wrap_record(inner: A::Record) -> ErasedValue {
+        ErasedValue::new(inner)
+    }
+
+    fn wrap_fact(inner: A::Fact) -> Option<ErasedFact> {
+        Some(ErasedFact::new(inner))
+    }
+
+    fn wrap_response(inner: A::Response) -> ErasedValue {
+        ErasedValue::new(inner)
+    }
+}

@@ -1,0 +1,138 @@
+//! Runs any protocol on one precompiled copy of the engine.
+//!
+//! The engine is generic over the actor, so the compiler normally builds it again for every protocol, which takes several
+//! seconds each time. The functions of this module wrap the actor, its messages and its other values in trait objects instead.
+//! They give the same results as the drivers of the same name. In return, each message costs an allocation and a few indirect
+//! calls.
+
+mod actor;
+mod monitor;
+mod protocol;
+mod values;
+
+use crate::actor::Actor;
+use crate::explore::{self, SearchBounds, SearchResult};
+use crate::outcome::RunError;
+use crate::replay::{self, Recording};
+use crate::setup::{PlannedOperation, Setup, Workload};
+use crate::simulate::{self, Run};
+use crate::trace::{OperationTexts, Trace, TraceSelection};
+use actor::ErasedActor;
+use protocol::ErasedProtocol;
+use std::rc::Rc;
+use values::ErasedValue;
+
+type Exchange<A> = (<A as Actor>::Request, Option<<A as Actor>::Response>);
+
+/// Like [`simulate::simulate`].
+///
+/// # Errors
+/// Returns a [`RunError`] if the run is aborted, for example by a livelock.
+pub fn simulate<A: Actor>(setup: &Setup, options: &A::Options, workload: Workload<A::Request>) -> Result<Run<A>, RunError> {
+    ErasedJob::new::<A>(setup, options, workload).simulate().map(restore_run)
+}
+
+/// Like [`simulate::trace`].
+///
+/// # Errors
+/// See [`simulate()`].
+pub fn trace<A: Actor>(
+    setup: &Setup,
+    options: &A::Options,
+    workload: Workload<A::Request>,
+    selection: TraceSelection,
+    describe_operations: &dyn Fn(&[Exchange<A>]) -> Vec<OperationTexts>,
+) -> Result<(Run<A>, Trace), RunError> {
+    let describe = |exchanges: &[Exchange<ErasedActor>]| describe_operations(&restore_exchanges::<A>(exchanges.to_vec()));
+    let (run, trace) = ErasedJob::new::<A>(setup, options, workload).trace(selection, &describe)?;
+    Ok((restore_run(run), trace.with_timer_names::<A::Timer>()))
+}
+
+/// Like [`explore::explore`].
+pub fn explore<A: Actor>(
+    setup: &Setup,
+    options: &A::Options,
+    workload: Workload<A::Request>,
+    bounds: &SearchBounds,
+) -> SearchResult {
+    ErasedJob::new::<A>(setup, options, workload).explore(bounds)
+}
+
+/// Like [`replay::replay`].
+///
+/// # Errors
+/// Returns the [`RunError`] of the original simulation.
+pub fn replay<A: Actor>(
+    setup: &Setup,
+    options: &A::Options,
+    workload: Workload<A::Request>,
+) -> Result<(Recording, Option<String>), RunError> {
+    ErasedJob::new::<A>(setup, options, workload).replay()
+}
+
+/// The input of a driver. The methods that call drivers are neither generic nor inlined, so only this crate compiles them.
+struct ErasedJob<'a> {
+    setup: &'a Setup,
+    protocol: ErasedProtocol,
+    workload: Workload<ErasedValue>,
+}
+
+impl ErasedJob<'_> {
+    fn new<'a, A: Actor>(setup: &'a Setup, options: &A::Options, workload: Workload<A::Request>) -> ErasedJob<'a> {
+        ErasedJob { setup, protocol: ErasedProtocol::new::<A>(options.clone()), workload: erase_workload(workload) }
+    }
+
+    #[inline(never)]
+    fn simulate(self) -> Result<Run<ErasedActor>, RunError> {
+        simulate::simulate(self.setup, &self.protocol, self.workload)
+    }
+
+    #[inline(never)]
+    fn trace(
+        self,
+        selection: TraceSelection,
+        describe_operations: &dyn Fn(&[Exchange<ErasedActor>]) -> Vec<OperationTexts>,
+    ) -> Result<(Run<ErasedActor>, Trace), RunError> {
+        simulate::trace(self.setup, &self.protocol, self.workload, selection, describe_operations)
+    }
+
+    #[inline(never)]
+    fn explore(self, bounds: &SearchBounds) -> SearchResult {
+        explore::explore::<ErasedActor>(self.setup, &self.protocol, self.workload, bounds)
+    }
+
+    #[inline(never)]
+    fn replay(self) -> Result<(Recording, Option<String>), RunError> {
+        replay::replay::<ErasedActor>(self.setup, &self.protocol, self.workload)
+    }
+}
+
+fn erase_workload<R: values::WireValue>(workload: Workload<R>) -> Workload<ErasedValue> {
+    let Workload { planned, make_request } = workload;
+    let erase = |PlannedOperation { at, client, to, request, timeout }| PlannedOperation {
+        at,
+        client,
+        to,
+        request: ErasedValue::new::<R>(request),
+        timeout,
+    };
+    Workload {
+        planned: planned.into_iter().map(erase).collect(),
+        make_request: Rc::new(move |number, operation| ErasedValue::new(make_request(number, operation))),
+    }
+}
+
+fn restore_run<A: Actor>(run: Run<ErasedActor>) -> Run<A> {
+    Run {
+        outcome: run.outcome,
+        replicas: run.replicas.into_iter().map(|replica| replica.map(ErasedActor::into_inner)).collect(),
+        exchanges: restore_exchanges::<A>(run.exchanges),
+        facts: run.facts.into_iter().map(|(at, node, fact)| (at, node, fact.into_inner())).collect(),
+        fact_depths: run.fact_depths,
+        monitor: run.monitor.into_inner::<A>(),
+    }
+}
+
+fn restore_exchanges<A: Actor>(exchanges: Vec<Exchange<ErasedActor>>) -> Vec<Exchange<A>> {
+    exchanges.into_iter().map(|(request, response)| (request.into_inner(), response.map(ErasedValue::into_inner))).collect()
+}

@@ -1,0 +1,111 @@
+//! A [`Monitor`] whose type is known only at run time.
+
+use super::actor::ErasedActor;
+use super::protocol::ErasedProtocol;
+use super::values::{Comparable, ErasedFact, ErasedValue, compare_by_value, downcast};
+use crate::actor::Actor;
+use crate::id::NodeId;
+use crate::monitor::{Monitor, PropertyViolation};
+use std::fmt::{self, Debug, Formatter};
+use std::hash::{Hash, Hasher};
+use std::rc::Rc;
+
+/// Clones share the monitor until one of them changes it, which makes explored states cheap to copy.
+#[derive(Clone)]
+pub(super) struct ErasedMonitor(Rc<dyn MonitorObject>);
+
+compare_by_value!(ErasedMonitor);
+
+impl ErasedMonitor {
+    pub(super) fn wrap<A: Actor>(monitor: A::Monitor) -> ErasedMonitor {
+        ErasedMonitor(Rc::new(TypedMonitor::<A>(monitor)))
+    }
+
+    pub(super) fn into_inner<A: Actor>(self) -> A::Monitor {
+        downcast::<TypedMonitor<A>>(self.0).0
+    }
+
+    fn make_mut(&mut self) -> &mut dyn MonitorObject {
+        if Rc::strong_count(&self.0) > 1 {
+            *self = self.0.deep_clone();
+        }
+        Rc::get_mut(&mut self.0).expect("a fresh clone has one owner")
+    }
+}
+
+/// A placeholder that `mem::take` leaves behind. A run gets its monitor from [`Actor::new_monitor`].
+impl Default for ErasedMonitor {
+    fn default() -> ErasedMonitor {
+        ErasedMonitor(Rc::new(()))
+    }
+}
+
+impl Debug for ErasedMonitor {
+    fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
+        formatter.write_str("ErasedMonitor")
+    }
+}
+
+impl Monitor<ErasedActor> for ErasedMonitor {
+    /// Unused: reports read the properties from the restored monitor's type.
+    const PROPERTIES: &'static [&'static str] = &[];
+
+    fn fact(&mut self, protocol: &ErasedProtocol, node: NodeId, fact: &ErasedFact) -> Result<(), PropertyViolation> {
+        self.make_mut().on_fact(protocol, node, fact)
+    }
+
+    fn durable(&mut self, node: NodeId, records: &[ErasedValue]) {
+        self.make_mut().on_durable(node, records);
+    }
+
+    fn byzantine(&mut self, node: NodeId) {
+        self.make_mut().on_byzantine(node);
+    }
+}
+
+/// [`Monitor`] for trait objects. The defaults are those of the placeholder.
+trait MonitorObject: Comparable {
+    fn deep_clone(&self) -> ErasedMonitor {
+        ErasedMonitor::default()
+    }
+
+    fn on_fact(&mut self, _protocol: &ErasedProtocol, _node: NodeId, _fact: &ErasedFact) -> Result<(), PropertyViolation> {
+        Ok(())
+    }
+
+    fn on_durable(&mut self, _node: NodeId, _records: &[ErasedValue]) {}
+
+    fn on_byzantine(&mut self, _node: NodeId) {}
+}
+
+impl MonitorObject for () {}
+
+#[derive(Clone, PartialEq, Eq)]
+struct TypedMonitor<A: Actor>(A::Monitor);
+
+impl<A: Actor> Hash for TypedMonitor<A> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.0.hash(hasher);
+    }
+}
+
+impl<A: Actor> MonitorObject for TypedMonitor<A> {
+    fn deep_clone(&self) -> ErasedMonitor {
+        ErasedMonitor::wrap::<A>(self.0.clone())
+    }
+
+    fn on_fact(&mut self, protocol: &ErasedProtocol, node: NodeId, fact: &ErasedFact) -> Result<(), PropertyViolation> {
+        self.0.fact(&protocol.typed::<A>().options, node, fact.get())
+    }
+
+    /// Passes the records one at a time, because a typed slice of all of them would need copies.
+    fn on_durable(&mut self, node: NodeId, records: &[ErasedValue]) {
+        for record in records {
+            self.0.durable(node, std::slice::from_ref(record.get()));
+        }
+    }
+
+    fn on_byzantine(&mut self, node: NodeId) {
+        self.0.byzantine(node);
+    }
+}

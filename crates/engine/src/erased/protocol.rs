@@ -1,0 +1,102 @@
+//! The parts of an [`Actor`] implementation that belong to no single node: its options and its associated functions.
+
+use super::actor::ErasedActor;
+use super::monitor::ErasedMonitor;
+use super::values::{ErasedValue, downcast_ref};
+use crate::actor::{Actor, ClientStep, FactKind, MessageKind};
+use crate::context::Effect;
+use crate::convergence::UpdateGuarantee;
+use crate::id::NodeId;
+use crate::signature::SignatureCosts;
+use crate::timers;
+use std::any::Any;
+use std::cell::RefCell;
+use std::rc::Rc;
+
+/// The options of an [`ErasedActor`]. They identify the wrapped protocol.
+#[derive(Clone)]
+pub(super) struct ErasedProtocol {
+    pub(super) functions: Rc<dyn ProtocolFunctions>,
+    pub(super) message_kinds: &'static [MessageKind],
+    pub(super) fact_kinds: &'static [FactKind],
+    pub(super) timer_count: usize,
+    pub(super) update_guarantee: UpdateGuarantee,
+    pub(super) signature_costs: SignatureCosts,
+    pub(super) reads_clocks: bool,
+}
+
+impl ErasedProtocol {
+    pub(super) fn new<A: Actor>(options: A::Options) -> ErasedProtocol {
+        ErasedProtocol {
+            message_kinds: A::message_kinds(&options),
+            fact_kinds: A::fact_kinds(&options),
+            timer_count: timers::count::<A::Timer>(),
+            update_guarantee: A::update_guarantee(&options),
+            signature_costs: A::signature_costs(&options),
+            reads_clocks: A::reads_clocks(&options),
+            functions: Rc::new(TypedProtocol::<A> { options, effects: RefCell::default() }),
+        }
+    }
+
+    #[inline]
+    pub(super) fn typed<A: Actor>(&self) -> &TypedProtocol<A> {
+        downcast_ref(&*self.functions)
+    }
+}
+
+pub(super) struct TypedProtocol<A: Actor> {
+    pub(super) options: A::Options,
+    /// A buffer that all handlers reuse for their effects. It is empty between handlers.
+    pub(super) effects: RefCell<Vec<Effect<A>>>,
+}
+
+/// The functions of [`Actor`] that take no `self`.
+pub(super) trait ProtocolFunctions: Any {
+    fn new_actor(&self, node: NodeId, nodes: u32) -> ErasedActor;
+    fn new_monitor(&self) -> ErasedMonitor;
+    fn keeps_state(&self, node: NodeId, nodes: u32) -> bool;
+    fn request_targets(&self, nodes: u32, request: &ErasedValue, preferred: NodeId, targets: &mut Vec<NodeId>);
+    fn on_replies(&self, request: &ErasedValue, replies: &[(NodeId, ErasedValue)]) -> ClientStep<ErasedActor>;
+    fn forge_response(&self, response: &ErasedValue, choice: u64) -> Option<ErasedValue>;
+    fn observed_value(&self, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)>;
+}
+
+impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
+    fn new_actor(&self, node: NodeId, nodes: u32) -> ErasedActor {
+        ErasedActor::wrap(A::new(node, nodes, &self.options))
+    }
+
+    fn new_monitor(&self) -> ErasedMonitor {
+        ErasedMonitor::wrap::<A>(A::new_monitor(&self.options))
+    }
+
+    fn keeps_state(&self, node: NodeId, nodes: u32) -> bool {
+        A::keeps_state(&self.options, node, nodes)
+    }
+
+    fn request_targets(&self, nodes: u32, request: &ErasedValue, preferred: NodeId, targets: &mut Vec<NodeId>) {
+        A::request_targets(&self.options, nodes, request.get(), preferred, targets);
+    }
+
+    fn on_replies(&self, request: &ErasedValue, replies: &[(NodeId, ErasedValue)]) -> ClientStep<ErasedActor> {
+        let restore = |(from, response): &(NodeId, ErasedValue)| (*from, response.get::<A::Response>().clone());
+        let step = match replies {
+            // Most clients wait for a single response, which needs no allocation.
+            [only] => A::on_replies(&self.options, request.get(), &[restore(only)]),
+            _ => A::on_replies(&self.options, request.get(), &replies.iter().map(restore).collect::<Vec<_>>()),
+        };
+        match step {
+            ClientStep::Wait => ClientStep::Wait,
+            ClientStep::Complete(response) => ClientStep::Complete(ErasedValue::new(response)),
+            ClientStep::NextRound(request) => ClientStep::NextRound(ErasedValue::new(request)),
+        }
+    }
+
+    fn forge_response(&self, response: &ErasedValue, choice: u64) -> Option<ErasedValue> {
+        A::forge_response(response.get(), choice).map(ErasedValue::new)
+    }
+
+    fn observed_value(&self, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)> {
+        A::observed_value(request.get(), response.get())
+    }
+}

@@ -1,0 +1,279 @@
+//! Messages, records, requests, responses, facts and timers whose types are known only at run time.
+//!
+//! Values are reference-counted, so the engine can copy them (for a broadcast, a trace or an explored state) without knowing
+//! their type. The last owner takes the value out without cloning it.
+
+use crate::actor::{Fact, Leadership, Message, MessageKind, Timer};
+use crate::signature::Forger;
+use crate::timers::TimerSlot;
+use crate::wire::{Sink, Wire};
+use std::any::Any;
+use std::fmt::{self, Debug, Formatter};
+use std::hash::{Hash, Hasher};
+use std::rc::Rc;
+
+const TYPE_MISMATCH: &str = "an erased value belongs to the protocol that created it";
+
+/// `Eq` and `Hash` for trait objects.
+pub(super) trait Comparable: Any {
+    fn equals(&self, other: &dyn Any) -> bool;
+    fn hash_into(&self, hasher: &mut dyn Hasher);
+}
+
+impl<T: Any + Eq + Hash> Comparable for T {
+    fn equals(&self, other: &dyn Any) -> bool {
+        other.downcast_ref() == Some(self)
+    }
+
+    fn hash_into(&self, mut hasher: &mut dyn Hasher) {
+        self.hash(&mut hasher);
+    }
+}
+
+/// Implements `Eq` and `Hash` for a tuple struct whose first field points to a [`Comparable`] trait object.
+macro_rules! compare_by_value {
+    ($($erased:ty),*) => {$(
+        impl PartialEq for $erased {
+            fn eq(&self, other: &Self) -> bool {
+                $crate::erased::values::Comparable::equals(&*self.0, &*other.0)
+            }
+        }
+
+        impl Eq for $erased {}
+
+        impl std::hash::Hash for $erased {
+            fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
+                $crate::erased::values::Comparable::hash_into(&*self.0, hasher);
+            }
+        }
+    )*};
+}
+pub(super) use compare_by_value;
+
+#[inline]
+pub(super) fn downcast_ref<T: Any>(value: &dyn Any) -> &T {
+    value.downcast_ref().expect(TYPE_MISMATCH)
+}
+
+/// Takes the value out of `shared`, or clones the value if it has other owners.
+#[inline]
+pub(super) fn downcast<T: Any + Clone>(shared: Rc<dyn Any>) -> T {
+    Rc::unwrap_or_clone(shared.downcast().expect(TYPE_MISMATCH))
+}
+
+/// [`Wire`] for trait objects. The length and the digest have methods of their own, which avoids an indirect call per field.
+pub(super) trait WireValue: Comparable + Debug {
+    fn encode_into(&self, sink: &mut dyn Sink);
+    fn encoded_len(&self) -> u64;
+    fn encoded_digest(&self) -> u64;
+}
+
+impl<T: Wire + Comparable + Debug> WireValue for T {
+    fn encode_into(&self, sink: &mut dyn Sink) {
+        self.encode(&mut DynSink(sink));
+    }
+
+    fn encoded_len(&self) -> u64 {
+        self.wire_len()
+    }
+
+    fn encoded_digest(&self) -> u64 {
+        self.wire_digest()
+    }
+}
+
+struct DynSink<'a>(&'a mut dyn Sink);
+
+impl Sink for DynSink<'_> {
+    fn u8(&mut self, value: u8) {
+        self.0.u8(value);
+    }
+
+    fn u32(&mut self, value: u32) {
+        self.0.u32(value);
+    }
+
+    fn u64(&mut self, value: u64) {
+        self.0.u64(value);
+    }
+
+    fn bytes(&mut self, value: &[u8]) {
+        self.0.bytes(value);
+    }
+
+    fn precomputed(&mut self, length: u64, digest: u64) {
+        self.0.precomputed(length, digest);
+    }
+}
+
+/// A record, a request or a response.
+#[derive(Clone)]
+pub(super) struct ErasedValue(Rc<dyn WireValue>);
+
+impl ErasedValue {
+    pub(super) fn new<T: WireValue>(value: T) -> ErasedValue {
+        ErasedValue(Rc::new(value))
+    }
+
+    pub(super) fn get<T: Any>(&self) -> &T {
+        downcast_ref(&*self.0)
+    }
+
+    pub(super) fn into_inner<T: Any + Clone>(self) -> T {
+        downcast(self.0)
+    }
+}
+
+trait MessageValue: WireValue {
+    /// `forger` is `None` if the network corrupts the message, and `Some` if a byzantine sender does.
+    fn forged(&self, choice: u64, forger: Option<&Forger<'_>>) -> Option<ErasedMessage>;
+}
+
+impl<M: Message> MessageValue for M {
+    fn forged(&self, choice: u64, forger: Option<&Forger<'_>>) -> Option<ErasedMessage> {
+        forger.map_or_else(|| self.forge(choice), |forger| self.forge_signed(choice, forger)).map(ErasedMessage::new)
+    }
+}
+
+/// A message, and the index of its kind, which the engine reads several times per message.
+#[derive(Clone)]
+pub(super) struct ErasedMessage(Rc<dyn MessageValue>, usize);
+
+impl ErasedMessage {
+    #[inline(never)]
+    pub(super) fn new<M: Message>(message: M) -> ErasedMessage {
+        let kind = message.kind();
+        ErasedMessage(Rc::new(message), kind)
+    }
+
+    pub(super) fn into_inner<M: Message>(self) -> M {
+        downcast(self.0)
+    }
+}
+
+impl Message for ErasedMessage {
+    /// Unused: the engine gets the kinds from [`crate::Actor::message_kinds`].
+    const KINDS: &'static [MessageKind] = &[];
+
+    fn kind(&self) -> usize {
+        self.1
+    }
+
+    fn forge(&self, choice: u64) -> Option<ErasedMessage> {
+        self.0.forged(choice, None)
+    }
+
+    fn forge_signed(&self, choice: u64, forger: &Forger<'_>) -> Option<ErasedMessage> {
+        self.0.forged(choice, Some(forger))
+    }
+}
+
+/// Implements `Wire` for a tuple struct whose first field points to a [`WireValue`].
+macro_rules! encode_by_value {
+    ($($erased:ty),*) => {$(
+        impl Wire for $erased {
+            fn encode(&self, sink: &mut impl Sink) {
+                self.0.encode_into(sink);
+            }
+
+            fn wire_len(&self) -> u64 {
+                self.0.encoded_len()
+            }
+
+            fn wire_digest(&self) -> u64 {
+                self.0.encoded_digest()
+            }
+        }
+    )*};
+}
+
+trait FactValue: Comparable + Debug {
+    fn kind_index(&self) -> Option<usize>;
+    fn sentence(&self) -> &'static str;
+    fn is_kept_for_reports(&self) -> bool;
+    fn leadership_change(&self) -> Option<Leadership>;
+}
+
+impl<F: Fact> FactValue for F {
+    fn kind_index(&self) -> Option<usize> {
+        self.kind()
+    }
+
+    fn sentence(&self) -> &'static str {
+        self.summary()
+    }
+
+    fn is_kept_for_reports(&self) -> bool {
+        self.is_kept()
+    }
+
+    fn leadership_change(&self) -> Option<Leadership> {
+        self.leadership()
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct ErasedFact(Rc<dyn FactValue>);
+
+impl ErasedFact {
+    pub(super) fn new<F: Fact>(fact: F) -> ErasedFact {
+        ErasedFact(Rc::new(fact))
+    }
+
+    pub(super) fn get<F: Fact>(&self) -> &F {
+        downcast_ref(&*self.0)
+    }
+
+    pub(super) fn into_inner<F: Fact>(self) -> F {
+        downcast(self.0)
+    }
+}
+
+impl Fact for ErasedFact {
+    fn kind(&self) -> Option<usize> {
+        self.0.kind_index()
+    }
+
+    fn summary(&self) -> &'static str {
+        self.0.sentence()
+    }
+
+    fn is_kept(&self) -> bool {
+        self.0.is_kept_for_reports()
+    }
+
+    fn leadership(&self) -> Option<Leadership> {
+        self.0.leadership_change()
+    }
+}
+
+/// Traces show the `Debug` text of the wrapped value.
+macro_rules! debug_by_value {
+    ($($erased:ty),*) => {$(
+        impl Debug for $erased {
+            fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
+                self.0.fmt(formatter)
+            }
+        }
+    )*};
+}
+
+compare_by_value!(ErasedValue, ErasedMessage, ErasedFact);
+debug_by_value!(ErasedValue, ErasedMessage, ErasedFact);
+encode_by_value!(ErasedValue, ErasedMessage);
+
+/// The index of a timer.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct ErasedTimer(pub(super) usize);
+
+impl Timer for ErasedTimer {
+    type Slots = Vec<TimerSlot>;
+
+    fn index(self) -> usize {
+        self.0
+    }
+
+    fn from_index(index: usize) -> ErasedTimer {
+        ErasedTimer(index)
+    }
+}
