@@ -1,12 +1,12 @@
-//! A small map backed by a sorted vector, used as the basis of replicated states. Lookups, clones, comparisons and merges are
-//! fast; inserting or removing a key takes linear time.
+//! A small map backed by a sorted vector, on which many replicated states are built. Lookups, clones, comparisons and merges are
+//! fast, but inserting or removing a key takes linear time.
 
 use quorate_engine::{Sink, Wire};
 use std::cmp::Ordering;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Sorted<K, V> {
-    /// Keys with their values, strictly ascending by key.
+    /// Invariant: the keys are strictly ascending.
     entries: Vec<(K, V)>,
 }
 
@@ -20,14 +20,14 @@ impl<K, V> Sorted<K, V> {
     pub const EMPTY: Sorted<K, V> = Sorted { entries: Vec::new() };
 }
 
-/// The result of merging two states. It avoids a copy if one state already subsumes the other.
+/// The result of merging two states. If one input already equals the result, no copy is made.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Merged<S> {
-    /// Our state contains theirs.
+    /// The result equals our state, which already includes theirs.
     Ours,
-    /// Their state contains ours.
+    /// The result equals their state, which includes ours.
     Theirs,
-    /// Neither contains the other: this is their union.
+    /// The result differs from both inputs.
     New(S),
 }
 
@@ -57,7 +57,7 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
 
     /// `Ok` with the index of the key, or `Err` with the index at which to insert the key.
     fn index_of(&self, key: K) -> Result<usize, usize> {
-        self.entries.binary_search_by(|(other, _)| other.cmp(&key))
+        self.entries.binary_search_by(|(entry_key, _)| entry_key.cmp(&key))
     }
 
     /// Returns a copy of the map in which `key` maps to `value`.
@@ -81,30 +81,32 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
     }
 
     /// A full outer join: yields `(key, our value, their value)` for every key of either map, in ascending order.
-    pub fn join<'a>(&'a self, theirs: &'a Sorted<K, V>) -> Join<'a, K, V> {
-        Join { ours: &self.entries, theirs: &theirs.entries }
+    pub fn join<'a>(&'a self, theirs: &'a Sorted<K, V>) -> OuterJoin<'a, K, V> {
+        OuterJoin { ours: &self.entries, theirs: &theirs.entries }
     }
 
     /// The union of two maps, using `combine` for keys that are in both. Allocates only if the result differs from both inputs.
     pub fn merge(&self, theirs: &Sorted<K, V>, combine: impl Fn(&V, &V) -> V) -> Merged<Sorted<K, V>> {
-        let (mut ours_is_result, mut theirs_is_result) = (true, true);
+        let (mut result_equals_ours, mut result_equals_theirs) = (true, true);
+        // A first pass that allocates nothing.
         for (_, our_value, their_value) in self.join(theirs) {
             match (our_value, their_value) {
                 (Some(our_value), Some(their_value)) => {
                     let value = combine(our_value, their_value);
-                    ours_is_result &= value == *our_value;
-                    theirs_is_result &= value == *their_value;
+                    result_equals_ours &= value == *our_value;
+                    result_equals_theirs &= value == *their_value;
                 }
+                // The key is in only one of the maps.
                 (our_value, _) => {
-                    ours_is_result &= our_value.is_some();
-                    theirs_is_result &= our_value.is_none();
+                    result_equals_ours &= our_value.is_some();
+                    result_equals_theirs &= our_value.is_none();
                 }
             }
         }
-        if ours_is_result {
+        if result_equals_ours {
             return Merged::Ours;
         }
-        if theirs_is_result {
+        if result_equals_theirs {
             return Merged::Theirs;
         }
         let combined_value = |our_value: Option<&V>, their_value: Option<&V>| match (our_value, their_value) {
@@ -118,6 +120,16 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
                 .collect(),
         })
     }
+
+    /// Replaces this map with the result of [`Sorted::merge`]. Returns whether the map changed.
+    pub fn merge_in_place(&mut self, theirs: &Sorted<K, V>, combine: impl Fn(&V, &V) -> V) -> bool {
+        match self.merge(theirs, combine) {
+            Merged::Ours => return false,
+            Merged::Theirs => *self = theirs.clone(),
+            Merged::New(merged) => *self = merged,
+        }
+        true
+    }
 }
 
 impl<K: Ord, V> FromIterator<(K, V)> for Sorted<K, V> {
@@ -130,13 +142,13 @@ impl<K: Ord, V> FromIterator<(K, V)> for Sorted<K, V> {
     }
 }
 
-/// The iterator of [`Sorted::join`].
-pub struct Join<'a, K, V> {
+/// The iterator returned by [`Sorted::join`]. Holds the entries of each map that have not been visited yet.
+pub struct OuterJoin<'a, K, V> {
     ours: &'a [(K, V)],
     theirs: &'a [(K, V)],
 }
 
-impl<'a, K: Ord + Copy, V> Iterator for Join<'a, K, V> {
+impl<'a, K: Ord + Copy, V> Iterator for OuterJoin<'a, K, V> {
     type Item = (K, Option<&'a V>, Option<&'a V>);
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -169,7 +181,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     /// Enumerates all 64 maps with keys and values in `0..=2`. Each key is a base-4 digit of `code`, where 0 means absent.
-    fn maps() -> impl Iterator<Item = Sorted<u32, u32>> {
+    fn all_small_maps() -> impl Iterator<Item = Sorted<u32, u32>> {
         (0..64u32).map(|code| {
             let digits = (0..3).map(move |key| (key, code >> (2 * key) & 3));
             digits.filter(|(_, digit)| *digit > 0).map(|(key, digit)| (key, digit - 1)).collect()
@@ -178,14 +190,14 @@ mod tests {
 
     #[test]
     fn merging_agrees_with_a_plain_map_over_every_pair_of_small_maps() {
-        for ours in maps() {
-            for theirs in maps() {
+        for ours in all_small_maps() {
+            for theirs in all_small_maps() {
                 let mut expected: BTreeMap<u32, u32> = ours.iter().map(|(key, value)| (key, *value)).collect();
                 for (key, value) in theirs.iter() {
-                    expected.entry(key).and_modify(|mine| *mine = (*mine).max(*value)).or_insert(*value);
+                    expected.entry(key).and_modify(|our_value| *our_value = (*our_value).max(*value)).or_insert(*value);
                 }
                 let expected: Sorted<u32, u32> = expected.into_iter().collect();
-                let merged = ours.merge(&theirs, |mine, other| *mine.max(other));
+                let merged = ours.merge(&theirs, |our_value, their_value| *our_value.max(their_value));
                 match merged {
                     Merged::Ours => assert_eq!(ours, expected),
                     Merged::Theirs => assert_eq!(theirs, expected),

@@ -2,120 +2,121 @@
 
 use super::types::dot::Dot;
 use super::types::numbers::{BoundedCounter, EventLog, ReadAddWrite, ResettableCounter};
-use super::types::registers::{LastWriter, MultiValue};
+use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TombstoneSet, TwoPhaseSet};
 use super::types::text::Text;
-use super::types::{Cart, CounterMap, Crdt, PnCounter, PrepareContext, Request, Rule, Tree, Value};
+use super::types::{Cart, CounterMap, Crdt, CrdtConfig, PnCounter, PrepareContext, Request, Tree, Value};
 use quorate_derive::Wire;
 
-/// Generates the enums `Kind`, `Data` and `Operation` with one variant per data type, and implements [`Crdt`] for `Data` by
-/// delegation. All replicas of a run use the same type, so mismatched variants are a bug and panic.
-macro_rules! types {
+/// Generates the enums `CrdtKind`, `AnyCrdt` and `AnyOperation` with one variant per data type, and implements [`Crdt`] for
+/// `AnyCrdt` by delegation. All replicas of a run use the same type, so mismatched variants are a bug and cause a panic.
+macro_rules! define_crdt_enums {
     ($($name:ident: $type:ty, $summary:literal;)*) => {
+        /// Names a data type, without holding a state.
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-        pub enum Kind {
+        pub enum CrdtKind {
             $(#[doc = $summary] $name,)*
         }
 
         /// A state of one of the data types. The encoding does not name the type, because all replicas of a run use the same one.
         #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
         #[wire(untagged)]
-        pub enum Data {
+        pub enum AnyCrdt {
             $(#[doc = $summary] $name($type),)*
         }
 
         /// An operation of one of the data types.
         #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
         #[wire(untagged)]
-        pub enum Operation {
+        pub enum AnyOperation {
             $(#[doc = $summary] $name(<$type as Crdt>::Operation),)*
         }
 
-        impl Data {
+        impl AnyCrdt {
             /// The initial state.
-            pub fn new(kind: Kind) -> Data {
+            pub fn new(kind: CrdtKind) -> AnyCrdt {
                 match kind {
-                    $(Kind::$name => Data::$name(Default::default()),)*
+                    $(CrdtKind::$name => AnyCrdt::$name(Default::default()),)*
                 }
             }
         }
 
-        impl Crdt for Data {
-            type Operation = Operation;
+        impl Crdt for AnyCrdt {
+            type Operation = AnyOperation;
 
-            fn prepare(&self, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Result<Operation, &'static str> {
+            fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> Result<AnyOperation, &'static str> {
                 match self {
-                    $(Data::$name(state) => state.prepare(rule, request, context).map(Operation::$name),)*
+                    $(AnyCrdt::$name(state) => state.prepare(config, request, context).map(AnyOperation::$name),)*
                 }
             }
 
-            fn apply(&mut self, rule: &Rule, dot: Dot, operation: &Operation) {
+            fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &AnyOperation) {
                 match (self, operation) {
-                    $((Data::$name(state), Operation::$name(operation)) => state.apply(rule, dot, operation),)*
+                    $((AnyCrdt::$name(state), AnyOperation::$name(operation)) => state.apply(config, dot, operation),)*
                     (state, operation) => panic!("{operation:?} is not of the type of {state:?}"),
                 }
             }
 
-            fn delta(&self, rule: &Rule, dot: Dot, operation: &Operation) -> Data {
+            fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &AnyOperation) -> AnyCrdt {
                 match (self, operation) {
-                    $((Data::$name(state), Operation::$name(operation)) => Data::$name(state.delta(rule, dot, operation)),)*
+                    $((AnyCrdt::$name(state), AnyOperation::$name(operation)) => AnyCrdt::$name(state.delta(config, dot, operation)),)*
                     (state, operation) => panic!("{operation:?} is not of the type of {state:?}"),
                 }
             }
 
-            fn merge(&mut self, rule: &Rule, other: &Data) {
+            fn merge(&mut self, config: &CrdtConfig, other: &AnyCrdt) {
                 match (self, other) {
-                    $((Data::$name(ours), Data::$name(theirs)) => ours.merge(rule, theirs),)*
+                    $((AnyCrdt::$name(ours), AnyCrdt::$name(theirs)) => ours.merge(config, theirs),)*
                     (ours, theirs) => panic!("{ours:?} and {theirs:?} are of different types"),
                 }
             }
 
-            fn minimal_delta(&self, rule: &Rule, known: &Data) -> Option<Data> {
+            fn minimal_delta(&self, config: &CrdtConfig, known: &AnyCrdt) -> Option<AnyCrdt> {
                 match (self, known) {
-                    $((Data::$name(state), Data::$name(known)) => state.minimal_delta(rule, known).map(Data::$name),)*
+                    $((AnyCrdt::$name(state), AnyCrdt::$name(known)) => state.minimal_delta(config, known).map(AnyCrdt::$name),)*
                     (state, known) => panic!("{state:?} and {known:?} are of different types"),
                 }
             }
 
-            fn value(&self, rule: &Rule) -> Value {
+            fn value(&self, config: &CrdtConfig) -> Value {
                 match self {
-                    $(Data::$name(state) => state.value(rule),)*
+                    $(AnyCrdt::$name(state) => state.value(config),)*
                 }
             }
 
-            fn read(&self, rule: &Rule, key: u32) -> Value {
+            fn read(&self, config: &CrdtConfig, key: u32) -> Value {
                 match self {
-                    $(Data::$name(state) => state.read(rule, key),)*
+                    $(AnyCrdt::$name(state) => state.read(config, key),)*
                 }
             }
 
             fn digest(&self) -> u64 {
                 match self {
-                    $(Data::$name(state) => state.digest(),)*
+                    $(AnyCrdt::$name(state) => state.digest(),)*
                 }
             }
 
             fn recompute_digest(&self) -> u64 {
                 match self {
-                    $(Data::$name(state) => state.recompute_digest(),)*
+                    $(AnyCrdt::$name(state) => state.recompute_digest(),)*
                 }
             }
 
-            fn pieces(&self, visit: &mut dyn FnMut(u64, u64)) {
+            fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
                 match self {
-                    $(Data::$name(state) => state.pieces(visit),)*
+                    $(AnyCrdt::$name(state) => state.for_each_piece(visit),)*
                 }
             }
 
-            fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> Data {
+            fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> AnyCrdt {
                 match self {
-                    $(Data::$name(state) => Data::$name(state.extract_pieces(is_wanted)),)*
+                    $(AnyCrdt::$name(state) => AnyCrdt::$name(state.extract_pieces(is_wanted)),)*
                 }
             }
 
-            fn merge_pieces(&mut self, rule: &Rule, other: &Data, is_wanted: &dyn Fn(u64) -> bool) {
+            fn merge_pieces(&mut self, config: &CrdtConfig, other: &AnyCrdt, is_wanted: &dyn Fn(u64) -> bool) {
                 match (self, other) {
-                    $((Data::$name(ours), Data::$name(theirs)) => ours.merge_pieces(rule, theirs, is_wanted),)*
+                    $((AnyCrdt::$name(ours), AnyCrdt::$name(theirs)) => ours.merge_pieces(config, theirs, is_wanted),)*
                     (ours, theirs) => panic!("{ours:?} and {theirs:?} are of different types"),
                 }
             }
@@ -123,14 +124,14 @@ macro_rules! types {
     };
 }
 
-types! {
+define_crdt_enums! {
     Counter: PnCounter, "A counter that grows and shrinks.";
     Bounded: BoundedCounter, "A counter that never goes below zero.";
     Resettable: ResettableCounter, "A counter that can be reset.";
     Log: EventLog, "An account as a log of events.";
     ReadAddWrite: ReadAddWrite, "A number that clients read, change and write back.";
-    LastWriter: LastWriter, "Registers that keep the last write, or the first.";
-    MultiValue: MultiValue, "Registers that keep concurrent writes.";
+    LastWriter: LwwRegisters, "Registers that keep the last write, or the first.";
+    MultiValue: MvRegisters, "Registers that keep concurrent writes.";
     GrowSet: GrowSet, "A set that only grows.";
     TwoPhaseSet: TwoPhaseSet, "A set whose removed elements never come back.";
     TombstoneSet: TombstoneSet, "A set in which additions win over concurrent removals, with tombstones.";

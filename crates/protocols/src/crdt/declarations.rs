@@ -1,21 +1,22 @@
-//! Declares one registry entry per data type. All entries use the same actor, [`Replica`].
+//! Registers each data type as a protocol: its name, options, checks, metrics and planted mistakes. All of these protocols use
+//! the same actor, [`Replica`].
 
-use super::data::Kind;
-use super::judge::{ACKNOWLEDGED_SURVIVE, MATCHES_SPECIFICATION, NEVER_OVERDRAWN, NO_LOST_UPDATE};
+use super::data::CrdtKind;
+use super::judge::{NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
 use super::mistakes::Mistake;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
 use super::replica::message::Request;
 use super::replica::options::Options;
 use super::report::{
-    self, CONCURRENT_RUNS, DISCARDED_CONCURRENT_WRITES, INTERLEAVED_RUNS, LOST_WITH_DISKS, MINIMUM_SUM, MISSING_SUM,
-    OPERATION_SETS_COMPARED, REFUSED_REQUESTS, STATE_BYTES,
+    self, CONCURRENT_RUNS_METRIC, DISCARDED_WRITES_METRIC, INTERLEAVED_RUNS_METRIC, LOST_WITH_DISKS_METRIC, MINIMUM_SUM_METRIC,
+    MISSING_SUM_METRIC, REFUSED_REQUESTS_METRIC, SETS_COMPARED_METRIC, STATE_BYTES_METRIC,
 };
 use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, Share, Write};
 use super::types::numbers::{BoundedCounter, EventLog, ReadAddWrite, ResettableCounter};
-use super::types::registers::{LastWriter, MultiValue};
+use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
-use super::types::{Cart, CounterMap, PnCounter, Rule, Text, Tree};
+use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
 use super::{law_tests, object};
 use crate::epidemic::gossip::ROUNDS_METRIC;
 use crate::harness::RunView;
@@ -29,8 +30,8 @@ pub const BOUNDED_COUNTER: Protocol = Protocol::of::<Replicated<BoundedCounter>>
 pub const RESETTABLE_COUNTER: Protocol = Protocol::of::<Replicated<ResettableCounter>>();
 pub const EVENT_LOG: Protocol = Protocol::of::<Replicated<EventLog>>();
 pub const READ_ADD_WRITE: Protocol = Protocol::of::<Replicated<ReadAddWrite>>();
-pub const LWW_REGISTER: Protocol = Protocol::of::<Replicated<LastWriter>>();
-pub const MV_REGISTER: Protocol = Protocol::of::<Replicated<MultiValue>>();
+pub const LWW_REGISTER: Protocol = Protocol::of::<Replicated<LwwRegisters>>();
+pub const MV_REGISTER: Protocol = Protocol::of::<Replicated<MvRegisters>>();
 pub const G_SET: Protocol = Protocol::of::<Replicated<GrowSet>>();
 pub const TWO_PHASE_SET: Protocol = Protocol::of::<Replicated<TwoPhaseSet>>();
 pub const OR_SET: Protocol = Protocol::of::<Replicated<AddWinsSet>>();
@@ -40,39 +41,40 @@ pub const SHOPPING_CART: Protocol = Protocol::of::<Replicated<Cart>>();
 pub const TEXT: Protocol = Protocol::of::<Replicated<Text>>();
 pub const REPLICATED_TREE: Protocol = Protocol::of::<Replicated<Tree>>();
 
-/// The metadata that registers a data type as a protocol.
-pub(super) trait DataType: 'static {
+/// The part of a protocol declaration that differs between data types. [`Replicated`] supplies the rest.
+pub(super) trait CrdtDeclaration: 'static {
     const NAME: &'static str;
     const SUMMARY: &'static str;
     const SOURCE: &'static str = "";
     const SCENARIOS: &'static [&'static str];
-    const KIND: Kind;
+    const KIND: CrdtKind;
     /// The kinds of request from which the law tests generate histories.
-    const REQUESTS: &'static [RequestKind] = &[Add, Remove];
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove];
     const MISTAKES: &'static [Mistake] = &[Mistake::DeltaGap, Mistake::ActorIdReuse];
-    /// Type-specific options. Like `CHECKS` and `METRICS`, they are appended to the list that all types share.
+    /// Type-specific options, checks and metrics. Each list is appended to the corresponding `COMMON_` list.
     const OPTIONS: &'static [Field] = &[];
     const CHECKS: &'static [CheckInfo] = &[];
     const METRICS: &'static [MetricInfo] = &[];
 
+    /// Converts an operation of the scenario to a request, or explains why this data type does not support it.
     fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
-        object::request(Self::KIND, operation_number, operation)
+        object::to_request(Self::KIND, operation_number, operation)
     }
 }
 
 /// The G-Counter: a [`PnCounter`] that rejects decrements.
 struct GrowingCounter;
 
-impl DataType for GrowingCounter {
+impl CrdtDeclaration for GrowingCounter {
     const NAME: &'static str = "g-counter";
     const SUMMARY: &'static str = "a counter that only grows, replicated by states, deltas or operations";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 6";
     const SCENARIOS: &'static [&'static str] =
         &["crdt/counter-growing.toml", "crdt/counter-of-three.toml", "crdt/growing-swarm.toml", "museum/delta-gap.toml"];
-    const KIND: Kind = Kind::Counter;
-    const REQUESTS: &'static [RequestKind] = &[Add];
+    const KIND: CrdtKind = CrdtKind::Counter;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
     const MISTAKES: &'static [Mistake] = PnCounter::MISTAKES;
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM, MINIMUM_SUM];
+    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
 
     fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match *operation {
@@ -80,12 +82,12 @@ impl DataType for GrowingCounter {
                 Err(format!("a g-counter cannot shrink, but the amount is {amount}; use a pn-counter or an amount of 0 or more"))
             }
             ClientOperation::Remove { .. } => Err("a g-counter cannot shrink; use a pn-counter".to_string()),
-            _ => object::request(Kind::Counter, operation_number, operation),
+            _ => object::to_request(CrdtKind::Counter, operation_number, operation),
         }
     }
 }
 
-impl DataType for PnCounter {
+impl CrdtDeclaration for PnCounter {
     const NAME: &'static str = "pn-counter";
     const SUMMARY: &'static str = "a counter that grows and shrinks, replicated by states, deltas or operations";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 7";
@@ -101,55 +103,55 @@ impl DataType for PnCounter {
         "world/churn.toml",
         "museum/counter-dup-op.toml",
     ];
-    const KIND: Kind = Kind::Counter;
+    const KIND: CrdtKind = CrdtKind::Counter;
     const MISTAKES: &'static [Mistake] = &[Mistake::SumMerge, Mistake::DeltaGap, Mistake::ApplyTwice, Mistake::ActorIdReuse];
-    const OPTIONS: &'static [Field] = &[FLOOR];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM, MINIMUM_SUM];
+    const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
+    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
 }
 
-impl DataType for BoundedCounter {
+impl CrdtDeclaration for BoundedCounter {
     const NAME: &'static str = "bounded-counter";
     const SUMMARY: &'static str =
         "a counter that never goes below zero: each replica takes away only as much as it holds rights for";
     const SOURCE: &'static str = "Balegas et al. 2015";
     const SCENARIOS: &'static [&'static str] = &["crdt/overdraft.toml", "crdt/bounded-swarm.toml"];
-    const KIND: Kind = Kind::Bounded;
-    const REQUESTS: &'static [RequestKind] = &[Add, Remove, Share];
-    const OPTIONS: &'static [Field] = &[RIGHTS];
-    const CHECKS: &'static [CheckInfo] = &[NEVER_OVERDRAWN];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM, MINIMUM_SUM];
+    const KIND: CrdtKind = CrdtKind::Bounded;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Share];
+    const OPTIONS: &'static [Field] = &[RIGHTS_OPTION];
+    const CHECKS: &'static [CheckInfo] = &[NEVER_OVERDRAWN_CHECK];
+    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
 }
 
-impl DataType for ResettableCounter {
+impl CrdtDeclaration for ResettableCounter {
     const NAME: &'static str = "resettable-counter";
     const SUMMARY: &'static str = "a counter that can be reset; concurrent additions survive the reset";
     const SOURCE: &'static str = "Baquero, Almeida and Lerche 2016";
     const SCENARIOS: &'static [&'static str] = &["crdt/reset-swarm.toml", "museum/pncounter-reset.toml"];
-    const KIND: Kind = Kind::Resettable;
-    const REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
+    const KIND: CrdtKind = CrdtKind::Resettable;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
     const MISTAKES: &'static [Mistake] = &[Mistake::ResetToZero];
-    const OPTIONS: &'static [Field] = &[FLOOR];
+    const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
 }
 
-impl DataType for EventLog {
+impl CrdtDeclaration for EventLog {
     const NAME: &'static str = "event-log";
     const SUMMARY: &'static str = "an account as a log of events; its balance is their sum";
     const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml"];
-    const KIND: Kind = Kind::Log;
-    const OPTIONS: &'static [Field] = &[FLOOR];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM, MINIMUM_SUM];
+    const KIND: CrdtKind = CrdtKind::Log;
+    const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
+    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
 }
 
-impl DataType for ReadAddWrite {
+impl CrdtDeclaration for ReadAddWrite {
     const NAME: &'static str = "read-add-write";
     const SUMMARY: &'static str = "a number that clients read, change and write back: concurrent additions are lost, and counted";
     const SCENARIOS: &'static [&'static str] = &["crdt/plus-one.toml", "crdt/read-add-write-swarm.toml"];
-    const KIND: Kind = Kind::ReadAddWrite;
-    const OPTIONS: &'static [Field] = &[CLOCK, FLOOR];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM, MINIMUM_SUM];
+    const KIND: CrdtKind = CrdtKind::ReadAddWrite;
+    const OPTIONS: &'static [Field] = &[CLOCK_OPTION, FLOOR_OPTION];
+    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
 }
 
-impl DataType for LastWriter {
+impl CrdtDeclaration for LwwRegisters {
     const NAME: &'static str = "lww-register";
     const SUMMARY: &'static str = "registers that keep the last write, or the first, by wall, Lamport or hybrid clocks";
     const SOURCE: &'static str = "Shapiro et al. 2011, specifications 8 and 9";
@@ -160,44 +162,44 @@ impl DataType for LastWriter {
         "museum/lww-skew.toml",
         "museum/lww-tie.toml",
     ];
-    const KIND: Kind = Kind::LastWriter;
-    const REQUESTS: &'static [RequestKind] = &[Add];
+    const KIND: CrdtKind = CrdtKind::LastWriter;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
     const MISTAKES: &'static [Mistake] = &[Mistake::WallClock, Mistake::NoTieBreak, Mistake::DeltaGap];
-    const OPTIONS: &'static [Field] = &[CLOCK, WINS];
-    const CHECKS: &'static [CheckInfo] = &[NO_LOST_UPDATE];
-    const METRICS: &'static [MetricInfo] = &[DISCARDED_CONCURRENT_WRITES];
+    const OPTIONS: &'static [Field] = &[CLOCK_OPTION, WINS_OPTION];
+    const CHECKS: &'static [CheckInfo] = &[NO_LOST_UPDATE_CHECK];
+    const METRICS: &'static [MetricInfo] = &[DISCARDED_WRITES_METRIC];
 }
 
-impl DataType for MultiValue {
+impl CrdtDeclaration for MvRegisters {
     const NAME: &'static str = "mv-register";
     const SUMMARY: &'static str =
         "registers that keep concurrent writes side by side until a client that has read them writes again";
     const SOURCE: &'static str = "DeCandia et al. 2007; Preguiça et al. 2010; Shapiro et al. 2011, specification 10";
     const SCENARIOS: &'static [&'static str] = &["crdt/siblings-swarm.toml", "museum/vv-per-server.toml"];
-    const KIND: Kind = Kind::MultiValue;
-    const REQUESTS: &'static [RequestKind] = &[Add, Write];
+    const KIND: CrdtKind = CrdtKind::MultiValue;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Write];
     const MISTAKES: &'static [Mistake] = &[Mistake::PerServerVersions, Mistake::ActorIdReuse];
 }
 
-impl DataType for GrowSet {
+impl CrdtDeclaration for GrowSet {
     const NAME: &'static str = "g-set";
     const SUMMARY: &'static str = "a set that only grows";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 11";
     const SCENARIOS: &'static [&'static str] = &["crdt/merkle.toml", "crdt/grow-set-swarm.toml"];
-    const KIND: Kind = Kind::GrowSet;
-    const REQUESTS: &'static [RequestKind] = &[Add];
+    const KIND: CrdtKind = CrdtKind::GrowSet;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
 }
 
-impl DataType for TwoPhaseSet {
+impl CrdtDeclaration for TwoPhaseSet {
     const NAME: &'static str = "two-phase-set";
     const SUMMARY: &'static str = "a set whose elements never come back once removed";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 12";
     const SCENARIOS: &'static [&'static str] = &["crdt/two-phase-swarm.toml"];
-    const KIND: Kind = Kind::TwoPhaseSet;
+    const KIND: CrdtKind = CrdtKind::TwoPhaseSet;
 }
 
-/// The option `form` can replace the state with a [`Kind::TombstoneSet`].
-impl DataType for AddWinsSet {
+/// With `form = "tombstones"`, this protocol uses [`CrdtKind::TombstoneSet`] as its state instead.
+impl CrdtDeclaration for AddWinsSet {
     const NAME: &'static str = "or-set";
     const SUMMARY: &'static str = "a set in which an addition wins over a concurrent removal, with tombstones or without";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 15; Bieniusa et al. 2012";
@@ -213,38 +215,38 @@ impl DataType for AddWinsSet {
         "museum/orset-no-tombstone.toml",
         "museum/tombstone-doomstone.toml",
     ];
-    const KIND: Kind = Kind::AddWinsSet;
+    const KIND: CrdtKind = CrdtKind::AddWinsSet;
     const MISTAKES: &'static [Mistake] =
         &[Mistake::MissingTombstone, Mistake::EarlyTombstoneRemoval, Mistake::DeltaGap, Mistake::ActorIdReuse];
-    const OPTIONS: &'static [Field] = &[FORM];
+    const OPTIONS: &'static [Field] = &[FORM_OPTION];
 }
 
-impl DataType for RemoveWinsSet {
+impl CrdtDeclaration for RemoveWinsSet {
     const NAME: &'static str = "remove-wins-set";
     const SUMMARY: &'static str = "a set in which a removal wins over a concurrent addition";
     const SOURCE: &'static str = "Bieniusa et al. 2012";
     const SCENARIOS: &'static [&'static str] = &["crdt/removes-win-swarm.toml"];
-    const KIND: Kind = Kind::RemoveWinsSet;
+    const KIND: CrdtKind = CrdtKind::RemoveWinsSet;
 }
 
-impl DataType for CounterMap {
+impl CrdtDeclaration for CounterMap {
     const NAME: &'static str = "or-map";
     const SUMMARY: &'static str = "a map of counters; removing an entry removes only the additions that the remover had seen";
     const SOURCE: &'static str = "Almeida, Shoker and Baquero 2018, §7.4";
     const SCENARIOS: &'static [&'static str] = &["crdt/map-swarm.toml"];
-    const KIND: Kind = Kind::Map;
-    const REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
+    const KIND: CrdtKind = CrdtKind::Map;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
 }
 
-impl DataType for Cart {
+impl CrdtDeclaration for Cart {
     const NAME: &'static str = "shopping-cart";
     const SUMMARY: &'static str = "a shopping cart with a counter per item";
     const SCENARIOS: &'static [&'static str] = &["crdt/book-cart.toml", "crdt/cart-swarm.toml"];
-    const KIND: Kind = Kind::Cart;
+    const KIND: CrdtKind = CrdtKind::Cart;
     const MISTAKES: &'static [Mistake] = &[Mistake::SharedCartId, Mistake::DropEarlyRemoval, Mistake::ClampNegative];
 }
 
-impl DataType for Text {
+impl CrdtDeclaration for Text {
     const NAME: &'static str = "text";
     const SUMMARY: &'static str = "a text that several users edit at once, by RGA or Fugue";
     const SOURCE: &'static str = "Roh et al. 2011; Attiya et al. 2016; Weidner and Kleppmann 2023";
@@ -256,50 +258,50 @@ impl DataType for Text {
         "museum/rga-no-skip.toml",
         "museum/text-three-writers.toml",
     ];
-    const KIND: Kind = Kind::Text;
-    const REQUESTS: &'static [RequestKind] = &[Edit];
-    const MISTAKES: &'static [Mistake] = &[Mistake::NoSkip, Mistake::SortById, Mistake::ActorIdReuse];
-    const OPTIONS: &'static [Field] = &[ORDER];
-    const METRICS: &'static [MetricInfo] = &[CONCURRENT_RUNS, INTERLEAVED_RUNS];
+    const KIND: CrdtKind = CrdtKind::Text;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Edit];
+    const MISTAKES: &'static [Mistake] = &[Mistake::IgnoreConcurrentInserts, Mistake::SortById, Mistake::ActorIdReuse];
+    const OPTIONS: &'static [Field] = &[ORDER_OPTION];
+    const METRICS: &'static [MetricInfo] = &[CONCURRENT_RUNS_METRIC, INTERLEAVED_RUNS_METRIC];
 }
 
-impl DataType for Tree {
+impl CrdtDeclaration for Tree {
     const NAME: &'static str = "replicated-tree";
     const SUMMARY: &'static str = "a tree whose nodes can be moved concurrently and that stays a tree";
     const SOURCE: &'static str = "Kleppmann, Mulligan, Gomes and Beresford 2022";
     const SCENARIOS: &'static [&'static str] = &["crdt/tree.toml", "crdt/tree-swarm.toml", "museum/tree-move-cycle.toml"];
-    const KIND: Kind = Kind::Tree;
-    const REQUESTS: &'static [RequestKind] = &[Move];
+    const KIND: CrdtKind = CrdtKind::Tree;
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Move];
     const MISTAKES: &'static [Mistake] = &[Mistake::UncheckedMove, Mistake::ActorIdReuse];
 }
 
-// The options of [`Rule`], in the order of its fields.
-const CLOCK: Field = Rule::FIELDS[0];
-const FLOOR: Field = Rule::FIELDS[1];
-const WINS: Field = Rule::FIELDS[2];
-const RIGHTS: Field = Rule::FIELDS[3];
-const FORM: Field = Rule::FIELDS[4];
-const ORDER: Field = Rule::FIELDS[5];
+// The options that `CrdtConfig` declares. The indices follow the order of its fields.
+const CLOCK_OPTION: Field = CrdtConfig::FIELDS[0];
+const FLOOR_OPTION: Field = CrdtConfig::FIELDS[1];
+const WINS_OPTION: Field = CrdtConfig::FIELDS[2];
+const RIGHTS_OPTION: Field = CrdtConfig::FIELDS[3];
+const FORM_OPTION: Field = CrdtConfig::FIELDS[4];
+const ORDER_OPTION: Field = CrdtConfig::FIELDS[5];
 
-/// The replication options that all types share. [`Options`] lists them before the fields of [`Rule`].
-const COMMON_OPTIONS: &[Field] = Options::FIELDS.split_at(Options::FIELDS.len() - Rule::FIELDS.len()).0;
+/// The replication options that all types share. [`Options`] lists them before the fields of [`CrdtConfig`].
+const COMMON_OPTIONS: &[Field] = Options::FIELDS.split_at(Options::FIELDS.len() - CrdtConfig::FIELDS.len()).0;
 const COMMON_CHECKS: &[CheckInfo] = &[
     CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have the same operations are in the same state"),
-    MATCHES_SPECIFICATION,
-    ACKNOWLEDGED_SURVIVE,
+    SPECIFICATION_CHECK,
+    NOTHING_LOST_CHECK,
 ];
 const COMMON_METRICS: &[MetricInfo] = &[
     MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until every live replica had it"),
-    STATE_BYTES,
-    REFUSED_REQUESTS,
-    LOST_WITH_DISKS,
-    OPERATION_SETS_COMPARED,
+    STATE_BYTES_METRIC,
+    REFUSED_REQUESTS_METRIC,
+    LOST_WITH_DISKS_METRIC,
+    SETS_COMPARED_METRIC,
 ];
 
 /// The protocol that replicates the data type `T`.
 pub(super) struct Replicated<T>(T);
 
-impl<T: DataType> Declaration for Replicated<T> {
+impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     type Actor = Replica;
     type Object = Replicated<T>;
 
@@ -316,7 +318,7 @@ impl<T: DataType> Declaration for Replicated<T> {
     const OPTIONS: &'static [Field] =
         concat_padded(COMMON_OPTIONS, T::OPTIONS).split_at(COMMON_OPTIONS.len() + T::OPTIONS.len()).0;
     const VARIANTS: &'static [Variant] = variants_padded(T::MISTAKES).split_at(T::MISTAKES.len()).0;
-    const LAWS: Option<fn(&str) -> Laws> = Some(|variant| law_tests::test_laws(T::KIND, T::REQUESTS, variant));
+    const LAWS: Option<fn(&str) -> Laws> = Some(|variant| law_tests::test_laws(T::KIND, T::LAW_TEST_REQUESTS, variant));
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         Options::for_type(T::KIND, job)
@@ -327,8 +329,8 @@ impl<T: DataType> Declaration for Replicated<T> {
     }
 }
 
-/// The capacity of lists built at compile time. A `const fn` cannot return a slice of computed length, so it pads its result to
-/// this length and the caller cuts off the padding.
+/// The capacity of the lists that are built at compile time. A `const fn` cannot return a slice of computed length, so the
+/// functions below return a padded array, and their callers cut off the padding.
 const PADDED_LENGTH: usize = 16;
 
 const fn concat_padded<I: Copy>(common: &[I], specific: &[I]) -> [I; PADDED_LENGTH] {
@@ -341,6 +343,7 @@ const fn concat_padded<I: Copy>(common: &[I], specific: &[I]) -> [I; PADDED_LENG
     joined
 }
 
+/// Looks up the registry's description of each mistake.
 const fn variants_padded(mistakes: &[Mistake]) -> [Variant; PADDED_LENGTH] {
     let mut variants = [Mistake::VARIANTS[0]; PADDED_LENGTH];
     let mut index = 0;

@@ -1,17 +1,17 @@
-//! Checks that run after the simulation. The two main checks are that every read matches the type's specification for the
-//! operations visible at the replica, and that no acknowledged operation is lost.
+//! The checks that run after a CRDT simulation. The two main ones verify that every read returns what the type's specification
+//! requires for the operations visible at that replica, and that no acknowledged operation is lost.
 
 mod texts;
-pub(super) use texts::interleaving;
+pub(super) use texts::count_interleaving;
 
-use super::data::{Kind, Operation};
+use super::data::{AnyOperation, CrdtKind};
 use super::replica::Replica;
 use super::replica::message::Envelope;
 use super::types::causal::Change;
 use super::types::dot::{Dot, Origin, VersionVector};
 use super::types::numbers::{BoundedOperation, ResettableOperation};
 use super::types::sets::{ElementUpdate, TombstoneOperation, TwoPhaseOperation};
-use super::types::{Clock, Crdt, Request, Rule, Value, Winner};
+use super::types::{Clock, Crdt, CrdtConfig, Request, Value, Winner};
 use crate::harness::RunView;
 use crate::registry::{CheckInfo, Report};
 use quorate_check::Verdict;
@@ -20,79 +20,82 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::{NodeId, OpId};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const MATCHES_SPECIFICATION: CheckInfo = CheckInfo::new(
+pub(super) const SPECIFICATION_CHECK: CheckInfo = CheckInfo::new(
     "specified",
     "every read returns what the type's specification demands of the operations that the replica had",
 );
 
-pub(super) const ACKNOWLEDGED_SURVIVE: CheckInfo = CheckInfo::new(
+pub(super) const NOTHING_LOST_CHECK: CheckInfo = CheckInfo::new(
     "nothing-lost",
     "at the end every live replica has every acknowledged operation, except those whose only disk was lost",
 );
 
-/// The specification of a data type. Returns `None` for texts, which `texts` checks against the list specification.
-fn specification(kind: Kind, rule: &Rule) -> Option<Specification> {
+/// The specification of a data type. Returns `None` for texts, which the module `texts` checks against the list specification.
+fn specification(kind: CrdtKind, config: &CrdtConfig) -> Option<Specification> {
     Some(match kind {
-        Kind::Counter | Kind::Bounded | Kind::Log => Specification::Sum,
-        Kind::Resettable => Specification::ClearableSum,
-        Kind::ReadAddWrite => Specification::LastSum,
-        Kind::LastWriter if rule.wins == Winner::First => Specification::FirstWriter,
-        Kind::LastWriter => Specification::LastWriter,
-        Kind::MultiValue => Specification::MultiValue,
-        Kind::GrowSet => Specification::GrowOnly,
-        Kind::TwoPhaseSet => Specification::TwoPhase,
-        Kind::TombstoneSet | Kind::AddWinsSet => Specification::AddWins,
-        Kind::RemoveWinsSet => Specification::RemoveWins,
-        Kind::Map => Specification::ClearableSums,
-        Kind::Cart => Specification::Sums,
-        Kind::Tree => Specification::Tree,
-        Kind::Text => return None,
+        CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log => Specification::Sum,
+        CrdtKind::Resettable => Specification::ClearableSum,
+        CrdtKind::ReadAddWrite => Specification::LastSum,
+        CrdtKind::LastWriter if config.winner == Winner::First => Specification::FirstWriter,
+        CrdtKind::LastWriter => Specification::LastWriter,
+        CrdtKind::MultiValue => Specification::MultiValue,
+        CrdtKind::GrowSet => Specification::GrowOnly,
+        CrdtKind::TwoPhaseSet => Specification::TwoPhase,
+        CrdtKind::TombstoneSet | CrdtKind::AddWinsSet => Specification::AddWins,
+        CrdtKind::RemoveWinsSet => Specification::RemoveWins,
+        CrdtKind::Map => Specification::ClearableSums,
+        CrdtKind::Cart => Specification::Sums,
+        CrdtKind::Tree => Specification::Tree,
+        CrdtKind::Text => return None,
     })
 }
 
-/// Converts an operation to an event of the specification. `request` is the client request that caused it, if any.
-fn to_event_kind(operation: &Operation, request: Option<&Request>) -> EventKind {
+/// Converts an operation to the event that the specification checker expects. `request` is the client request from which the
+/// operation was prepared, if any. Types without keys use key 0.
+fn to_event_kind(operation: &AnyOperation, request: Option<&Request>) -> EventKind {
     let addition = |key: u32, amount: i64| EventKind::Add { key, amount };
     match operation {
-        Operation::Counter(amount) | Operation::Log(amount) | Operation::Resettable(ResettableOperation::Add(amount)) => {
-            addition(0, *amount)
-        }
-        Operation::Bounded(BoundedOperation::Add(amount)) => addition(0, amount.cast_signed()),
-        Operation::Bounded(BoundedOperation::Take(amount)) => addition(0, -amount.cast_signed()),
-        Operation::Bounded(BoundedOperation::Give(..)) | Operation::Text(_) => EventKind::Nothing,
-        Operation::Resettable(ResettableOperation::Reset(_)) => EventKind::Clear { key: 0 },
-        Operation::ReadAddWrite(write) => {
+        AnyOperation::Counter(amount)
+        | AnyOperation::Log(amount)
+        | AnyOperation::Resettable(ResettableOperation::Add(amount)) => addition(0, *amount),
+        AnyOperation::Bounded(BoundedOperation::Add(amount)) => addition(0, amount.cast_signed()),
+        AnyOperation::Bounded(BoundedOperation::Take(amount)) => addition(0, -amount.cast_signed()),
+        AnyOperation::Bounded(BoundedOperation::Give(..)) | AnyOperation::Text(_) => EventKind::Nothing,
+        AnyOperation::Resettable(ResettableOperation::Reset(_)) => EventKind::Clear { key: 0 },
+        AnyOperation::ReadAddWrite(write) => {
             EventKind::Write { key: 0, value: write.sum.cast_unsigned(), stamp: write.stamp, replaced: None }
         }
-        Operation::LastWriter(write) => {
+        AnyOperation::LastWriter(write) => {
             EventKind::Write { key: write.key, value: write.value, stamp: write.stamp, replaced: None }
         }
-        Operation::MultiValue(change) => {
+        AnyOperation::MultiValue(change) => {
             let replaced = match request {
                 Some(Request::Write { replaced, .. }) => Some(replaced.clone()),
                 _ => None,
             };
             EventKind::Write { key: change.key, value: change.added.unwrap_or(0), stamp: 0, replaced }
         }
-        Operation::Tree(tree_move) => EventKind::Move { node: tree_move.node, parent: tree_move.parent, stamp: tree_move.stamp },
-        Operation::GrowSet(key)
-        | Operation::TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: false })
-        | Operation::TombstoneSet(TombstoneOperation::Add(key))
-        | Operation::AddWinsSet(Change { key, added: Some(()), .. })
-        | Operation::RemoveWinsSet(Change { key, added: Some(ElementUpdate::Addition), .. }) => addition(*key, 1),
-        Operation::TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: true })
-        | Operation::TombstoneSet(TombstoneOperation::Remove(key, _))
-        | Operation::AddWinsSet(Change { key, .. })
-        | Operation::RemoveWinsSet(Change { key, .. }) => EventKind::Remove { key: *key },
-        Operation::Map(Change { key, added: Some(amount), .. }) | Operation::Cart((key, amount)) => addition(*key, *amount),
-        Operation::Map(Change { key, added: None, .. }) => EventKind::Clear { key: *key },
+        AnyOperation::Tree(tree_move) => {
+            EventKind::Move { node: tree_move.node, parent: tree_move.parent, stamp: tree_move.stamp }
+        }
+        AnyOperation::GrowSet(key)
+        | AnyOperation::TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: false })
+        | AnyOperation::TombstoneSet(TombstoneOperation::Add(key))
+        | AnyOperation::AddWinsSet(Change { key, added: Some(()), .. })
+        | AnyOperation::RemoveWinsSet(Change { key, added: Some(ElementUpdate::Addition), .. }) => addition(*key, 1),
+        AnyOperation::TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: true })
+        | AnyOperation::TombstoneSet(TombstoneOperation::Remove(key, _))
+        | AnyOperation::AddWinsSet(Change { key, .. })
+        | AnyOperation::RemoveWinsSet(Change { key, .. }) => EventKind::Remove { key: *key },
+        AnyOperation::Map(Change { key, added: Some(amount), .. }) | AnyOperation::Cart((key, amount)) => addition(*key, *amount),
+        AnyOperation::Map(Change { key, added: None, .. }) => EventKind::Clear { key: *key },
     }
 }
 
-/// Converts a value to the specification's representation. `key` is `Some` for a read of a single key.
+/// Converts a value to the checker's representation. `key` is `Some` for a read of one key, and `None` for the whole value.
 fn to_specification_value(specification: Specification, value: &Value, key: Option<u32>) -> TypeValue {
-    // Converts register entries, leaving out registers that were never written.
-    let registers = |entries: &[(u32, Value)]| {
+    // Registers that were never written are left out.
+    let convert_registers = |entries: &[(u32, Value)]| {
         let written_values = entries.iter().map(|(key, value)| match value {
             Value::Written(written) => (*key, written.as_slice().to_vec()),
             Value::Several(values) => (*key, values.clone()),
@@ -102,78 +105,78 @@ fn to_specification_value(specification: Specification, value: &Value, key: Opti
     };
     match value {
         Value::Number(number) => TypeValue::Number(i128::from(*number)),
-        Value::Written(_) | Value::Several(_) => registers(&[(key.unwrap_or(0), value.clone())]),
+        Value::Written(_) | Value::Several(_) => convert_registers(&[(key.unwrap_or(0), value.clone())]),
         Value::Present(present) => TypeValue::Elements(key.filter(|_| *present).into_iter().collect()),
         Value::Elements(elements) => TypeValue::Elements(elements.iter().copied().collect()),
         Value::Entries(entries) if matches!(specification, Specification::Sums | Specification::ClearableSums) => {
-            let sum = |value: &Value| if let Value::Number(number) = value { i128::from(*number) } else { 0 };
-            TypeValue::Numbers(entries.iter().map(|(key, value)| (*key, sum(value))).collect())
+            let to_number = |value: &Value| if let Value::Number(number) = value { i128::from(*number) } else { 0 };
+            TypeValue::Numbers(entries.iter().map(|(key, value)| (*key, to_number(value))).collect())
         }
-        Value::Entries(entries) => registers(entries),
+        Value::Entries(entries) => convert_registers(entries),
         Value::Tree(parents) => TypeValue::Parents(parents.iter().copied().collect()),
         Value::Text(_) => unreachable!("texts are checked as lists"),
     }
 }
 
-/// Converts a version vector to `(origin number, operation count)` pairs.
-fn vector_counts(history: &VersionVector) -> Vec<(u64, u32)> {
-    history.iter().map(|(origin, count)| (origin_number(origin), count)).collect()
+/// Converts a version vector to the checker's `(origin id, operation count)` pairs.
+fn to_checker_vector(version_vector: &VersionVector) -> Vec<(u64, u32)> {
+    version_vector.iter().map(|(origin, count)| (origin_id(origin), count)).collect()
 }
 
-/// Packs an origin into the unique integer that identifies it in the specification.
-fn origin_number(origin: Origin) -> u64 {
+/// Packs an origin (a node and its generation) into the unique integer that identifies the origin in the checker.
+fn origin_id(origin: Origin) -> u64 {
     (u64::from(origin.node.0) << 8) | u64::from(origin.generation)
 }
 
 /// Converts all operations that took effect to events of the specification.
 fn collect_events(run: &RunView<'_, Replica>) -> Vec<Event> {
-    let request_of = |operation: OpId| run.exchanges.get(operation.index()).map(|(request, _)| &request.data_request);
-    let event = |(envelope, operation): (&Envelope, Option<OpId>)| {
-        let Envelope { dot, past, operation: data_operation } = envelope;
-        let kind = to_event_kind(data_operation, operation.and_then(request_of));
-        Event { origin: origin_number(dot.origin), number: dot.number, past: vector_counts(past), kind }
+    let request_of = |request_id: OpId| run.exchanges.get(request_id.index()).map(|(request, _)| &request.data_request);
+    let to_event = |(envelope, request_id): (&Envelope, Option<OpId>)| {
+        let Envelope { dot, past, operation } = envelope;
+        let kind = to_event_kind(operation, request_id.and_then(request_of));
+        Event { origin: origin_id(dot.origin), number: dot.number, past: to_checker_vector(past), kind }
     };
-    run.monitor.applied().map(event).collect()
+    run.monitor.applied_operations().map(to_event).collect()
 }
 
 /// Checks every recorded read and every final state against the type's specification.
 pub(super) fn check_specification(run: &RunView<'_, Replica>) -> Verdict {
-    let (kind, rule) = (run.options.kind, &run.options.rule);
+    let (kind, config) = (run.options.kind, &run.options.config);
     if run.live().next().is_none() {
         return Verdict::Unknown("no replica was up at the end".to_string());
     }
-    let Some(specification) = specification(kind, rule) else {
+    let Some(specification) = specification(kind, config) else {
         return texts::check_texts(run);
     };
     // The specification starts counting at zero, so subtract the initial value of a bounded counter.
     let initial_sum = run.options.initial_sum();
-    let observation = |replica: u32, history: &VersionVector, key: Option<u32>, value: &Value| {
+    let to_observation = |replica: u32, visible: &VersionVector, key: Option<u32>, value: &Value| {
         let relative_value = match to_specification_value(specification, value, key) {
             TypeValue::Number(number) => TypeValue::Number(number - initial_sum),
             unchanged => unchanged,
         };
-        Observation { replica, visible: vector_counts(history), key, value: relative_value }
+        Observation { replica, visible: to_checker_vector(visible), key, value: relative_value }
     };
     let final_observations =
-        run.live().map(|(replica, actor)| observation(replica, &actor.history, None, &actor.data.value(rule)));
+        run.live().map(|(node, replica)| to_observation(node, &replica.version_vector, None, &replica.state.value(config)));
     let read_observations =
-        run.monitor.reads.iter().map(|read| observation(read.node.0, &read.history, Some(read.key), &read.value));
+        run.monitor.reads.iter().map(|read| to_observation(read.node.0, &read.visible_operations, Some(read.key), &read.value));
     let observations: Vec<Observation> = final_observations.chain(read_observations).collect();
     visibility::judge(specification, &collect_events(run), &observations)
 }
 
-pub(super) const NO_LOST_UPDATE: CheckInfo = CheckInfo::new(
+pub(super) const NO_LOST_UPDATE_CHECK: CheckInfo = CheckInfo::new(
     "no-lost-update",
     "at the end no replica shows a register value that a later write there had seen and replaced",
 );
 
 /// Checks that no register ends with a value that a causally later write had overwritten.
 pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
-    let rule = &run.options.rule;
-    if rule.wins == Winner::First {
+    let config = &run.options.config;
+    if config.winner == Winner::First {
         return Verdict::NotJudged("the option keeps the first write, even if a later one had seen it".to_string());
     }
-    if rule.clock == Clock::Wall && run.job.variant == "right" {
+    if config.clock == Clock::Wall && run.job.variant == "right" {
         return Verdict::NotJudged("wall clocks do not guarantee it".to_string());
     }
     let events = collect_events(run);
@@ -181,11 +184,11 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
         let visible: Vec<&Event> = events
             .iter()
             .filter(|event| {
-                replica.history.iter().any(|(origin, count)| origin_number(origin) == event.origin && event.number <= count)
+                replica.version_vector.iter().any(|(origin, count)| origin_id(origin) == event.origin && event.number <= count)
             })
             .collect();
         let TypeValue::Values(latest_by_key) = Specification::MultiValue.expected_value(&visible) else { continue };
-        let Value::Entries(entries) = replica.data.value(rule) else { continue };
+        let Value::Entries(entries) = replica.state.value(config) else { continue };
         for (key, value) in entries {
             let Value::Written(Some(value)) = value else { continue };
             let latest = latest_by_key.get(&key).map_or(&[][..], Vec::as_slice);
@@ -199,7 +202,7 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     Verdict::Ok
 }
 
-/// Counts the writes that last-writer-wins discarded in favour of a concurrent write.
+/// Counts the writes that last-writer-wins discarded in favour of a concurrent write: all but one of each key's latest writes.
 pub(super) fn count_discarded_writes(run: &RunView<'_, Replica>) -> u64 {
     let events = collect_events(run);
     let visible: Vec<&Event> = events.iter().collect();
@@ -207,10 +210,10 @@ pub(super) fn count_discarded_writes(run: &RunView<'_, Replica>) -> u64 {
     latest_by_key.values().map(|values| values.len().saturating_sub(1) as u64).sum()
 }
 
-pub(super) const NEVER_OVERDRAWN: CheckInfo =
+pub(super) const NEVER_OVERDRAWN_CHECK: CheckInfo =
     CheckInfo::new("never-overdrawn", "the total that was taken away never exceeded what was available");
 
-/// Checks that the global value of a bounded counter never went below zero.
+/// Checks that the true value of a bounded counter, summed over the operations of all replicas, never went below zero.
 pub(super) fn check_never_overdrawn(run: &RunView<'_, Replica>) -> Verdict {
     match run.options.initial_sum() + run.monitor.minimum_sum {
         0.. => Verdict::Ok,
@@ -218,34 +221,35 @@ pub(super) fn check_never_overdrawn(run: &RunView<'_, Replica>) -> Verdict {
     }
 }
 
-/// Checks that every live replica has every acknowledged operation. Operations that were lost with their only disk are exempt;
-/// the second return value counts them.
+/// Checks that every live replica has every acknowledged operation, except operations that were lost with the only disk that held
+/// them. Returns the verdict and the number of such lost operations.
 pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) -> (Verdict, u64) {
-    let live: Vec<(u32, &Replica)> = run.live().collect();
-    let operations = &report.outcome.operations;
+    let live_replicas: Vec<(u32, &Replica)> = run.live().collect();
+    let outcomes = &report.outcome.operations;
     let is_acknowledged =
-        |operation: OpId| operations.get(operation.index()).is_some_and(|outcome| outcome.status == OperationStatus::Ok);
-    let requested = run.monitor.applied().filter(|(_, operation)| operation.is_some_and(is_acknowledged));
-    let acknowledged: Vec<Dot> = requested.map(|(envelope, _)| envelope.dot).collect();
-    // An operation without effect need not be propagated, so it also counts as present if the replica's state equals the state of
-    // a replica that has the operation.
+        |request_id: OpId| outcomes.get(request_id.index()).is_some_and(|outcome| outcome.status == OperationStatus::Ok);
+    let acknowledged_operations =
+        run.monitor.applied_operations().filter(|(_, request_id)| request_id.is_some_and(is_acknowledged));
+    let acknowledged: Vec<Dot> = acknowledged_operations.map(|(envelope, _)| envelope.dot).collect();
+    // An operation that changed nothing need not be propagated. A replica therefore also counts as having an operation if its
+    // state equals the state of a replica that does have the operation.
     let has_operation = |replica: &Replica, dot: Dot| {
-        replica.history.contains(dot) || {
-            let digest = replica.data.digest();
-            live.iter().any(|(_, other)| other.history.contains(dot) && other.data.digest() == digest)
+        replica.version_vector.contains(dot) || {
+            let digest = replica.state.digest();
+            live_replicas.iter().any(|(_, other)| other.version_vector.contains(dot) && other.state.digest() == digest)
         }
     };
-    let any_live_has = |dot: Dot| live.iter().any(|(_, replica)| replica.history.contains(dot));
+    let any_replica_has = |dot: Dot| live_replicas.iter().any(|(_, replica)| replica.version_vector.contains(dot));
     let generations: BTreeMap<NodeId, u8> =
-        live.iter().map(|(node, replica)| (NodeId(*node), replica.origin.generation)).collect();
+        live_replicas.iter().map(|(node, replica)| (NodeId(*node), replica.origin.generation)).collect();
     // If the source node is now in a different generation, it has lost the disk that held the operation.
     let is_lost_with_disk = |dot: &Dot| {
-        generations.get(&dot.origin.node).is_some_and(|generation| *generation != dot.origin.generation) && !any_live_has(*dot)
+        generations.get(&dot.origin.node).is_some_and(|generation| *generation != dot.origin.generation) && !any_replica_has(*dot)
     };
     let lost_with_disks: BTreeSet<Dot> = acknowledged.iter().copied().filter(is_lost_with_disk).collect();
-    let find_missing = |dot: &Dot| Some((live.iter().find(|(_, replica)| !has_operation(replica, *dot))?.0, *dot));
+    let find_missing = |dot: &Dot| Some((live_replicas.iter().find(|(_, replica)| !has_operation(replica, *dot))?.0, *dot));
     let verdict = match acknowledged.iter().filter(|dot| !lost_with_disks.contains(dot)).find_map(find_missing) {
-        _ if live.is_empty() => Verdict::Unknown("no replica was up at the end".to_string()),
+        _ if live_replicas.is_empty() => Verdict::Unknown("no replica was up at the end".to_string()),
         None => Verdict::Ok,
         Some((node, dot)) => Verdict::Violation(format!("n{node} lacks {dot}, which was acknowledged to a client")),
     };
@@ -253,13 +257,13 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
 }
 
 /// Describes an operation for the report, such as `add 3 to 1`.
-pub(super) fn describe(operation: &Operation) -> String {
+pub(super) fn describe_operation(operation: &AnyOperation) -> String {
     match to_event_kind(operation, None) {
         EventKind::Add { key, amount } => match operation {
-            Operation::Counter(_) | Operation::Log(_) | Operation::Bounded(_) | Operation::Resettable(_) => {
+            AnyOperation::Counter(_) | AnyOperation::Log(_) | AnyOperation::Bounded(_) | AnyOperation::Resettable(_) => {
                 format!("add {amount}")
             }
-            Operation::Map(_) | Operation::Cart(_) => format!("add {amount} to {key}"),
+            AnyOperation::Map(_) | AnyOperation::Cart(_) => format!("add {amount} to {key}"),
             _ => format!("add {key}"),
         },
         EventKind::Remove { key } => format!("remove {key}"),

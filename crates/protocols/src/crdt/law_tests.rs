@@ -1,31 +1,41 @@
-//! Tests the algebraic laws of each data type, and derives which network faults replicas tolerate without coordination. This is
-//! one half of CALM (Hellerstein and Alvaro 2020): monotone updates may arrive in any order. The laws imply that replicas
-//! converge; whether they converge on the intended state is checked in each run.
+//! Tests the algebraic laws of each data type, and derives which network faults its replicas tolerate without coordination. This
+//! is one direction of the CALM theorem (Hellerstein and Alvaro 2020): monotone updates may arrive in any order. The laws imply
+//! only that replicas converge. Each simulation run checks separately that they converge on the intended state.
 
-use super::data::{Data, Kind, Operation};
+use super::data::{AnyCrdt, AnyOperation, CrdtKind};
 use super::judge;
-use super::types::laws::{self, LONG_HISTORIES, LONG_LENGTH_MAX, RequestKind, SHORT_HISTORIES_MAX, SHORT_LENGTH_MAX};
-use super::types::{Request, Rule, TextEdit};
+use super::types::laws::{
+    self, LONG_HISTORY_COUNT, LONG_HISTORY_LENGTH_MAX, RequestKind, SHORT_HISTORIES_MAX, SHORT_HISTORY_LENGTH_MAX,
+};
+use super::types::{CrdtConfig, Request, TextEdit};
 use crate::options::planted_mistake;
 use crate::registry::{Laws, Way};
 
 /// Tests the laws of a data type with requests of the given kinds. `variant` may plant a mistake.
-pub(super) fn test_laws(kind: Kind, request_kinds: &'static [RequestKind], variant: &str) -> Laws {
-    // Few rights, so that they run out in short histories.
-    let mut rule = Rule { rights: 2, replicas: 3, mistake: planted_mistake(variant).unwrap_or_default(), ..Rule::default() };
-    let initial_state = Data::new(rule.apply_mistake_and_select_kind(kind));
-    let laws = laws::test_laws(&initial_state, &rule, &|choose| laws::choose_request(request_kinds, choose), &describe);
-    let ways = laws::replication_ways(&laws);
+pub(super) fn test_laws(kind: CrdtKind, request_kinds: &'static [RequestKind], variant: &str) -> Laws {
+    // Give a bounded counter so few rights that they run out even in short histories.
+    let mut config = CrdtConfig {
+        initial_rights: 2,
+        replica_count: 3,
+        mistake: planted_mistake(variant).unwrap_or_default(),
+        ..CrdtConfig::default()
+    };
+    config.apply_clock_mistake();
+    let initial_state = AnyCrdt::new(config.select_representation(kind));
+    let laws =
+        laws::test_laws(&initial_state, &config, &|choose| laws::choose_request(request_kinds, choose), &describe_operation);
+    let styles = laws::replication_styles(&laws);
     let coordination_free = laws.iter().all(|law| law.holds || !law.required);
     let tried = format!(
-        "all histories of up to {SHORT_LENGTH_MAX} operations at 2 replicas (if a length has more than {SHORT_HISTORIES_MAX}, that many and \
-         as many random ones), and {LONG_HISTORIES} random ones of up to {LONG_LENGTH_MAX} operations at 3 replicas with wrong clocks"
+        "all histories of up to {SHORT_HISTORY_LENGTH_MAX} operations at 2 replicas (if a length has more than {SHORT_HISTORIES_MAX}, that many and \
+         as many random ones), and {LONG_HISTORY_COUNT} random ones of up to {LONG_HISTORY_LENGTH_MAX} operations at 3 replicas with wrong clocks"
     );
-    let meaning = summarize(coordination_free, &ways);
-    Laws { tried, laws, ways, coordination_free, meaning }
+    let meaning = summarize(coordination_free, &styles);
+    Laws { tried, laws, ways: styles, coordination_free, meaning }
 }
 
-fn describe(request: &Request, operation: &Operation) -> String {
+/// Describes an operation for a counterexample. Uses the client's request where that is more readable.
+fn describe_operation(request: &Request, operation: &AnyOperation) -> String {
     match request {
         Request::Edit(edits) => {
             let describe_edit = |edit: &TextEdit| match (edit.deleted, edit.inserted.as_str()) {
@@ -37,26 +47,27 @@ fn describe(request: &Request, operation: &Operation) -> String {
         }
         Request::Share => "give rights away".to_string(),
         Request::Remove { amount, .. }
-            if matches!(operation, Operation::Counter(_) | Operation::Log(_) | Operation::Bounded(_)) =>
+            if matches!(operation, AnyOperation::Counter(_) | AnyOperation::Log(_) | AnyOperation::Bounded(_)) =>
         {
             format!("take {amount}")
         }
-        _ => judge::describe(operation),
+        _ => judge::describe_operation(operation),
     }
 }
 
-fn summarize(coordination_free: bool, ways: &[Way]) -> String {
-    let safe_ways: Vec<&str> = ways.iter().filter(|way| way.works).map(|way| way.sends).collect();
-    match (coordination_free, &safe_ways[..]) {
+/// The report's conclusion: whether the type needs coordination, and which replication styles are safe without it.
+fn summarize(coordination_free: bool, styles: &[Way]) -> String {
+    let safe_styles: Vec<&str> = styles.iter().filter(|style| style.works).map(|style| style.sends).collect();
+    match (coordination_free, &safe_styles[..]) {
         (true, _) => "may be used without coordination: over the networks above, each replica answers on its own, and replicas \
                       that have received the same operations are in the same state"
             .to_string(),
         (false, []) => "needs coordination: replicas that have received the same operations may differ, unless they first agree \
                         on one order of all operations"
             .to_string(),
-        (false, safe_ways) => format!(
+        (false, safe_styles) => format!(
             "needs coordination, unless replicas send each other only {}, over the networks above",
-            safe_ways.join(" or ")
+            safe_styles.join(" or ")
         ),
     }
 }
@@ -66,7 +77,7 @@ mod tests {
     use crate::crdt::*;
     use crate::registry::{Laws, Protocol};
 
-    static TYPES: [Protocol; 16] = [
+    static CRDT_PROTOCOLS: [Protocol; 16] = [
         G_COUNTER,
         PN_COUNTER,
         BOUNDED_COUNTER,
@@ -90,17 +101,17 @@ mod tests {
     }
 
     /// Whether replication by `[states, deltas, operations]` works without coordination.
-    fn working_ways(laws: &Laws) -> Vec<bool> {
+    fn safe_styles(laws: &Laws) -> Vec<bool> {
         laws.ways.iter().map(|way| way.works).collect()
     }
 
     #[test]
     fn all_types_are_coordination_free() {
-        for protocol in &TYPES {
+        for protocol in &CRDT_PROTOCOLS {
             let laws = laws_of(protocol, "right");
             let broken: Vec<_> = laws.laws.iter().filter(|law| law.required && !law.holds).collect();
             assert!(laws.coordination_free, "{}: {broken:#?}", protocol.name);
-            assert_eq!(working_ways(&laws), [true; 3], "{}", protocol.name);
+            assert_eq!(safe_styles(&laws), [true; 3], "{}", protocol.name);
         }
     }
 
@@ -109,7 +120,7 @@ mod tests {
         let laws = laws_of(&PN_COUNTER, "right");
         assert_eq!(laws.ways[2].network, "a network that delivers each exactly once, in any order");
         let laws = laws_of(&PN_COUNTER, "sum-merge");
-        assert_eq!((laws.coordination_free, working_ways(&laws)), (false, vec![false, false, true]));
+        assert_eq!((laws.coordination_free, safe_styles(&laws)), (false, vec![false, false, true]));
         let idempotent = laws.laws.iter().find(|law| law.name == "merge is idempotent").expect("the law is missing");
         assert_eq!(idempotent.counterexample.as_deref(), Some("n0#1: add 1: 1 merged with itself gives 2, not 1"));
     }
@@ -118,7 +129,7 @@ mod tests {
     fn only_some_mistakes_break_a_law() {
         assert!(laws_of(&SHOPPING_CART, "clamp").coordination_free);
         assert!(!laws_of(&SHOPPING_CART, "cart-id").coordination_free);
-        assert_eq!(working_ways(&laws_of(&SHOPPING_CART, "remove-first")), [false; 3]);
+        assert_eq!(safe_styles(&laws_of(&SHOPPING_CART, "remove-first")), [false; 3]);
         assert!(!laws_of(&TEXT, "rga-no-skip").coordination_free);
     }
 }

@@ -2,8 +2,10 @@
 //! converge by exchanging states, deltas or operations, regardless of the order in which messages arrive.
 //!
 //! - [`types`]: the data types as plain values;
-//! - [`data`]: one enum over all data types, and [`replica`]: the actor that replicates this enum;
-//! - [`monitor`] and `judge`: checks during and after the run;
+//! - [`data`]: one enum over all data types;
+//! - [`replica`]: the actor that replicates that enum;
+//! - [`monitor`]: the checks during a run;
+//! - `judge`: the checks after a run;
 //! - `law_tests`: tests of the algebraic laws that make coordination unnecessary;
 //! - `declarations`: one registry entry per data type.
 //!
@@ -19,6 +21,7 @@ pub mod mistakes;
 pub mod monitor;
 mod object;
 pub mod payments;
+mod percentile;
 pub mod replica;
 mod report;
 pub mod riak;

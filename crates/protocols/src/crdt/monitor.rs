@@ -1,8 +1,8 @@
-//! The monitor of replicated data types. It checks strong convergence at every step: replicas with equal sets of operations have
-//! equal states (Shapiro, Preguiça, Baquero and Zawirski 2011, definition 2.2). It also collects updates and reads for the checks
-//! after the run.
+//! The CRDT monitor, which observes the events (facts) that replicas report. It checks strong convergence at every step: replicas
+//! with equal sets of operations have equal states (Shapiro, Preguiça, Baquero and Zawirski 2011, definition 2.2). It also
+//! collects operations and reads for the checks after the run.
 
-use super::data::Operation;
+use super::data::AnyOperation;
 use super::replica::Replica;
 use super::replica::message::{Envelope, Fact};
 use super::replica::options::Options;
@@ -23,24 +23,24 @@ pub const READS_KEPT_MAX: usize = 10_000;
 /// The maximum number of texts kept for the checks after the run.
 pub(super) const TEXTS_KEPT_MAX: usize = 5_000;
 
-/// Identifies a set of operations by `(hash, operation count)`.
-type HistoryId = (u64, u64);
+/// Identifies a set of operations: `(hash of the version vector, operation count)`.
+type OperationSetId = (u64, u64);
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CrdtMonitor {
-    /// For each set of operations seen so far: the resulting state digest, and the first replica that reported it.
-    pub(super) states: BTreeMap<HistoryId, (u64, NodeId)>,
-    /// Every operation that took effect, with the client operation that requested it.
-    applied: BTreeMap<Dot, (Rc<Envelope>, Option<OpId>)>,
+    /// For each set of operations seen so far: `(digest of the resulting state, first replica that reported it)`.
+    pub(super) digest_by_operation_set: BTreeMap<OperationSetId, (u64, NodeId)>,
+    /// Every operation that took effect, with the id of the client request that caused it, if any.
+    applied_operations: BTreeMap<Dot, (Rc<Envelope>, Option<OpId>)>,
     /// The first [`READS_KEPT_MAX`] reads.
     pub(super) reads: Vec<Read>,
     /// The number of requests that replicas refused.
-    pub(super) refused: u64,
-    /// The edits of texts and the resulting texts, in order.
+    pub(super) refused_count: u64,
+    /// For texts: the edits and the texts that replicas showed, in the order of their occurrence.
     pub(super) text_events: Vec<TextEvent>,
     /// The number of [`TextEvent::Shown`] events in `text_events`.
-    shown_count: usize,
-    /// Edits that are prepared but not yet durable, with their positional changes.
+    shown_text_count: usize,
+    /// Text edits that are prepared but not yet durable, each with its changes by position (`None` if the text is too long).
     pending_edits: BTreeMap<Dot, Option<Rc<Vec<Change>>>>,
     /// For counters: the global sum of all operations so far, excluding any initial value.
     sum: i128,
@@ -48,35 +48,34 @@ pub struct CrdtMonitor {
     pub(super) minimum_sum: i128,
 }
 
-/// An event at a replica of a text.
+/// An event at a replica of a text CRDT.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum TextEvent {
     /// The replica applied a local edit. The changes are `None` if the text was too long to be checked as a list.
     Edited(NodeId, Dot, Option<Rc<Vec<Change>>>),
-    /// The replica started with these operations.
+    /// The replica started or restarted, and recovered these operations from its disk.
     Started(NodeId, Rc<VersionVector>),
-    /// The replica showed a text: the operations that the text includes, and the ids of its characters.
+    /// The replica showed a text: `(replica, operations that the text includes, ids of its characters)`.
     Shown(NodeId, Rc<VersionVector>, Rc<Vec<u64>>),
 }
 
+/// A read that a replica answered.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Read {
     pub node: NodeId,
     pub key: u32,
     pub value: Value,
-    /// The operations that were visible to the read.
-    pub history: Rc<VersionVector>,
+    pub visible_operations: Rc<VersionVector>,
 }
 
 impl CrdtMonitor {
-    /// Every operation that took effect, ascending by id, with the client operation that requested it.
-    pub fn applied(&self) -> impl Iterator<Item = (&Envelope, Option<OpId>)> {
-        self.applied.values().map(|(envelope, operation)| (&**envelope, *operation))
+    /// Every operation that took effect, sorted by id, with the id of the client request that caused it, if any.
+    pub fn applied_operations(&self) -> impl Iterator<Item = (&Envelope, Option<OpId>)> {
+        self.applied_operations.values().map(|(envelope, request_id)| (&**envelope, *request_id))
     }
 
-    /// Records an operation that took effect.
-    fn record_applied(&mut self, node: NodeId, envelope: &Rc<Envelope>, operation: Option<OpId>) {
-        if self.applied.insert(envelope.dot, (Rc::clone(envelope), operation)).is_some() {
+    fn record_applied(&mut self, node: NodeId, envelope: &Rc<Envelope>, request_id: Option<OpId>) {
+        if self.applied_operations.insert(envelope.dot, (Rc::clone(envelope), request_id)).is_some() {
             return; // a duplicate, replayed from the log after a restart
         }
         if let Some(changes) = self.pending_edits.remove(&envelope.dot) {
@@ -87,13 +86,13 @@ impl CrdtMonitor {
     }
 
     /// Checks that the replica's state equals the state of the first replica that had the same operations.
-    fn check_state(&mut self, node: NodeId, history: HistoryId, digest: u64) -> Result<(), PropertyViolation> {
-        let (first_digest, first_node) = *self.states.entry(history).or_insert((digest, node));
+    fn check_state(&mut self, node: NodeId, operation_set: OperationSetId, digest: u64) -> Result<(), PropertyViolation> {
+        let (first_digest, first_node) = *self.digest_by_operation_set.entry(operation_set).or_insert((digest, node));
         if first_digest == digest {
             return Ok(());
         }
-        let earlier = if first_node == node { "it had before".to_string() } else { format!("{first_node} had") };
-        let evidence = format!("{node} has the same {} operations as {earlier} but is in another state", history.1);
+        let first_holder = if first_node == node { "it had before".to_string() } else { format!("{first_node} had") };
+        let evidence = format!("{node} has the same {} operations as {first_holder} but is in another state", operation_set.1);
         Err(PropertyViolation { property: STRONGLY_CONVERGES, evidence })
     }
 }
@@ -106,19 +105,20 @@ impl Monitor<Replica> for CrdtMonitor {
             Fact::StateChanged { history_hash, operation_count, digest } => {
                 return self.check_state(node, (*history_hash, *operation_count), *digest);
             }
-            Fact::TookEffect(envelope, operation) | Fact::Replayed(envelope, operation) => {
-                self.record_applied(node, envelope, *operation);
+            Fact::TookEffect(envelope, request_id) | Fact::Replayed(envelope, request_id) => {
+                self.record_applied(node, envelope, *request_id);
             }
             Fact::Read { key, value, history } if self.reads.len() < READS_KEPT_MAX => {
-                self.reads.push(Read { node, key: *key, value: value.clone(), history: Rc::clone(history) });
+                let visible_operations = Rc::clone(history);
+                self.reads.push(Read { node, key: *key, value: value.clone(), visible_operations });
             }
-            Fact::Refused(_) => self.refused += 1,
+            Fact::Refused(_) => self.refused_count += 1,
             Fact::EditPrepared(dot, changes) => drop(self.pending_edits.insert(*dot, changes.clone())),
             Fact::TextShown { history, has_restarted: true, .. } => {
                 self.text_events.push(TextEvent::Started(node, Rc::clone(history)));
             }
-            Fact::TextShown { history, list: Some(list), .. } if self.shown_count < TEXTS_KEPT_MAX => {
-                self.shown_count += 1;
+            Fact::TextShown { history, list: Some(list), .. } if self.shown_text_count < TEXTS_KEPT_MAX => {
+                self.shown_text_count += 1;
                 self.text_events.push(TextEvent::Shown(node, Rc::clone(history), Rc::clone(list)));
             }
             Fact::Read { .. } | Fact::Merged { .. } | Fact::TextShown { .. } => {}
@@ -128,11 +128,11 @@ impl Monitor<Replica> for CrdtMonitor {
 }
 
 /// The amount by which an operation changes the sum of a counter.
-fn sum_change(operation: &Operation) -> i128 {
+fn sum_change(operation: &AnyOperation) -> i128 {
     match operation {
-        Operation::Counter(amount) | Operation::Log(amount) => i128::from(*amount),
-        Operation::Bounded(BoundedOperation::Add(amount)) => i128::from(*amount),
-        Operation::Bounded(BoundedOperation::Take(amount)) => -i128::from(*amount),
+        AnyOperation::Counter(amount) | AnyOperation::Log(amount) => i128::from(*amount),
+        AnyOperation::Bounded(BoundedOperation::Add(amount)) => i128::from(*amount),
+        AnyOperation::Bounded(BoundedOperation::Take(amount)) => -i128::from(*amount),
         _ => 0,
     }
 }

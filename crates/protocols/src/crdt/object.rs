@@ -1,8 +1,8 @@
-//! The client interface of the data types. Converts scenario operations to requests, and requests and responses to the calls and
-//! answers of a history.
+//! The client interface of the data types. Converts the operations of a scenario to requests, and converts requests and responses
+//! to the calls and answers from which the consistency checkers build a history.
 
-use super::data::Kind;
-use super::declarations::{DataType, Replicated};
+use super::data::CrdtKind;
+use super::declarations::{CrdtDeclaration, Replicated};
 use super::replica::message::{Request, Response};
 use super::types;
 use crate::harness::unsupported_message;
@@ -12,24 +12,26 @@ use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::objects::Object;
 use std::rc::Rc;
 
-/// Turns an operation into a request, if the type supports it. `operation_number` makes written values unique.
-pub(super) fn request(kind: Kind, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+/// Converts an operation of the scenario to a request, or explains why the data type does not support it. `operation_number`
+/// makes written values unique.
+pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
     let (value, mut seen_counts) = (operation_number + 1, None);
     let data_request = match (kind, operation) {
         (_, &ClientOperation::Read { key }) => types::Request::Read { key },
-        (Kind::Tree, &ClientOperation::Update { key, .. }) => types::Request::Move { node: key + 1, parent: None },
-        (Kind::Tree, &ClientOperation::Move { key, parent }) => types::Request::Move { node: key, parent },
+        // Node 0 is the root, which cannot move.
+        (CrdtKind::Tree, &ClientOperation::Update { key, .. }) => types::Request::Move { node: key + 1, parent: None },
+        (CrdtKind::Tree, &ClientOperation::Move { key, parent }) => types::Request::Move { node: key, parent },
         (_, &ClientOperation::Update { key, amount }) => types::Request::Add { key, amount, value },
-        (Kind::GrowSet, ClientOperation::Remove { .. }) => return Err("a g-set only grows; use an or-set".to_string()),
-        (Kind::LastWriter | Kind::MultiValue | Kind::Tree, ClientOperation::Remove { .. }) => {
+        (CrdtKind::GrowSet, ClientOperation::Remove { .. }) => return Err("a g-set only grows; use an or-set".to_string()),
+        (CrdtKind::LastWriter | CrdtKind::MultiValue | CrdtKind::Tree, ClientOperation::Remove { .. }) => {
             return Err(unsupported_message(operation));
         }
         (_, &ClientOperation::Remove { key, amount }) => types::Request::Remove { key, amount },
-        (Kind::Resettable | Kind::Map, &ClientOperation::Clear { key }) => types::Request::Clear { key },
-        (Kind::MultiValue, &ClientOperation::CompareAndSet { key, expected }) => {
+        (CrdtKind::Resettable | CrdtKind::Map, &ClientOperation::Clear { key }) => types::Request::Clear { key },
+        (CrdtKind::MultiValue, &ClientOperation::CompareAndSet { key, expected }) => {
             types::Request::Write { key, value, replaced: expected.into_iter().collect() }
         }
-        (Kind::Text, ClientOperation::Edit { edits, required_version }) => {
+        (CrdtKind::Text, ClientOperation::Edit { edits, required_version }) => {
             seen_counts = required_version.clone().map(Rc::new);
             types::Request::Edit(edits.clone())
         }
@@ -38,23 +40,25 @@ pub(super) fn request(kind: Kind, operation_number: u64, operation: &ClientOpera
     Ok(Request { data_request, seen_counts })
 }
 
-/// The sequential model against which the type's histories can be checked, if there is one.
-const fn model(kind: Kind) -> Option<Model> {
+/// The sequential specification against which the type's client histories can be checked, if there is one.
+const fn sequential_model(kind: CrdtKind) -> Option<Model> {
     match kind {
-        Kind::Counter | Kind::Bounded | Kind::Log | Kind::ReadAddWrite | Kind::Cart => Some(Model::Counter),
-        Kind::LastWriter => Some(Model::Register),
-        Kind::GrowSet | Kind::TwoPhaseSet | Kind::TombstoneSet | Kind::AddWinsSet | Kind::RemoveWinsSet => Some(Model::Set),
-        Kind::Resettable | Kind::MultiValue | Kind::Map | Kind::Text | Kind::Tree => None,
+        CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadAddWrite | CrdtKind::Cart => Some(Model::Counter),
+        CrdtKind::LastWriter => Some(Model::Register),
+        CrdtKind::GrowSet | CrdtKind::TwoPhaseSet | CrdtKind::TombstoneSet | CrdtKind::AddWinsSet | CrdtKind::RemoveWinsSet => {
+            Some(Model::Set)
+        }
+        CrdtKind::Resettable | CrdtKind::MultiValue | CrdtKind::Map | CrdtKind::Text | CrdtKind::Tree => None,
     }
 }
 
-impl<T: DataType> Object for Replicated<T> {
+impl<T: CrdtDeclaration> Object for Replicated<T> {
     type Request = Request;
     type Response = Response;
 
-    const MODEL: Model = match model(T::KIND) {
+    const MODEL: Model = match sequential_model(T::KIND) {
         Some(model) => model,
-        // A placeholder: `concerns` excludes all operations of such a type from the history.
+        // A placeholder that is never used: for a type without a model, `concerns` excludes every request from the history.
         None => Model::Counter,
     };
     const GUARANTEES: &'static [&'static str] = &[];
@@ -64,10 +68,10 @@ impl<T: DataType> Object for Replicated<T> {
     }
 
     fn concerns(_: &Request) -> bool {
-        model(T::KIND).is_some()
+        sequential_model(T::KIND).is_some()
     }
 
-    fn call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
+    fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         let (types::Request::Add { key, .. } | types::Request::Remove { key, .. } | types::Request::Read { key }) =
             request.data_request
         else {
@@ -76,13 +80,13 @@ impl<T: DataType> Object for Replicated<T> {
         match Self::MODEL {
             Model::Register => {
                 let call = match request.data_request {
-                    types::Request::Add { value, .. } => Call::Write(intern_value(value, names)),
+                    types::Request::Add { value, .. } => Call::Write(intern_value(value, value_table)),
                     _ => Call::Read,
                 };
-                (intern_key(key, names), call)
+                (intern_key(key, value_table), call)
             }
             Model::Set => {
-                let element = intern_value(u64::from(key), names);
+                let element = intern_value(u64::from(key), value_table);
                 let call = match request.data_request {
                     types::Request::Add { .. } => Call::Add(element),
                     types::Request::Remove { .. } => Call::Remove(element),
@@ -97,15 +101,15 @@ impl<T: DataType> Object for Replicated<T> {
                     _ => Call::Read,
                 };
                 // Only a cart has a counter for each key.
-                (if T::KIND == Kind::Cart { intern_key(key, names) } else { Value::NULL }, call)
+                (if T::KIND == CrdtKind::Cart { intern_key(key, value_table) } else { Value::NULL }, call)
             }
         }
     }
 
-    fn answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
+    fn answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
         Some(match response {
             Response::Value(types::Value::Number(sum)) => Answer::Number(*sum),
-            Response::Value(types::Value::Written(written)) => Answer::Value(intern_optional_value(*written, names)),
+            Response::Value(types::Value::Written(written)) => Answer::Value(intern_optional_value(*written, value_table)),
             Response::Value(types::Value::Present(is_present)) => Answer::Flag(*is_present),
             _ => Answer::Done,
         })

@@ -1,8 +1,8 @@
-//! Builds the checks, metrics and JSON evidence for a run of a data type. The evidence includes a test that merging the run's
-//! states is commutative and idempotent.
+//! Builds the report of a CRDT run: the verdicts of the checks, the metrics, and a JSON section with supporting evidence. The
+//! evidence includes a test that merging the run's states is commutative and idempotent.
 
-use super::data::{Data, Kind, Operation};
-use super::judge::{self, ACKNOWLEDGED_SURVIVE, MATCHES_SPECIFICATION, NEVER_OVERDRAWN, NO_LOST_UPDATE};
+use super::data::{AnyCrdt, AnyOperation, CrdtKind};
+use super::judge::{self, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
 use super::replica::message::{Envelope, Fact};
@@ -20,87 +20,88 @@ use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of operations and merges in the report.
+/// The maximum length of each list in the JSON evidence.
 const ITEMS_SHOWN_MAX: usize = 100;
 /// The maximum number of operations whose permutations are all executed. Four operations have 24 permutations.
 const PERMUTED_OPERATIONS_MAX: usize = 4;
-/// The maximum number of final states to merge with each other.
+/// The maximum number of final states, and of single-operation states, on which the merge laws are tested.
 const STATES_MERGED_MAX: usize = 8;
 /// States larger than this many bytes are neither printed in the report nor used to test the merge laws.
 const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 
-pub(super) const STATE_BYTES: MetricInfo =
+pub(super) const STATE_BYTES_METRIC: MetricInfo =
     MetricInfo::bytes("crdt.state_bytes", "mean encoded size of the live replicas' states at the end");
-pub(super) const REFUSED_REQUESTS: MetricInfo =
+pub(super) const REFUSED_REQUESTS_METRIC: MetricInfo =
     MetricInfo::count("crdt.refused", "requests that a replica could not carry out in its current state");
-pub(super) const LOST_WITH_DISKS: MetricInfo = MetricInfo::count(
+pub(super) const LOST_WITH_DISKS_METRIC: MetricInfo = MetricInfo::count(
     "crdt.gone_with_disks",
     "acknowledged operations that no live replica has, because the only disk with them was lost",
 );
-pub(super) const OPERATION_SETS_COMPARED: MetricInfo = MetricInfo::count(
+pub(super) const SETS_COMPARED_METRIC: MetricInfo = MetricInfo::count(
     "crdt.sets_compared",
     "distinct sets of operations that replicas held during the run; each must have one state",
 );
 
-pub(super) const MISSING_SUM: MetricInfo = MetricInfo::count(
+pub(super) const MISSING_SUM_METRIC: MetricInfo = MetricInfo::count(
     "crdt.missing",
     "the sum of all acknowledged amounts minus what the first live replica shows at the end: what was lost",
 );
-pub(super) const MINIMUM_SUM: MetricInfo = MetricInfo::count(
+pub(super) const MINIMUM_SUM_METRIC: MetricInfo = MetricInfo::count(
     "crdt.least_sum",
     "the lowest value that the total, including the initial amount, ever reached; below 0 it was overdrawn",
 );
-pub(super) const DISCARDED_CONCURRENT_WRITES: MetricInfo = MetricInfo::count(
+pub(super) const DISCARDED_WRITES_METRIC: MetricInfo = MetricInfo::count(
     "crdt.unseen_losers",
     "concurrent writes that last-writer-wins discarded: one less than the number of writes that had not seen each other",
 );
-pub(super) const CONCURRENT_RUNS: MetricInfo = MetricInfo::count(
+pub(super) const CONCURRENT_RUNS_METRIC: MetricInfo = MetricInfo::count(
     "text.concurrent_runs",
     "pairs of runs of text that two users typed at the same place without seeing each other's",
 );
-pub(super) const INTERLEAVED_RUNS: MetricInfo = MetricInfo::count(
+pub(super) const INTERLEAVED_RUNS_METRIC: MetricInfo = MetricInfo::count(
     "text.interleaved",
     "pairs of runs of text that two users typed at the same place without seeing each other's, and that ended up interleaved",
 );
 
 /// Adds the checks, metrics and evidence of a data type to the report.
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
-    report.checks.push(Check { name: MATCHES_SPECIFICATION.name, verdict: judge::check_specification(run) });
+    report.checks.push(Check { name: SPECIFICATION_CHECK.name, verdict: judge::check_specification(run) });
     let (verdict, lost_with_disks) = judge::check_nothing_lost(run, report);
-    report.checks.push(Check { name: ACKNOWLEDGED_SURVIVE.name, verdict });
+    report.checks.push(Check { name: NOTHING_LOST_CHECK.name, verdict });
     let convergence = &report.outcome.convergence;
     report.metrics.extend(rounds_metric(convergence));
-    let sizes: Vec<u64> = run.live().map(|(_, replica)| replica.data.wire_len()).collect();
-    if !sizes.is_empty() {
-        report.metrics.push((STATE_BYTES.name, sizes.iter().sum::<u64>() as f64 / sizes.len() as f64));
+    let state_sizes: Vec<u64> = run.live().map(|(_, replica)| replica.state.wire_len()).collect();
+    if !state_sizes.is_empty() {
+        report.metrics.push((STATE_BYTES_METRIC.name, state_sizes.iter().sum::<u64>() as f64 / state_sizes.len() as f64));
     }
-    report.metrics.push((REFUSED_REQUESTS.name, run.monitor.refused as f64));
-    report.metrics.push((LOST_WITH_DISKS.name, lost_with_disks as f64));
-    report.metrics.push((OPERATION_SETS_COMPARED.name, run.monitor.states.len() as f64));
+    report.metrics.push((REFUSED_REQUESTS_METRIC.name, run.monitor.refused_count as f64));
+    report.metrics.push((LOST_WITH_DISKS_METRIC.name, lost_with_disks as f64));
+    report.metrics.push((SETS_COMPARED_METRIC.name, run.monitor.digest_by_operation_set.len() as f64));
     add_type_specific_results(run, report);
-    let states_are_small = sizes.iter().all(|size| *size <= STATE_BYTES_SHOWN_MAX);
-    report.evidence = run.with_evidence(|| build_section(protocol, run, report, states_are_small));
+    let states_are_small = state_sizes.iter().all(|size| *size <= STATE_BYTES_SHOWN_MAX);
+    report.evidence = run.with_evidence(|| build_evidence(protocol, run, report, states_are_small));
 }
 
-fn build_section(protocol: &str, run: &RunView<'_, Replica>, report: &Report, states_are_small: bool) -> Value {
-    let first_live = run.live().next();
+/// Builds the JSON evidence. Values are shown for the first live replica.
+fn build_evidence(protocol: &str, run: &RunView<'_, Replica>, report: &Report, states_are_small: bool) -> Value {
+    let first_replica = run.live().next();
     let rounds = &run.options.rounds;
-    let rule = &run.options.rule;
+    let config = &run.options.config;
     let mut evidence = json!({
         "crdt_type": protocol.replace('-', "_"),
-        "node_id": first_live.map(|(node, _)| format!("n{node}")),
-        "local_operations": local_operations(run, report),
-        "vector_clock": first_live.map(|(_, replica)| vector_clock(replica)),
-        "current_value": first_live.filter(|_| states_are_small).map(|(_, replica)| value_to_json(&replica.data.value(rule))),
-        "elements": first_live.filter(|_| states_are_small).and_then(|(_, replica)| element_tags(&replica.data)),
-        "merge_operations": merge_operations(run),
+        "node_id": first_replica.map(|(node, _)| format!("n{node}")),
+        "local_operations": local_operations_json(run, report),
+        "vector_clock": first_replica.map(|(_, replica)| vector_clock_json(replica)),
+        "current_value": first_replica.filter(|_| states_are_small).map(|(_, replica)| value_to_json(&replica.state.value(config))),
+        "elements": first_replica.filter(|_| states_are_small).and_then(|(_, replica)| element_tags_json(&replica.state)),
+        "merge_operations": merge_operations_json(run),
         "convergence_evidence": if states_are_small { test_merge_laws(run, report) } else { Value::Null },
         "gossip": describe_spreading(rounds.mode, rounds.fanout, run.job.setup.nodes, &report.outcome.convergence),
     });
-    if run.options.kind == Kind::Cart
-        && let (Value::Object(evidence), Value::Object(section)) = (&mut evidence, test_commutativity(run, report))
+    if run.options.kind == CrdtKind::Cart
+        && let (Value::Object(evidence), Value::Object(cart_evidence)) = (&mut evidence, test_commutativity(run, report))
     {
-        evidence.extend(section);
+        evidence.extend(cart_evidence);
     }
     evidence
 }
@@ -109,28 +110,30 @@ fn build_section(protocol: &str, run: &RunView<'_, Replica>, report: &Report, st
 fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
     let mut check = |info: CheckInfo, verdict| report.checks.push(Check { name: info.name, verdict });
     match run.options.kind {
-        Kind::Bounded => check(NEVER_OVERDRAWN, judge::check_never_overdrawn(run)),
-        Kind::LastWriter => {
-            check(NO_LOST_UPDATE, judge::check_no_lost_update(run));
-            report.metrics.push((DISCARDED_CONCURRENT_WRITES.name, judge::count_discarded_writes(run) as f64));
+        CrdtKind::Bounded => check(NEVER_OVERDRAWN_CHECK, judge::check_never_overdrawn(run)),
+        CrdtKind::LastWriter => {
+            check(NO_LOST_UPDATE_CHECK, judge::check_no_lost_update(run));
+            report.metrics.push((DISCARDED_WRITES_METRIC.name, judge::count_discarded_writes(run) as f64));
         }
-        Kind::Text => {
-            if let Some(Interleaving { pairs, interleaved }) = judge::interleaving(run) {
-                report.metrics.extend([(CONCURRENT_RUNS.name, pairs as f64), (INTERLEAVED_RUNS.name, interleaved as f64)]);
+        CrdtKind::Text => {
+            if let Some(Interleaving { pairs, interleaved }) = judge::count_interleaving(run) {
+                report
+                    .metrics
+                    .extend([(CONCURRENT_RUNS_METRIC.name, pairs as f64), (INTERLEAVED_RUNS_METRIC.name, interleaved as f64)]);
             }
         }
         _ => {}
     }
-    if matches!(run.options.kind, Kind::Counter | Kind::Bounded | Kind::Log | Kind::ReadAddWrite) {
-        report.metrics.extend(missing_sum(run, report).map(|missing| (MISSING_SUM.name, missing)));
-        report.metrics.push((MINIMUM_SUM.name, (run.options.initial_sum() + run.monitor.minimum_sum) as f64));
+    if matches!(run.options.kind, CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadAddWrite) {
+        report.metrics.extend(missing_sum(run, report).map(|missing| (MISSING_SUM_METRIC.name, missing)));
+        report.metrics.push((MINIMUM_SUM_METRIC.name, (run.options.initial_sum() + run.monitor.minimum_sum) as f64));
     }
 }
 
-/// The expected final sum, according to the acknowledged requests, minus the sum at the first live replica.
+/// The amount that was lost: the final sum implied by the acknowledged requests, minus the actual sum at the first live replica.
 fn missing_sum(run: &RunView<'_, Replica>, report: &Report) -> Option<f64> {
     let (_, replica) = run.live().next()?;
-    let types::Value::Number(final_sum) = replica.data.value(&run.options.rule) else { return None };
+    let types::Value::Number(final_sum) = replica.state.value(&run.options.config) else { return None };
     let acknowledged =
         run.exchanges.iter().zip(&report.outcome.operations).filter(|(_, outcome)| outcome.status == OperationStatus::Ok);
     let requested_sum: i128 = acknowledged
@@ -143,7 +146,6 @@ fn missing_sum(run: &RunView<'_, Replica>, report: &Report) -> Option<f64> {
     Some((run.options.initial_sum() + requested_sum - i128::from(final_sum)) as f64)
 }
 
-/// A value of a data type as JSON.
 fn value_to_json(value: &types::Value) -> Value {
     match value {
         types::Value::Number(number) => json!(number),
@@ -159,18 +161,18 @@ fn value_to_json(value: &types::Value) -> Value {
 
 /// Builds the JSON field `elements` for an add-wins set: the live tags of each element. Removed elements are listed only if the
 /// set keeps tombstones.
-fn element_tags(data: &Data) -> Option<Value> {
-    // Each element with its tags; `None` stands for a removed tag.
-    let dots: Vec<(u32, Option<Dot>)> = match data {
-        Data::TombstoneSet(set) => {
+fn element_tags_json(state: &AnyCrdt) -> Option<Value> {
+    // `(element, tag)` pairs, with `None` for a removed tag.
+    let tags: Vec<(u32, Option<Dot>)> = match state {
+        AnyCrdt::TombstoneSet(set) => {
             all_tags(set).map(|(element, dot, removal)| (element, removal.is_none().then_some(dot))).collect()
         }
-        Data::AddWinsSet(set) => set.dots().map(|(element, dot)| (element, Some(dot))).collect(),
+        AnyCrdt::AddWinsSet(set) => set.dots().map(|(element, dot)| (element, Some(dot))).collect(),
         _ => return None,
     };
     let mut tags_by_element: BTreeMap<u32, Vec<Value>> = BTreeMap::new();
-    for (element, dot) in dots {
-        let tag = dot.map(|dot| json!({ "node": dot.origin.to_string(), "sequence": dot.number }));
+    for (element, live_dot) in tags {
+        let tag = live_dot.map(|dot| json!({ "node": dot.origin.to_string(), "sequence": dot.number }));
         tags_by_element.entry(element).or_default().extend(tag);
     }
     let describe_element =
@@ -178,14 +180,15 @@ fn element_tags(data: &Data) -> Option<Value> {
     Some(tags_by_element.into_iter().map(describe_element).collect())
 }
 
-/// Builds the JSON field `vector_clock`: each origin's contribution for a counter, and the replica's version vector otherwise.
-fn vector_clock(replica: &Replica) -> Value {
-    match &replica.data {
-        Data::Counter(counter) => {
+/// Builds the JSON field `vector_clock_json`: each origin's contribution for a counter, and the replica's version vector
+/// otherwise.
+fn vector_clock_json(replica: &Replica) -> Value {
+    match &replica.state {
+        AnyCrdt::Counter(counter) => {
             let tallies = counter.tallies().take(ITEMS_SHOWN_MAX);
             tallies.map(|(origin, tally)| (origin.to_string(), tally.value_clamped())).collect()
         }
-        _ => replica.history.iter().take(ITEMS_SHOWN_MAX).map(|(origin, count)| (origin.to_string(), count)).collect(),
+        _ => replica.version_vector.iter().take(ITEMS_SHOWN_MAX).map(|(origin, count)| (origin.to_string(), count)).collect(),
     }
 }
 
@@ -194,14 +197,14 @@ struct RequestedOperation<'a> {
     /// When the client sent the request, in seconds.
     invoked_at: f64,
     envelope: &'a Envelope,
-    /// The index of the client's operation in the run.
+    /// The index of the client's request in `RunView::exchanges` and in the operation outcomes.
     index: usize,
 }
 
 /// The operations that clients requested and that took effect, in the order of the requests.
 fn requested_operations<'a>(run: &'a RunView<'_, Replica>, report: &Report) -> Vec<RequestedOperation<'a>> {
-    let applied = run.monitor.applied().filter_map(|(envelope, operation)| {
-        let index = operation?.index();
+    let applied = run.monitor.applied_operations().filter_map(|(envelope, request_id)| {
+        let index = request_id?.index();
         let invoked_at = report.outcome.operations.get(index)?.invoked().map_or(0.0, |at| at.seconds());
         Some(RequestedOperation { invoked_at, envelope, index })
     });
@@ -210,16 +213,16 @@ fn requested_operations<'a>(run: &'a RunView<'_, Replica>, report: &Report) -> V
     operations
 }
 
-/// Builds the JSON field `local_operations`: the first acknowledged operations.
-fn local_operations(run: &RunView<'_, Replica>, report: &Report) -> Vec<Value> {
+/// Builds the JSON field `local_operations_json`: the first acknowledged operations.
+fn local_operations_json(run: &RunView<'_, Replica>, report: &Report) -> Vec<Value> {
     let is_acknowledged =
         |requested: &RequestedOperation<'_>| report.outcome.operations[requested.index].status == OperationStatus::Ok;
     let describe_operation = |RequestedOperation { invoked_at, envelope, .. }: RequestedOperation<'_>| {
         let mut entry = json!({ "timestamp": invoked_at, "node_id": envelope.dot.origin.node.to_string() });
         match envelope.operation {
-            Operation::Counter(amount) if amount < 0 => entry["decrement"] = json!(amount.unsigned_abs()),
-            Operation::Counter(amount) => entry["increment"] = json!(amount),
-            _ => entry["operation"] = json!(judge::describe(&envelope.operation)),
+            AnyOperation::Counter(amount) if amount < 0 => entry["decrement"] = json!(amount.unsigned_abs()),
+            AnyOperation::Counter(amount) => entry["increment"] = json!(amount),
+            _ => entry["operation"] = json!(judge::describe_operation(&envelope.operation)),
         }
         entry
     };
@@ -227,35 +230,35 @@ fn local_operations(run: &RunView<'_, Replica>, report: &Report) -> Vec<Value> {
     requested.filter(is_acknowledged).take(ITEMS_SHOWN_MAX).map(describe_operation).collect()
 }
 
-/// Tests commutativity by executing the run's first operations in every order. Each order runs twice: once on a single replica,
-/// and once with each operation on its original replica, followed by a merge of all replicas.
+/// Tests commutativity by executing the run's first operations in every order. Each order is executed twice: once on a single
+/// replica, and once with each operation on its original replica and a final merge of all replicas.
 fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
-    let (rule, empty) = (&run.options.rule, Data::new(run.options.kind));
+    let (config, initial_state) = (&run.options.config, AnyCrdt::new(run.options.kind));
     let first_operations = requested_operations(run, report).into_iter().take(PERMUTED_OPERATIONS_MAX);
-    let (times, requests): (Vec<f64>, Vec<ReplicaRequest>) = first_operations
+    let (invocation_times, requests): (Vec<f64>, Vec<ReplicaRequest>) = first_operations
         .map(|RequestedOperation { invoked_at, envelope, index }| {
             (invoked_at, (envelope.dot.origin.node.0, run.exchanges[index].0.data_request.clone()))
         })
         .unzip();
     let single_replica_requests: Vec<ReplicaRequest> = requests.iter().map(|(_, request)| (0, request.clone())).collect();
-    let on_one_replica = execute_in_all_orders(&empty, rule, &single_replica_requests);
-    let on_own_replicas = execute_in_all_orders(&empty, rule, &requests);
-    let all_results: Vec<ExecutionResult> = on_one_replica.iter().chain(&on_own_replicas).cloned().collect();
+    let on_one_replica = execute_in_all_orders(&initial_state, config, &single_replica_requests);
+    let on_original_replicas = execute_in_all_orders(&initial_state, config, &requests);
+    let all_results: Vec<ExecutionResult> = on_one_replica.iter().chain(&on_original_replicas).cloned().collect();
     let converges = results_converge(&all_results);
     let final_value = |result: &ExecutionResult| match &result.values[..] {
         [first, rest @ ..] if rest.iter().all(|other| other == first) => value_to_json(first),
         values => values.iter().map(value_to_json).collect(),
     };
-    let row = |(single, separate): (&ExecutionResult, &ExecutionResult)| {
-        let names: Vec<String> = single.order.iter().map(|index| format!("op{}", index + 1)).collect();
-        json!({ "order": names.join("→"), "result": final_value(single), "merged": final_value(separate) })
+    let describe_order = |(single_replica_result, merged_result): (&ExecutionResult, &ExecutionResult)| {
+        let names: Vec<String> = single_replica_result.order.iter().map(|index| format!("op{}", index + 1)).collect();
+        json!({ "order": names.join("→"), "result": final_value(single_replica_result), "merged": final_value(merged_result) })
     };
     let distinct_values: BTreeSet<String> =
         all_results.iter().flat_map(|result| &result.values).map(ToString::to_string).collect();
     json!({
         "operation_type": "shopping_cart_update",
-        "operations": times.iter().zip(&requests).map(operation_row).collect::<Vec<_>>(),
-        "execution_orders": on_one_replica.iter().zip(&on_own_replicas).map(row).collect::<Vec<_>>(),
+        "operations": invocation_times.iter().zip(&requests).map(cart_operation_json).collect::<Vec<_>>(),
+        "execution_orders": on_one_replica.iter().zip(&on_original_replicas).map(describe_order).collect::<Vec<_>>(),
         "commutativity_proof": {
             "property": "all_execution_orders_converge",
             "holds": converges,
@@ -266,7 +269,7 @@ fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
 }
 
 /// Builds one row of a cart's JSON field `operations`.
-fn operation_row((invoked_at, (replica, request)): (&f64, &ReplicaRequest)) -> Value {
+fn cart_operation_json((invoked_at, (replica, request)): (&f64, &ReplicaRequest)) -> Value {
     let (op, item, qty) = match *request {
         Request::Add { key, amount, .. } => ("add", key, amount),
         Request::Remove { key, amount } => ("remove", key, amount),
@@ -275,8 +278,8 @@ fn operation_row((invoked_at, (replica, request)): (&f64, &ReplicaRequest)) -> V
     json!({ "node": format!("n{replica}"), "timestamp": invoked_at, "op": op, "item": item, "qty": qty })
 }
 
-/// Builds the JSON field `merge_operations`: the first merges that changed a counter.
-fn merge_operations(run: &RunView<'_, Replica>) -> Vec<Value> {
+/// Builds the JSON field `merge_operations_json`: the first merges that changed a counter.
+fn merge_operations_json(run: &RunView<'_, Replica>) -> Vec<Value> {
     let merges = run.facts.iter().filter_map(|(time, node, fact)| {
         let Fact::Merged { from, changes } = fact else { return None };
         let changes: Value = changes.iter().map(|(origin, old, new)| (origin.to_string(), format!("{old}->{new}"))).collect();
@@ -290,30 +293,34 @@ fn merge_operations(run: &RunView<'_, Replica>) -> Vec<Value> {
     merges.take(ITEMS_SHOWN_MAX).collect()
 }
 
-/// Tests the merge laws on the final states. Converged states are all equal and prove little, so the sample also includes states
-/// with a single operation. The field `deterministic` additionally requires that no convergence check failed.
+/// Tests the merge laws on the run's final states. Converged states are all equal and would prove little, so the sample also
+/// includes states with a single operation. The JSON field `deterministic` is true if the merge order is irrelevant and no
+/// convergence check failed.
 fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
-    let rule = &run.options.rule;
-    let mut samples: Vec<Data> = run.live().take(STATES_MERGED_MAX).map(|(_, replica)| replica.data.clone()).collect();
-    let empty = Data::new(run.options.kind);
+    let config = &run.options.config;
+    let mut samples: Vec<AnyCrdt> = run.live().take(STATES_MERGED_MAX).map(|(_, replica)| replica.state.clone()).collect();
+    let initial_state = AnyCrdt::new(run.options.kind);
     // Only operations without causal dependencies can be applied to the empty state.
-    let independent_operations = run.monitor.applied().filter(|(envelope, _)| envelope.past.is_empty());
+    let independent_operations = run.monitor.applied_operations().filter(|(envelope, _)| envelope.past.is_empty());
     samples.extend(independent_operations.take(STATES_MERGED_MAX).map(|(envelope, _)| {
-        let mut state = empty.clone();
-        state.apply(rule, envelope.dot, &envelope.operation);
+        let mut state = initial_state.clone();
+        state.apply(config, envelope.dot, &envelope.operation);
         state
     }));
-    let commutative = samples.iter().all(|a| samples.iter().all(|b| a.merged(rule, b) == b.merged(rule, a)));
-    let is_idempotent = |state: &Data, other: &Data| state.merged(rule, other) == *state;
-    let idempotent = samples.iter().all(|a| is_idempotent(a, a) && samples.iter().all(|b| is_idempotent(&a.merged(rule, b), b)));
-    let forwards = samples.iter().fold(empty.clone(), |joined, state| joined.merged(rule, state));
-    let backwards = samples.iter().rev().fold(empty, |joined, state| joined.merged(rule, state));
-    // A recorded edit waits for the edits that its author had seen. That wait is caused by the replay, not by the protocol.
+    let commutative = samples.iter().all(|a| samples.iter().all(|b| a.merged(config, b) == b.merged(config, a)));
+    let is_unchanged_by_merging = |state: &AnyCrdt, other: &AnyCrdt| state.merged(config, other) == *state;
+    let idempotent = samples
+        .iter()
+        .all(|a| is_unchanged_by_merging(a, a) && samples.iter().all(|b| is_unchanged_by_merging(&a.merged(config, b), b)));
+    let merged_forwards = samples.iter().fold(initial_state.clone(), |joined, state| joined.merged(config, state));
+    let merged_backwards = samples.iter().rev().fold(initial_state, |joined, state| joined.merged(config, state));
+    // Ignore the edits of a recorded session. They wait for other replicas only to reproduce the recording, not because the
+    // protocol requires coordination.
     let mut operations =
         run.exchanges.iter().zip(&report.outcome.operations).filter(|((request, _), _)| request.seen_counts.is_none());
     let needed_coordination = operations.any(|(_, operation)| needed_others(operation));
     json!({
-        "deterministic": forwards == backwards && !is_refuted(report, &[STRONGLY_CONVERGES, CONVERGES.name]),
+        "deterministic": merged_forwards == merged_backwards && !is_refuted(report, &[STRONGLY_CONVERGES, CONVERGES.name]),
         "commutative": commutative,
         "idempotent": idempotent,
         "coordination_required": needed_coordination,

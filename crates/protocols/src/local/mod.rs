@@ -1,6 +1,7 @@
 //! A baseline without coordination or replication: each replica logs and applies its own clients' requests and sends no messages.
 //!
-//! Replicas never converge, so `converges` is not one of the checks, and a scenario that expects convergence fails.
+//! Replicas never converge, so this protocol does not declare the `converges` check, and a scenario that expects convergence
+//! fails.
 
 use crate::harness::{RunView, VERIFIED, unknown_variant};
 use crate::options::OptionError;
@@ -15,21 +16,21 @@ use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, Time, Upd
 use quorate_harness::declaration::Declaration;
 use std::collections::VecDeque;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Local>();
+pub const PROTOCOL: Protocol = Protocol::of::<LocalProtocol>();
 
 const NO_MESSAGES_CHECK: &str = "no-messages";
 const REGISTER_CHECK: &str = "register";
 
-struct Local;
+struct LocalProtocol;
 
-impl Declaration for Local {
+impl Declaration for LocalProtocol {
     type Actor = Replica;
     type Object = Register;
 
     const NAME: &'static str = "local";
     const FAMILY: &'static str = "local";
     const SUMMARY: &'static str = "no coordination: each replica keeps its own state and never sends";
-    // Each replica has registers of its own, so histories are not linearizable.
+    // Each replica has its own independent registers, so the protocol guarantees no consistency model.
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[
         VERIFIED,
@@ -38,15 +39,16 @@ impl Declaration for Local {
     ];
     const SCENARIOS: &'static [&'static str] = &["local/baseline.toml", "world/overload.toml", "world/retries.toml"];
 
+    /// The protocol has no options and no planted mistakes, so only the variant `right` is valid.
     fn options(job: &Job<'_>) -> Result<(), OptionError> {
         if job.variant == "right" { Ok(()) } else { Err(unknown_variant(job.variant)) }
     }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
-        let messages = report.outcome.ledger.between_replicas().sent;
-        let verdict = match messages {
+        let message_count = report.outcome.ledger.between_replicas().sent;
+        let verdict = match message_count {
             0 => Verdict::Ok,
-            _ => Verdict::Violation(format!("replicas sent each other {messages} messages")),
+            _ => Verdict::Violation(format!("replicas sent each other {message_count} messages")),
         };
         report.checks.push(Check { name: NO_MESSAGES_CHECK, verdict });
         let verdict = run
@@ -56,32 +58,32 @@ impl Declaration for Local {
             .find(|verdict| *verdict != Verdict::Ok)
             .unwrap_or(Verdict::Ok);
         report.checks.push(Check { name: REGISTER_CHECK, verdict });
-        let updates = run.replicas.iter().map(|replica| replica.as_ref().map_or(0, |replica| replica.applied_count));
+        let update_counts = run.replicas.iter().map(|replica| replica.as_ref().map_or(0, |replica| replica.applied_count));
         report.evidence = run.with_evidence(|| {
             serde_json::json!({
-                "coordination_required": messages > 0,
-                "messages_between_replicas": messages,
+                "coordination_required": message_count > 0,
+                "messages_between_replicas": message_count,
                 "different_states": report.outcome.convergence.states,
-                "updates_by_node": updates.take(NODES_SHOWN_MAX).collect::<Vec<_>>(),
+                "updates_by_node": update_counts.take(NODES_SHOWN_MAX).collect::<Vec<_>>(),
             })
         });
     }
 }
 
-/// The maximum number of nodes whose updates the evidence lists.
+/// The maximum number of nodes whose update counts appear in the JSON evidence.
 const NODES_SHOWN_MAX: usize = 100;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
-    /// The value of each key, with the write that set it.
+    /// For each key: `(value, id of the write that set the value)`.
     values: Sorted<u32, (u64, Update)>,
     /// The number of writes that are durable and applied.
     applied_count: u32,
-    /// Logged writes that are not durable yet, in order.
-    pending: VecDeque<(OpId, Write)>,
+    /// Logged writes that are not durable yet, in log order, each with the id of its client request.
+    unsynced_writes: VecDeque<(OpId, Write)>,
 }
 
-/// A write, as a record of the log.
+/// A log record: sets `key` to `value`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Write {
     key: u32,
@@ -94,7 +96,7 @@ impl Replica {
         self.applied_count += 1;
         let update = Update { origin: ctx.node(), number: self.applied_count };
         let overwritten = self.values.get(write.key).map(|(_, update)| *update);
-        self.values = self.values.with(write.key, (write.value, update));
+        self.values.insert(write.key, (write.value, update));
         (overwritten, update)
     }
 }
@@ -114,7 +116,7 @@ impl Actor for Replica {
     }
 
     fn new(_: NodeId, _: u32, (): &()) -> Replica {
-        Replica { values: Sorted::default(), applied_count: 0, pending: VecDeque::new() }
+        Replica { values: Sorted::default(), applied_count: 0, unsynced_writes: VecDeque::new() }
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Replica>, records: &[Write]) {
@@ -140,14 +142,14 @@ impl Actor for Replica {
                 let write = Write { key, value };
                 ctx.append(write);
                 ctx.sync();
-                self.pending.push_back((operation, write));
+                self.unsynced_writes.push_back((operation, write));
             }
         }
     }
 
     fn synced(&mut self, ctx: &mut Context<'_, Replica>, upto: u64) {
         while u64::from(self.applied_count) < upto {
-            let Some((operation, write)) = self.pending.pop_front() else { return };
+            let Some((operation, write)) = self.unsynced_writes.pop_front() else { return };
             let (overwritten, update) = self.apply(ctx, &write);
             ctx.accept(operation, update);
             if let Some(overwritten) = overwritten {
@@ -163,18 +165,19 @@ impl Actor for Replica {
     }
 }
 
-/// Checks that a replica ends with the last value written to each of its keys. A write must supersede any write that was
-/// acknowledged before it was sent.
+/// Checks that a replica ends with the last value written to each of its keys. A write must supersede every write that was
+/// acknowledged before the later write was sent.
 fn check_registers(run: &RunView<'_, Replica>, report: &Report, node: u32, replica: &Replica) -> Verdict {
     let mut acknowledged_writes: Vec<(register::Write, Time)> = Vec::new();
-    let mut writes: Vec<register::Write> = Vec::new();
+    let mut possible_writes: Vec<register::Write> = Vec::new();
     for ((request, _), operation) in run.exchanges.iter().zip(&report.outcome.operations) {
         // Replicas do not deduplicate, so a retried write may have taken effect at any replica, and more than once.
         let is_retried = operation.retries() > 0 && operation.status != OperationStatus::Refused;
         let acknowledged = operation.status == OperationStatus::Ok && !is_retried;
-        let may_have_effect = operation.to == NodeId(node) && (acknowledged || operation.status == OperationStatus::Unknown);
+        let may_have_reached_replica =
+            operation.to == NodeId(node) && (acknowledged || operation.status == OperationStatus::Unknown);
         if let Request::Write(key, value) = *request
-            && (may_have_effect || is_retried)
+            && (may_have_reached_replica || is_retried)
         {
             let previous = acknowledged_writes
                 .iter()
@@ -182,11 +185,12 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report, node: u32, repli
             let write = register::Write { key, value, previous: previous.map(|(write, _)| write.value), acknowledged };
             acknowledged_writes
                 .extend(operation.completed().filter(|_| acknowledged).map(|acknowledged_at| (write, acknowledged_at)));
-            writes.push(write);
+            possible_writes.push(write);
         }
     }
     let final_values: Vec<register::FinalValue> =
         replica.values.iter().map(|(key, (value, _))| register::FinalValue { replica: node, key, value: *value }).collect();
+    // There is no replication to wait for, so the replica's values are final.
     let settled = true;
-    register::judge(&writes, &final_values, settled)
+    register::judge(&possible_writes, &final_values, settled)
 }

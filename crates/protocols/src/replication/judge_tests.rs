@@ -1,4 +1,4 @@
-//! Tests the history checks on small legal and illegal histories of each kind of object.
+//! Tests the consistency checks on small legal and illegal client histories of registers, lists, counters and locks.
 
 use crate::consensus::raft::server::Raft;
 use quorate_check::Verdict;
@@ -11,7 +11,7 @@ use quorate_harness::registry::Check;
 /// (client, request, response, start time, end time). A response of `None` means that the outcome is unknown.
 type TestOperation = (i64, Request, Option<Response>, i64, i64);
 
-fn history(object: Object, test_operations: &[TestOperation]) -> History {
+fn build_history(object: Object, test_operations: &[TestOperation]) -> History {
     let adapter = history_adapter::<Raft>(object);
     let mut names = ValueTable::default();
     let to_operation = |((process, request, response, invoke, end), id): (&TestOperation, i64)| {
@@ -28,9 +28,9 @@ fn history(object: Object, test_operations: &[TestOperation]) -> History {
     History { model: adapter.model, init, source, time: TimeUnit::Picoseconds, operations, names }
 }
 
-/// Asserts that exactly the checks in `expected` fail.
-fn check(object: Object, test_operations: &[TestOperation], holds: &[Hold], expected: &[&str]) {
-    let history = history(object, test_operations);
+/// Asserts that exactly the checks named in `expected` fail. `holds` lists the periods in which clients held locks.
+fn assert_failed_checks(object: Object, test_operations: &[TestOperation], holds: &[Hold], expected: &[&str]) {
+    let history = build_history(object, test_operations);
     let checks: Vec<Check> = order_checks(object, &history, holds).into_iter().chain([check_written(object, &history)]).collect();
     assert_eq!(checks.len(), 6);
     for Check { name, verdict } in &checks {
@@ -48,8 +48,8 @@ fn read(key: u32) -> Request {
 fn a_register_that_returns_an_old_value_fails_order_and_session_checks() {
     let value = |value| Some(Response::Value(value));
     let write = (0, Request::Write(1, 5), Some(Response::Done), 0, 10);
-    check(Object::Kv, &[write.clone(), (1, read(1), value(Some(5)), 20, 30)], &[], &[]);
-    check(
+    assert_failed_checks(Object::Kv, &[write.clone(), (1, read(1), value(Some(5)), 20, 30)], &[], &[]);
+    assert_failed_checks(
         Object::Kv,
         &[write, (1, read(1), value(Some(5)), 20, 30), (1, read(1), value(None), 40, 50)],
         &[],
@@ -60,71 +60,77 @@ fn a_register_that_returns_an_old_value_fails_order_and_session_checks() {
 #[test]
 fn a_list_that_lacks_or_invents_values_is_not_serializable() {
     let list = |values: &[u64]| Some(Response::List(values.to_vec()));
-    let append = |process, value, from| (process, Request::Write(1, value), Some(Response::Done), from, from + 10);
+    let append = |process, value, start| (process, Request::Write(1, value), Some(Response::Done), start, start + 10);
     let transaction = Request::Transaction(vec![Access::Write(1, 7), Access::Read(1)]);
     let legal = [append(0, 5, 0), append(1, 6, 20), (0, transaction, Some(Response::Lists(vec![vec![5, 6, 7]])), 40, 50)];
-    check(Object::ListAppend, &legal, &[], &[]);
+    assert_failed_checks(Object::ListAppend, &legal, &[], &[]);
     let missing_value = [legal.to_vec(), vec![(1, read(1), list(&[5, 7]), 60, 70)]].concat();
-    check(Object::ListAppend, &missing_value, &[], &["linearizable", "session-guarantees", "strict-serializable"]);
+    assert_failed_checks(Object::ListAppend, &missing_value, &[], &["linearizable", "session-guarantees", "strict-serializable"]);
     let outdated = [legal.to_vec(), vec![(2, read(1), list(&[5]), 60, 70)]].concat();
-    check(Object::ListAppend, &outdated, &[], &["linearizable", "strict-serializable"]);
+    assert_failed_checks(Object::ListAppend, &outdated, &[], &["linearizable", "strict-serializable"]);
     let invented = [legal.to_vec(), vec![(2, read(1), list(&[5, 6, 7, 8]), 60, 70)]].concat();
-    check(Object::ListAppend, &invented, &[], &["linearizable", "session-guarantees", "strict-serializable", "written"]);
+    assert_failed_checks(
+        Object::ListAppend,
+        &invented,
+        &[],
+        &["linearizable", "session-guarantees", "strict-serializable", "written"],
+    );
 }
 
 #[test]
 fn a_counter_that_counts_twice_is_caught() {
-    let add = |process, amount, from| (process, Request::Add(1, amount), Some(Response::Done), from, from + 10);
-    let sum = |sum, from| (2, read(1), Some(Response::Count(sum)), from, from + 10);
+    let add = |process, amount, start| (process, Request::Add(1, amount), Some(Response::Done), start, start + 10);
+    let sum = |sum, start| (2, read(1), Some(Response::Count(sum)), start, start + 10);
     let unknown = (1, Request::Add(1, 3), None, 15, 0);
-    check(Object::Counter, &[add(0, 5, 0), unknown.clone(), sum(5, 20), sum(8, 40)], &[], &[]);
-    check(Object::Counter, &[add(0, 5, 0), sum(10, 20)], &[], &["linearizable", "written"]);
+    assert_failed_checks(Object::Counter, &[add(0, 5, 0), unknown.clone(), sum(5, 20), sum(8, 40)], &[], &[]);
+    assert_failed_checks(Object::Counter, &[add(0, 5, 0), sum(10, 20)], &[], &["linearizable", "written"]);
     // Each sum is plausible on its own, but no order of the additions yields 8 and then 5.
-    check(Object::Counter, &[add(0, 5, 0), unknown, sum(8, 20), sum(5, 40)], &[], &["linearizable"]);
+    assert_failed_checks(Object::Counter, &[add(0, 5, 0), unknown, sum(8, 20), sum(5, 40)], &[], &["linearizable"]);
 }
 
-fn hold(holder: u32, token: u64, from: u64, to: Option<u64>) -> Hold {
+/// The lock on key 1 is held from `start` until its holder asks to release it at `end`, or forever if `end` is `None`.
+fn hold(holder: u32, token: u64, start: u64, end: Option<u64>) -> Hold {
     Hold {
         key: 1,
         holder,
         token,
-        acquired_at: (Time(from), from as u32),
-        release_requested_at: to.map(|at| (Time(at), at as u32)),
+        acquired_at: (Time(start), start as u32),
+        release_requested_at: end.map(|at| (Time(at), at as u32)),
     }
 }
 
-fn acquire(client: i64, token: u64, from: i64, to: i64) -> TestOperation {
-    (client, Request::Acquire { key: 1, owner: client as u32 }, Some(Response::Granted(token)), from, to)
+fn acquire(client: i64, token: u64, start: i64, end: i64) -> TestOperation {
+    (client, Request::Acquire { key: 1, owner: client as u32 }, Some(Response::Granted(token)), start, end)
 }
 
-fn release(client: i64, token: u64, from: i64, to: i64) -> TestOperation {
-    (client, Request::Release { key: 1, owner: client as u32, token }, Some(Response::Done), from, to)
+fn release(client: i64, token: u64, start: i64, end: i64) -> TestOperation {
+    (client, Request::Release { key: 1, owner: client as u32, token }, Some(Response::Done), start, end)
 }
 
 #[test]
 fn locks_that_are_granted_in_turn_pass_all_checks() {
     let busy = (1, Request::Acquire { key: 1, owner: 1 }, Some(Response::Busy), 12, 18);
     let test_operations = [acquire(0, 1, 0, 10), busy, release(0, 1, 20, 30), acquire(1, 2, 25, 40)];
-    check(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold(1, 2, 40, None)], &[]);
+    assert_failed_checks(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold(1, 2, 40, None)], &[]);
     // The response to the first request was lost; the retry was granted the lock.
     let unanswered = (0, Request::Acquire { key: 1, owner: 0 }, None, 0, 0);
     let retried = [unanswered, acquire(3, 1, 10, 20), release(3, 1, 30, 40), acquire(1, 2, 50, 60)];
-    check(Object::Lock, &retried, &[hold(3, 1, 20, Some(30)), hold(1, 2, 60, None)], &[]);
+    assert_failed_checks(Object::Lock, &retried, &[hold(3, 1, 20, Some(30)), hold(1, 2, 60, None)], &[]);
 }
 
 #[test]
 fn a_lock_with_two_holders_is_caught() {
     let test_operations = [acquire(0, 1, 0, 10), acquire(1, 2, 20, 30), release(0, 1, 40, 50)];
     let holds = [hold(0, 1, 10, Some(40)), hold(1, 2, 30, None)];
-    check(Object::Lock, &test_operations, &holds, &["linearizable", "mutual-exclusion", "fencing-tokens"]);
+    assert_failed_checks(Object::Lock, &test_operations, &holds, &["linearizable", "mutual-exclusion", "fencing-tokens"]);
 }
 
 #[test]
 fn tokens_that_decrease_or_repeat_are_caught() {
     let test_operations = [acquire(0, 2, 0, 10), release(0, 2, 20, 30), acquire(1, 1, 40, 50)];
-    check(Object::Lock, &test_operations, &[hold(0, 2, 10, Some(20)), hold(1, 1, 50, None)], &["fencing-tokens"]);
+    assert_failed_checks(Object::Lock, &test_operations, &[hold(0, 2, 10, Some(20)), hold(1, 1, 50, None)], &["fencing-tokens"]);
     let test_operations = [acquire(0, 1, 0, 10), release(0, 1, 20, 30), acquire(1, 1, 40, 50)];
-    check(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold(1, 1, 50, None)], &["fencing-tokens"]);
+    assert_failed_checks(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold(1, 1, 50, None)], &["fencing-tokens"]);
     let hold_on_other_key = Hold { key: 2, ..hold(1, 1, 50, None) };
-    check(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold_on_other_key], &[]);
+    assert_failed_checks(Object::Lock, &test_operations, &[hold(0, 1, 10, Some(20)), hold_on_other_key], &[]);
 }

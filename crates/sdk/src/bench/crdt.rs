@@ -5,36 +5,36 @@
 use super::table::{Column, append_table, number, text};
 use super::{REPEATS, median, round_to_thousandths, spread, timed};
 use quorate_engine::{NodeId, Wire};
-use quorate_protocols::crdt::data::{Data, Kind};
+use quorate_protocols::crdt::data::{AnyCrdt, CrdtKind};
 use quorate_protocols::crdt::types::dot::Origin;
-use quorate_protocols::crdt::types::{Crdt, PrepareContext, Request, Rule, TextEdit};
+use quorate_protocols::crdt::types::{Crdt, CrdtConfig, PrepareContext, Request, TextEdit};
 use serde_json::{Value, json};
 use std::time::Duration;
 
 /// A data type, and a function that returns the request of its k-th operation.
 struct DataTypeBenchmark {
     name: &'static str,
-    kind: Kind,
+    kind: CrdtKind,
     request: fn(u32) -> Request,
 }
 
 const BENCHMARKS: [DataTypeBenchmark; 16] = [
-    DataTypeBenchmark { name: "pn-counter", kind: Kind::Counter, request: add_to_same_key },
-    DataTypeBenchmark { name: "bounded-counter", kind: Kind::Bounded, request: add_to_same_key },
-    DataTypeBenchmark { name: "resettable", kind: Kind::Resettable, request: add_to_same_key },
-    DataTypeBenchmark { name: "event-log", kind: Kind::Log, request: add_to_same_key },
-    DataTypeBenchmark { name: "read-add-write", kind: Kind::ReadAddWrite, request: add_to_same_key },
-    DataTypeBenchmark { name: "lww-register", kind: Kind::LastWriter, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "mv-register", kind: Kind::MultiValue, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "g-set", kind: Kind::GrowSet, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "two-phase-set", kind: Kind::TwoPhaseSet, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "or-set, tombst.", kind: Kind::TombstoneSet, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "or-set", kind: Kind::AddWinsSet, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "remove-wins-set", kind: Kind::RemoveWinsSet, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "or-map", kind: Kind::Map, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "shopping-cart", kind: Kind::Cart, request: add_to_distinct_key },
-    DataTypeBenchmark { name: "text", kind: Kind::Text, request: insert_letter },
-    DataTypeBenchmark { name: "replicated-tree", kind: Kind::Tree, request: add_tree_node },
+    DataTypeBenchmark { name: "pn-counter", kind: CrdtKind::Counter, request: add_to_same_key },
+    DataTypeBenchmark { name: "bounded-counter", kind: CrdtKind::Bounded, request: add_to_same_key },
+    DataTypeBenchmark { name: "resettable", kind: CrdtKind::Resettable, request: add_to_same_key },
+    DataTypeBenchmark { name: "event-log", kind: CrdtKind::Log, request: add_to_same_key },
+    DataTypeBenchmark { name: "read-add-write", kind: CrdtKind::ReadAddWrite, request: add_to_same_key },
+    DataTypeBenchmark { name: "lww-register", kind: CrdtKind::LastWriter, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "mv-register", kind: CrdtKind::MultiValue, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "g-set", kind: CrdtKind::GrowSet, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "two-phase-set", kind: CrdtKind::TwoPhaseSet, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "or-set, tombst.", kind: CrdtKind::TombstoneSet, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "or-set", kind: CrdtKind::AddWinsSet, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "remove-wins-set", kind: CrdtKind::RemoveWinsSet, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "or-map", kind: CrdtKind::Map, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "shopping-cart", kind: CrdtKind::Cart, request: add_to_distinct_key },
+    DataTypeBenchmark { name: "text", kind: CrdtKind::Text, request: insert_letter },
+    DataTypeBenchmark { name: "replicated-tree", kind: CrdtKind::Tree, request: add_tree_node },
 ];
 
 /// All operations use the same key.
@@ -74,7 +74,7 @@ pub(super) fn measure(quick: bool) -> Result<Vec<Value>, String> {
 /// One of two diverging states, with the number of operations that each replica has done.
 #[derive(Clone)]
 struct Side {
-    state: Data,
+    state: AnyCrdt,
     operations_done: [u32; ORIGINS as usize],
 }
 
@@ -82,20 +82,20 @@ impl DataTypeBenchmark {
     fn measure(&self, operations: u32, repeats: usize) -> Result<Value, String> {
         let (mut rates, mut state_rates, mut delta_rates, mut ratios) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let mut sizes_and_digest = (0, 0, 0);
-        let rule = Rule::default();
+        let config = CrdtConfig::default();
         for _ in 0..repeats {
-            let (diverged, spent) = timed(|| self.diverged_states(&rule, operations));
+            let (diverged, spent) = timed(|| self.diverged_states(&config, operations));
             let [left, right] = diverged.map_err(|reason| format!("{}: {reason}", self.name))?;
             rates.push(f64::from(operations) / spent.as_secs_f64());
             let delta =
-                right.minimal_delta(&rule, &left).ok_or_else(|| format!("{}: the two states did not diverge", self.name))?;
-            let (state_merge_time, delta_merge_time) = time_merges(&rule, &left, &right, &delta)
+                right.minimal_delta(&config, &left).ok_or_else(|| format!("{}: the two states did not diverge", self.name))?;
+            let (state_merge_time, delta_merge_time) = time_merges(&config, &left, &right, &delta)
                 .ok_or_else(|| format!("{}: merging the delta gives another result than merging the whole state", self.name))?;
             state_rates.push(1.0 / state_merge_time.as_secs_f64());
             delta_rates.push(1.0 / delta_merge_time.as_secs_f64());
             ratios.push(state_merge_time.as_secs_f64() / delta_merge_time.as_secs_f64());
             let mut merged = left;
-            merged.merge(&rule, &right);
+            merged.merge(&config, &right);
             sizes_and_digest = (merged.wire_len(), delta.wire_len(), merged.recompute_digest());
         }
         let (bytes, delta_bytes, digest) = sizes_and_digest;
@@ -114,17 +114,17 @@ impl DataTypeBenchmark {
     }
 
     /// Builds two states that share 99 % of the operations and split the remaining 1 % evenly.
-    fn diverged_states(&self, rule: &Rule, operations: u32) -> Result<[Data; 2], &'static str> {
+    fn diverged_states(&self, config: &CrdtConfig, operations: u32) -> Result<[AnyCrdt; 2], &'static str> {
         let operations_per_side = operations / 200;
         let shared_operations = operations - 2 * operations_per_side;
-        let mut left = Side { state: Data::new(self.kind), operations_done: [0; ORIGINS as usize] };
+        let mut left = Side { state: AnyCrdt::new(self.kind), operations_done: [0; ORIGINS as usize] };
         for index in 0..shared_operations {
-            left.perform(rule, index % ORIGINS, &(self.request)(index))?;
+            left.perform(config, index % ORIGINS, &(self.request)(index))?;
         }
         let mut right = left.clone();
         for index in shared_operations..shared_operations + operations_per_side {
-            left.perform(rule, index % (ORIGINS / 2), &(self.request)(index))?;
-            right.perform(rule, ORIGINS / 2 + index % (ORIGINS / 2), &(self.request)(index + operations_per_side))?;
+            left.perform(config, index % (ORIGINS / 2), &(self.request)(index))?;
+            right.perform(config, ORIGINS / 2 + index % (ORIGINS / 2), &(self.request)(index + operations_per_side))?;
         }
         Ok([left.state, right.state])
     }
@@ -132,21 +132,22 @@ impl DataTypeBenchmark {
 
 impl Side {
     /// Performs an operation as the replica `origin`.
-    fn perform(&mut self, rule: &Rule, origin: u32, request: &Request) -> Result<(), &'static str> {
+    fn perform(&mut self, config: &CrdtConfig, origin: u32, request: &Request) -> Result<(), &'static str> {
         let done = &mut self.operations_done[origin as usize];
         *done += 1;
         let dot = Origin { node: NodeId(origin), generation: 0 }.dot(*done);
-        let operation = self.state.prepare(rule, request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 })?;
-        self.state.apply(rule, dot, &operation);
+        let operation =
+            self.state.prepare(config, request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 })?;
+        self.state.apply(config, dot, &operation);
         Ok(())
     }
 }
 
 /// Returns the durations of (full-state merge, delta merge), or `None` if the two results differ.
-fn time_merges(rule: &Rule, left: &Data, right: &Data, delta: &Data) -> Option<(Duration, Duration)> {
-    let timed_merge = |source: &Data| {
+fn time_merges(config: &CrdtConfig, left: &AnyCrdt, right: &AnyCrdt, delta: &AnyCrdt) -> Option<(Duration, Duration)> {
+    let timed_merge = |source: &AnyCrdt| {
         let mut state = left.clone();
-        let ((), spent) = timed(|| state.merge(rule, source));
+        let ((), spent) = timed(|| state.merge(config, source));
         (state, spent)
     };
     let ((merged_state, state_merge_time), (merged_delta, delta_merge_time)) = (timed_merge(right), timed_merge(delta));

@@ -1,16 +1,16 @@
 //! Embeds a Raft server in the hybrid counter by wrapping Raft's messages, timers and log records in the counter's own types. The
-//! embedded server has no clients; the counter reads committed tallies directly from its state machine.
+//! embedded server has no clients: the counter reads the committed values directly from Raft's state machine.
 
 use super::message::{Message, Record, Response, Timer};
 use super::monitor::Fact;
-use super::node::Hybrid;
+use super::node::HybridReplica;
 use super::options::Options;
 use crate::consensus::raft;
 use crate::consensus::raft::server::Raft;
 use crate::replication::machine;
 use quorate_engine::Embeds;
 
-impl Embeds<Raft> for Hybrid {
+impl Embeds<Raft> for HybridReplica {
     const FORWARDS_RESULTS: bool = false;
 
     fn inner_options(options: &Options) -> &raft::options::Options {

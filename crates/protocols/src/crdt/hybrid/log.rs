@@ -1,5 +1,5 @@
-//! The log that the counter shares with the embedded Raft server. Each of the two numbers only its own records, so this module
-//! translates a synced position in the shared log into a position for each writer.
+//! The write-ahead log that the counter shares with the embedded Raft server. Each of the two writers counts only its own
+//! records, so this module translates a synced position in the shared log into a position for each writer.
 
 use super::message::Record;
 use super::node::Ctx;
@@ -7,10 +7,12 @@ use crate::replication::journal::Journal;
 use std::collections::VecDeque;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub(super) struct Log {
+pub(super) struct SharedLog {
+    /// Tracks which of the counter's own records are appended and durable.
     pub(super) counter_journal: Journal,
     /// The number of Raft's records that are durable.
     pub(super) durable_raft_records: u64,
+    /// The number of durable records of both writers.
     durable_records: u64,
     /// The writer of each record that is not durable yet, in order.
     pending_writers: VecDeque<Writer>,
@@ -22,10 +24,10 @@ enum Writer {
     Raft,
 }
 
-impl Log {
-    /// The log after a restart, in which all records are durable.
-    pub(super) fn recovered(counter_records: usize, raft_records: usize) -> Log {
-        Log {
+impl SharedLog {
+    /// The state after a restart, given how many records of each writer were recovered. All of them are durable.
+    pub(super) fn recovered(counter_records: usize, raft_records: usize) -> SharedLog {
+        SharedLog {
             counter_journal: Journal::recovered(counter_records),
             durable_raft_records: raft_records as u64,
             durable_records: (counter_records + raft_records) as u64,

@@ -1,4 +1,5 @@
-//! Requests and responses, messages between replicas, and log records of the hybrid counter.
+//! The hybrid counter's client requests and responses, messages between replicas, timers and log records. A *tally* is the
+//! running total of one *origin*, which is a replica's id until the replica loses its disk.
 
 use super::tally::{Tallies, register_key};
 use crate::consensus::raft;
@@ -14,7 +15,7 @@ pub enum Request {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Response {
-    /// The increment is on the disk of the contacted replica.
+    /// The increment is durable at the replica that the client contacted.
     Done,
     Value(u64),
 }
@@ -22,11 +23,11 @@ pub enum Response {
 /// A compare-and-set command that raises the committed tally of one origin.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Proposal {
-    /// Unique for each attempt.
+    /// Identifies this attempt to Raft. A retransmission uses a new number.
     pub number: OpId,
     /// The origin whose tally to raise.
     pub origin: Origin,
-    /// The committed tally as last known to the proposer. If it is stale, the proposal has no effect.
+    /// The committed tally as last known to the proposer. If Raft has since committed another value, the proposal has no effect.
     pub expected_tally: Option<u64>,
     pub new_tally: u64,
 }
@@ -50,11 +51,11 @@ pub enum Message {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
     Raft(raft::message::Record),
-    /// A client's increment and its amount.
+    /// `(id of the client request, amount)` of an increment.
     Counted(OpId, u32),
     /// A snapshot of the committed tallies known to the replica.
     Agreed(Tallies),
-    /// The first record on a new disk: starts a generation.
+    /// The first record on a replacement disk: the generation that makes the replica's new origin unique.
     Generation(u8),
     /// Overwrites the replica's tally. Only the planted mistake `reset-loses` writes this record.
     Reset(u64),
@@ -70,7 +71,8 @@ pub enum Timer {
 }
 
 impl Message {
-    /// The version that a byzantine node sends: a forged Raft message, or a tally inflated by `1..=1024`.
+    /// The forged version of this message that a Byzantine node sends: an altered Raft message, or a tally inflated by
+    /// `1..=1024`. Returns `None` if the message has nothing to forge.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {
@@ -85,7 +87,7 @@ impl Message {
 }
 
 impl Wire for Message {
-    /// Encodes each origin compactly as its register key.
+    /// Written by hand, to encode each origin as its 4-byte register key instead of the usual 8 bytes.
     fn encode(&self, sink: &mut impl Sink) {
         let kind = self.kind() as u8;
         match self {

@@ -1,7 +1,7 @@
 //! A hybrid counter: replicas serve increments and reads locally, and periodically agree on a global value by consensus.
 //!
-//! Each replica counts in its own *tally*, a running total. A tally belongs to an *origin*, the replica's identity, which changes
-//! when the replica loses its disk. A tally is *agreed* once Raft has committed it.
+//! Each replica counts in its own *tally*, a running total. A tally belongs to an *origin*: the replica's id, which changes when
+//! the replica loses its disk. A tally is *agreed*, or *committed*, once Raft has committed it.
 //!
 //! **Fast path.** A replica logs and syncs an increment, adds it to its tally, and responds. A fast read returns the sum of the
 //! agreed tallies plus the replica's own later increments, so it misses recent increments at other replicas.
@@ -15,8 +15,8 @@
 //! contact all replicas, not just a majority. Each replica commits its tally through Raft and reports the tally to the reader.
 //! The reader responds once it has seen all reported tallies committed. The read therefore blocks while any replica is down.
 //!
-//! A replica that lost its disk continues under a new origin and is no longer a Raft member. It can still propose its tally, and
-//! it learns the agreed tallies from the responses to its stale proposals.
+//! A replica that lost its disk continues under a new origin and is no longer a Raft member. It can still propose its tally. It
+//! learns the committed tallies because other replicas answer a stale proposal with them.
 
 mod embedding;
 mod log;
@@ -32,7 +32,7 @@ use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use crate::replication::judge::LINEARIZABLE;
 use message::{Request, Response};
 use monitor::{COUNTED_ONCE, INCREMENTS_KEPT};
-use node::Hybrid;
+use node::HybridReplica;
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
@@ -40,22 +40,22 @@ use quorate_harness::objects::Object;
 pub const PROTOCOL: Protocol = Protocol::of::<HybridCounter>();
 
 const FINAL_VALUE_CHECK: &str = "hybrid-value";
-const LOST_INCREMENTS: &str = "hybrid.lost";
-const FAST_PATH_OPERATIONS: &str = "hybrid.fast_path";
-const SLOW_PATH_COMMITS: &str = "hybrid.slow_path";
-const SLOW_PATH_LATENCY: &str = "hybrid.slow_latency";
-const FAST_PATH_SPEEDUP: &str = "hybrid.gain";
+const LOST_INCREMENTS_METRIC: &str = "hybrid.lost";
+const FAST_PATH_METRIC: &str = "hybrid.fast_path";
+const SLOW_PATH_METRIC: &str = "hybrid.slow_path";
+const SLOW_LATENCY_METRIC: &str = "hybrid.slow_latency";
+const SPEEDUP_METRIC: &str = "hybrid.gain";
 
 struct HybridCounter;
 
 impl Declaration for HybridCounter {
-    type Actor = Hybrid;
+    type Actor = HybridReplica;
     type Object = HybridCounter;
 
     const NAME: &'static str = "hybrid-counter";
     const FAMILY: &'static str = "crdt";
     const SUMMARY: &'static str = "a counter that counts locally at once, and periodically agrees on a global value by consensus";
-    // Convergence compares only the agreed tallies; uncommitted local increments may differ.
+    // The convergence check compares only the committed tallies. Uncommitted local increments may differ between replicas.
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(
@@ -70,20 +70,20 @@ impl Declaration for HybridCounter {
         LINEARIZABLE,
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(LOST_INCREMENTS, "acknowledged increments that are in no tally at the end"),
-        MetricInfo::count(FAST_PATH_OPERATIONS, "operations that one replica answered on its own"),
-        MetricInfo::count(SLOW_PATH_COMMITS, "proposals of the slow path that were agreed on"),
-        MetricInfo::seconds(SLOW_PATH_LATENCY, "mean time from a proposal until its replica knows that it is agreed on"),
-        MetricInfo::count(FAST_PATH_SPEEDUP, "mean latency of a slow-path proposal divided by that of a fast-path operation"),
+        MetricInfo::count(LOST_INCREMENTS_METRIC, "acknowledged increments that are in no tally at the end"),
+        MetricInfo::count(FAST_PATH_METRIC, "operations that one replica answered on its own"),
+        MetricInfo::count(SLOW_PATH_METRIC, "proposals of the slow path that were agreed on"),
+        MetricInfo::seconds(SLOW_LATENCY_METRIC, "mean time from a proposal until its replica knows that it is agreed on"),
+        MetricInfo::count(SPEEDUP_METRIC, "mean latency of a slow-path proposal divided by that of a fast-path operation"),
     ];
     const SCENARIOS: &'static [&'static str] = &["crdt/hybrid.toml", "crdt/hybrid-swarm.toml"];
 
-    fn report(run: &RunView<'_, Hybrid>, report: &mut Report) {
+    fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
         report::report(run, report);
     }
 }
 
-/// A single counter, which only grows.
+/// Clients see a single counter that only grows.
 impl Object for HybridCounter {
     type Request = Request;
     type Response = Response;

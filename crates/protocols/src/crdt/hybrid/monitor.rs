@@ -1,7 +1,7 @@
-//! The facts that replicas report about their tallies, and a monitor that checks that agreement neither loses nor invents
-//! increments.
+//! The events (facts) that replicas report about their tallies, and a monitor that checks that consensus neither loses nor
+//! invents increments. A *tally* is the running total of one *origin*, which is a replica's id until the replica loses its disk.
 
-use super::node::Hybrid;
+use super::node::HybridReplica;
 use super::options::Options;
 use super::tally::Tallies;
 use crate::crdt::types::dot::Origin;
@@ -41,15 +41,15 @@ pub const INCREMENTS_KEPT: &str = "increments-kept";
 /// The property that no agreed value exceeds what replicas have counted.
 pub const COUNTED_ONCE: &str = "counted-once";
 
-/// Tracks how much each origin has counted, according to the reported facts.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct CountMonitor {
-    counted: Tallies,
+pub struct TallyMonitor {
+    /// The true tally of each origin: the sum of the increments that it has reported.
+    reported_tallies: Tallies,
 }
 
-impl CountMonitor {
+impl TallyMonitor {
     fn reported_tally(&self, origin: Origin) -> u64 {
-        self.counted.get(origin).unwrap_or(0)
+        self.reported_tallies.get(origin).unwrap_or(0)
     }
 
     /// Checks that `tally` is at least what the origin has counted. `occasion` is a phrase for the violation message, such as
@@ -65,13 +65,13 @@ impl CountMonitor {
     }
 }
 
-impl Monitor<Hybrid> for CountMonitor {
+impl Monitor<HybridReplica> for TallyMonitor {
     const PROPERTIES: &'static [&'static str] = &[INCREMENTS_KEPT, COUNTED_ONCE];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Counted(origin, amount) => {
-                self.counted.raise(*origin, self.reported_tally(*origin).saturating_add(u64::from(*amount)));
+                self.reported_tallies.raise(*origin, self.reported_tally(*origin).saturating_add(u64::from(*amount)));
                 Ok(())
             }
             Fact::Agreed { origin, proposed, tally } => {
@@ -80,7 +80,7 @@ impl Monitor<Hybrid> for CountMonitor {
             Fact::Started(origin, tally) => {
                 let result = self.check_increments_kept(*origin, *tally, "when it restarts");
                 // The disk may contain increments that became durable but were not reported before the crash.
-                self.counted.raise(*origin, *tally);
+                self.reported_tallies.raise(*origin, *tally);
                 result
             }
             Fact::Learned(agreed) => match agreed.iter().find(|(origin, tally)| *tally > self.reported_tally(*origin)) {

@@ -1,10 +1,12 @@
-//! A replica of the hybrid counter: its own tally, the agreed tallies, and the embedded Raft server.
+//! A replica of the hybrid counter. It adds client increments to its own *tally* (running total), and periodically commits that
+//! tally through an embedded Raft server. Raft stores one tally per *origin*, which is a replica's id until the replica loses its
+//! disk.
 
-use super::log::Log;
+use super::log::SharedLog;
 use super::message::{Message, Proposal, Record, Request, Response, Timer};
-use super::monitor::{CountMonitor, Fact};
+use super::monitor::{Fact, TallyMonitor};
 use super::options::{Mistake, Options, ReadMode};
-use super::tally::{Tallies, register_key, register_origin};
+use super::tally::{Tallies, origin_of_register, register_key};
 use crate::consensus::raft::server::Raft;
 use crate::crdt::types::dot::Origin;
 use crate::replication::journal::SyncQueue;
@@ -14,26 +16,26 @@ use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId, OpId, Wire};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) type Ctx<'a> = Context<'a, Hybrid>;
+pub(super) type Ctx<'a> = Context<'a, HybridReplica>;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Hybrid {
+pub struct HybridReplica {
     pub(super) origin: Origin,
     /// The sum of the replica's own durable increments.
     pub(super) tally: u64,
-    /// The client operations in the log, for deduplicating retries.
+    /// The ids of the client requests in the log, for deduplicating retries.
     logged_operations: BTreeSet<OpId>,
-    /// Increments waiting for the log to be synced, with their amounts. The amount is `None` for a duplicate.
+    /// `(request id, amount)` of the increments that are waiting for the log to be synced. The amount is `None` for a duplicate.
     awaiting_sync: SyncQueue<(OpId, Option<u32>)>,
-    log: Log,
+    log: SharedLog,
     raft: Raft,
-    /// The digest of Raft's state machine when the agreed tallies were last read from it, for detecting changes.
+    /// The digest of Raft's state machine when the tallies were last read from it. A different digest signals new commits.
     raft_digest: u64,
-    /// The latest tallies that this replica knows Raft has committed. They are also logged.
-    pub(super) agreed: Tallies,
-    /// The tally in the latest attempt of the in-flight proposal, if there is one.
+    /// The latest tallies that this replica knows Raft has committed. A copy is kept in the log.
+    pub(super) committed: Tallies,
+    /// The tally sent in the latest attempt of the in-flight proposal. `None` if no proposal is in flight.
     proposed_tally: Option<u64>,
-    /// Numbers the proposals. It jumps ahead on a restart, so that numbers are not reused.
+    /// The counter from which proposal numbers are derived. It jumps ahead on a restart, so that numbers are not reused.
     proposal_count: u32,
     /// Linearizable reads in progress at this replica, by read number.
     pending_reads: BTreeMap<u32, PendingRead>,
@@ -42,36 +44,37 @@ pub struct Hybrid {
     waiting_readers: Vec<WaitingReader>,
 }
 
+/// A linearizable read, coordinated by `node`, that needs this replica's tally to be committed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct WaitingReader {
     node: NodeId,
-    /// The reader's number for the read.
+    /// The number that `node` assigned to the read.
     read_number: u32,
     /// This replica's tally when the read arrived. At least this much must be committed.
     required_tally: u64,
 }
 
+/// A linearizable read that this replica coordinates.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct PendingRead {
     operation: OpId,
-    /// The replicas that have answered.
-    answered: BTreeSet<NodeId>,
-    /// The tallies reported so far. The read's result must include them.
-    required: Tallies,
+    /// The replicas that have reported their tally.
+    responders: BTreeSet<NodeId>,
+    /// The reported tallies. The result of the read must include all of them.
+    required_tallies: Tallies,
 }
 
-impl Hybrid {
-    /// The value of a fast read: the agreed tallies plus the replica's own increments since then.
-    pub fn value(&self) -> u64 {
-        (self.agreed.sum() - self.own_agreed_tally()).saturating_add(self.tally)
+impl HybridReplica {
+    /// The value that a fast read returns: the committed tallies plus this replica's uncommitted increments.
+    pub fn fast_read_value(&self) -> u64 {
+        (self.committed.sum() - self.own_committed_tally()).saturating_add(self.tally)
     }
 
-    /// The agreed part of the replica's own tally.
-    fn own_agreed_tally(&self) -> u64 {
-        self.agreed.get(self.origin).unwrap_or(0)
+    fn own_committed_tally(&self) -> u64 {
+        self.committed.get(self.origin).unwrap_or(0)
     }
 
-    /// Runs a handler of the embedded Raft server, then adopts newly agreed tallies.
+    /// Runs a handler of the embedded Raft server, and then picks up any tallies that Raft has newly committed.
     fn run_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
         let records_before = self.raft.records();
         ctx.embed(|ctx| handler(&mut self.raft, ctx));
@@ -79,26 +82,26 @@ impl Hybrid {
         let digest = self.raft.machine().digest();
         if digest != self.raft_digest {
             self.raft_digest = digest;
-            let mut agreed = Tallies::default();
-            self.raft.machine().registers().for_each(|(key, tally)| agreed.raise(register_origin(key), tally));
-            self.adopt_agreed(ctx, &agreed);
+            let mut committed = Tallies::default();
+            self.raft.machine().registers().for_each(|(key, tally)| committed.raise(origin_of_register(key), tally));
+            self.learn_committed(ctx, &committed);
         }
     }
 
-    /// Merges newly learned agreed tallies, and completes the proposal and the reads that were waiting for them. Tallies only
-    /// grow, so a stale message has no effect.
-    fn adopt_agreed(&mut self, ctx: &mut Ctx<'_>, agreed: &Tallies) {
-        if !self.agreed.merge(agreed) {
+    /// Merges committed tallies into the known ones, and completes the proposal and the reads that were waiting for them. Tallies
+    /// only grow, so a stale message has no effect.
+    fn learn_committed(&mut self, ctx: &mut Ctx<'_>, committed: &Tallies) {
+        if !self.committed.merge(committed) {
             return;
         }
         // No sync is needed: a replica that loses this record learns the tallies again.
-        self.log.append_counter_record(ctx, Record::Agreed(self.agreed.clone()));
-        ctx.fact(Fact::Learned(self.agreed.clone()));
-        ctx.publish(self.agreed.wire_digest());
-        if let Some(proposed) = self.proposed_tally.filter(|proposed| *proposed <= self.own_agreed_tally()) {
+        self.log.append_counter_record(ctx, Record::Agreed(self.committed.clone()));
+        ctx.fact(Fact::Learned(self.committed.clone()));
+        ctx.publish(self.committed.wire_digest());
+        if let Some(proposed) = self.proposed_tally.filter(|proposed| *proposed <= self.own_committed_tally()) {
             self.proposed_tally = None;
             if ctx.options().mistake == Some(Mistake::ResetLoses) {
-                self.tally = self.own_agreed_tally();
+                self.tally = self.own_committed_tally();
                 self.log.append_counter_record(ctx, Record::Reset(self.tally));
                 self.log.counter_journal.force(ctx);
             }
@@ -110,21 +113,21 @@ impl Hybrid {
 
     /// Proposes the replica's tally if it has uncommitted increments and no proposal is in flight.
     fn start_slow_path(&mut self, ctx: &mut Ctx<'_>) {
-        if self.proposed_tally.is_none() && self.tally > self.own_agreed_tally() {
+        if self.proposed_tally.is_none() && self.tally > self.own_committed_tally() {
             ctx.fact(Fact::Proposed(self.tally));
             self.propose(ctx);
             ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
         }
     }
 
-    /// Sends one attempt of a proposal, under a fresh number. All attempts compare against the same agreed tally, so at most one
-    /// of them takes effect.
+    /// Sends one attempt of a proposal, under a fresh number. All attempts are compare-and-set commands that expect the same
+    /// committed tally, so at most one of them takes effect.
     fn propose(&mut self, ctx: &mut Ctx<'_>) {
         self.proposed_tally = Some(self.tally);
         self.proposal_count = self.proposal_count.wrapping_add(1);
         // Nodes use disjoint numbers: each number is congruent to the node's id modulo the cluster size.
         let number = self.proposal_count.wrapping_mul(ctx.nodes()).wrapping_add(ctx.node().0) & (u32::MAX >> 1);
-        let expected_tally = self.agreed.get(self.origin);
+        let expected_tally = self.committed.get(self.origin);
         let proposal = Proposal { number: OpId(number), origin: self.origin, expected_tally, new_tally: self.tally };
         match self.raft.leader() {
             Some(leader) if leader == ctx.node() => self.submit_proposal(ctx, proposal),
@@ -140,18 +143,20 @@ impl Hybrid {
         self.run_raft(ctx, |raft, ctx| raft.request(ctx, number, command));
     }
 
+    /// Answers a stale proposal with the committed tallies. Otherwise submits the proposal if this replica is the leader.
     fn handle_propose(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
-        if self.agreed.get(proposal.origin) > proposal.expected_tally {
-            ctx.send(from, Message::Agreed(self.agreed.clone()));
+        if self.committed.get(proposal.origin) > proposal.expected_tally {
+            ctx.send(from, Message::Agreed(self.committed.clone()));
         } else if self.raft.leading_term().is_some() {
             self.submit_proposal(ctx, proposal);
         }
     }
 
-    /// Notifies the readers whose required tally is committed. If other readers are still waiting, starts a proposal.
+    /// Reports this replica's tally to each reader whose required tally is now committed. If other readers are still waiting,
+    /// starts a proposal.
     fn notify_readers(&mut self, ctx: &mut Ctx<'_>) {
-        let agreed_tally = self.own_agreed_tally();
-        let ready: Vec<_> = self.waiting_readers.extract_if(.., |reader| reader.required_tally <= agreed_tally).collect();
+        let committed_tally = self.own_committed_tally();
+        let ready: Vec<_> = self.waiting_readers.extract_if(.., |reader| reader.required_tally <= committed_tally).collect();
         for WaitingReader { node, read_number, required_tally: tally } in ready {
             if node == ctx.node() {
                 self.handle_contributed(node, read_number, self.origin, tally);
@@ -164,7 +169,7 @@ impl Hybrid {
         }
     }
 
-    /// Handles a reader's request to commit this replica's tally.
+    /// Handles a linearizable read's request to commit this replica's current tally and report it.
     fn handle_contribute(&mut self, ctx: &mut Ctx<'_>, reader: NodeId, read_number: u32) {
         if !self.waiting_readers.iter().any(|waiting| (waiting.node, waiting.read_number) == (reader, read_number)) {
             self.waiting_readers.push(WaitingReader { node: reader, read_number, required_tally: self.tally });
@@ -175,31 +180,32 @@ impl Hybrid {
     /// Records a replica's committed tally, which includes every increment that the replica had acknowledged when the read began.
     fn handle_contributed(&mut self, from: NodeId, read_number: u32, origin: Origin, tally: u64) {
         if let Some(read) = self.pending_reads.get_mut(&read_number) {
-            read.answered.insert(from);
-            read.required.raise(origin, tally);
+            read.responders.insert(from);
+            read.required_tallies.raise(origin, tally);
         }
     }
 
     /// Completes each read for which all replicas have reported a tally and all reported tallies are known to be committed. The
-    /// agreed tallies reflect a prefix of Raft's log, so the results of all reads are totally ordered.
+    /// committed tallies reflect a prefix of Raft's log, so the results of all reads are totally ordered.
     fn complete_reads(&mut self, ctx: &mut Ctx<'_>) {
-        let (agreed, nodes) = (&self.agreed, ctx.nodes() as usize);
+        let (committed, nodes) = (&self.committed, ctx.nodes() as usize);
         self.pending_reads.retain(|_, read| {
-            let is_agreed = |(origin, tally): (Origin, u64)| agreed.get(origin).unwrap_or(0) >= tally;
-            let is_done = read.answered.len() == nodes && read.required.iter().all(is_agreed);
+            let is_committed = |(origin, tally): (Origin, u64)| committed.get(origin).unwrap_or(0) >= tally;
+            let is_done = read.responders.len() == nodes && read.required_tallies.iter().all(is_committed);
             if is_done {
-                ctx.reply(read.operation, Response::Value(agreed.sum()));
+                ctx.reply(read.operation, Response::Value(committed.sum()));
             }
             !is_done
         });
     }
 
-    fn start_read(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
+    /// Starts a linearizable read by asking every replica to commit its tally. Ignores a retry of a read that is in progress.
+    fn start_linearizable_read(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         if self.pending_reads.values().any(|read| read.operation == operation) {
             return;
         }
         self.last_read_number = self.last_read_number.wrapping_add(1);
-        let read = PendingRead { operation, answered: BTreeSet::new(), required: Tallies::default() };
+        let read = PendingRead { operation, responders: BTreeSet::new(), required_tallies: Tallies::default() };
         self.pending_reads.insert(self.last_read_number, read);
         ctx.broadcast(Message::Contribute(self.last_read_number));
         ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
@@ -210,8 +216,8 @@ impl Hybrid {
     /// Retransmits the requests of unfinished reads and the in-flight proposal.
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
         for (number, read) in &self.pending_reads {
-            let missing = ctx.others().iter().filter(|node| !read.answered.contains(node));
-            ctx.multicast(missing, Message::Contribute(*number));
+            let unresponsive = ctx.others().iter().filter(|node| !read.responders.contains(node));
+            ctx.multicast(unresponsive, Message::Contribute(*number));
         }
         if self.proposed_tally.is_some() {
             self.propose(ctx);
@@ -222,7 +228,7 @@ impl Hybrid {
     }
 
     /// Logs a client's increment unless it is a duplicate. The client gets its response once the record is durable.
-    fn count_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, amount: u32) {
+    fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, amount: u32) {
         let is_new = self.logged_operations.insert(operation);
         if is_new {
             self.log.append_counter_record(ctx, Record::Counted(operation, amount));
@@ -232,7 +238,7 @@ impl Hybrid {
         self.apply_durable(ctx);
     }
 
-    /// Counts the increments that are durable, and answers their clients.
+    /// Adds the increments that have become durable to the tally, and responds to their clients.
     fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
         while let Some((operation, new_amount)) = self.awaiting_sync.pop_durable(&self.log.counter_journal) {
             if let Some(amount) = new_amount {
@@ -251,15 +257,15 @@ impl Hybrid {
                 self.logged_operations.insert(*operation);
                 self.tally = self.tally.saturating_add(u64::from(*amount));
             }
-            Record::Agreed(agreed) => {
-                self.agreed.merge(agreed);
+            Record::Agreed(committed) => {
+                self.committed.merge(committed);
             }
             Record::Generation(generation) => self.start_generation(*generation),
             Record::Reset(tally) => self.tally = *tally,
         }
     }
 
-    /// Starts a new generation with an empty tally.
+    /// Switches to a new origin, whose tally starts at 0.
     fn start_generation(&mut self, generation: u8) {
         self.origin.generation = generation;
         self.tally = 0;
@@ -267,7 +273,7 @@ impl Hybrid {
     }
 }
 
-impl Actor for Hybrid {
+impl Actor for HybridReplica {
     type Options = Options;
     type Message = Message;
     type Timer = Timer;
@@ -275,24 +281,24 @@ impl Actor for Hybrid {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = CountMonitor;
+    type Monitor = TallyMonitor;
 
     fn summary(&self) -> StateSummary {
         let raft = self.raft.summary();
-        StateSummary { values: [raft.values[0], ("counted", self.tally), ("agreed", self.agreed.sum())], ..raft }
+        StateSummary { values: [raft.values[0], ("counted", self.tally), ("agreed", self.committed.sum())], ..raft }
     }
 
-    fn new(node: NodeId, nodes: u32, options: &Options) -> Hybrid {
+    fn new(node: NodeId, nodes: u32, options: &Options) -> HybridReplica {
         let raft = Raft::new(node, nodes, &options.raft.0);
-        Hybrid {
+        HybridReplica {
             origin: Origin { node, generation: 0 },
             tally: 0,
             logged_operations: BTreeSet::new(),
             awaiting_sync: SyncQueue::default(),
-            log: Log::recovered(0, 0),
+            log: SharedLog::recovered(0, 0),
             raft_digest: raft.machine().digest(),
             raft,
-            agreed: Tallies::default(),
+            committed: Tallies::default(),
             proposed_tally: None,
             proposal_count: 0,
             pending_reads: BTreeMap::new(),
@@ -309,7 +315,7 @@ impl Actor for Hybrid {
                 counter_record => self.replay_record(counter_record),
             }
         }
-        self.log = Log::recovered(records.len() - raft_records.len(), raft_records.len());
+        self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
         // Give each incarnation its own range of numbers, so that a late response from before the restart cannot match a new
         // request.
         (self.proposal_count, self.last_read_number) = (ctx.restarts() << 16, ctx.restarts() << 16);
@@ -327,7 +333,7 @@ impl Actor for Hybrid {
         self.log.record_raft_appends(self.raft.records() - replayed_records);
         // An empty handler still picks up the tallies in Raft's recovered state machine.
         self.run_raft(ctx, |_, _| {});
-        ctx.publish(self.agreed.wire_digest());
+        ctx.publish(self.committed.wire_digest());
         ctx.set_timer(Timer::Sync, ctx.options().sync_interval);
     }
 
@@ -335,7 +341,7 @@ impl Actor for Hybrid {
         match message {
             Message::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
             Message::Propose(proposal) => self.handle_propose(ctx, from, proposal),
-            Message::Agreed(agreed) => self.adopt_agreed(ctx, &agreed),
+            Message::Agreed(committed) => self.learn_committed(ctx, &committed),
             Message::Contribute(read_number) => self.handle_contribute(ctx, from, read_number),
             Message::Contributed { read_number, origin, tally } => {
                 self.handle_contributed(from, read_number, origin, tally);
@@ -357,9 +363,9 @@ impl Actor for Hybrid {
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         match request {
-            Request::Increment(amount) => self.count_increment(ctx, operation, amount),
-            Request::Read if ctx.options().read_mode == ReadMode::Linearizable => self.start_read(ctx, operation),
-            Request::Read => ctx.reply(operation, Response::Value(self.value())),
+            Request::Increment(amount) => self.log_increment(ctx, operation, amount),
+            Request::Read if ctx.options().read_mode == ReadMode::Linearizable => self.start_linearizable_read(ctx, operation),
+            Request::Read => ctx.reply(operation, Response::Value(self.fast_read_value())),
         }
     }
 
@@ -377,6 +383,6 @@ impl Actor for Hybrid {
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        Some(self.agreed.wire_digest())
+        Some(self.committed.wire_digest())
     }
 }

@@ -1,4 +1,4 @@
-//! Options of the hybrid counter: how often replicas agree, how reads are served, and Raft's timeouts.
+//! Options of the hybrid counter: how often replicas commit their local counts, how reads are served, and Raft's timeouts.
 
 use super::monitor::INCREMENTS_KEPT;
 use crate::consensus::raft;
@@ -41,7 +41,7 @@ pub enum Mistake {
     ResetLoses,
 }
 
-/// The options of the embedded Raft cluster. Scenarios set only its timeouts.
+/// The options of the embedded Raft cluster. Scenarios can set only its timeouts; all other Raft options keep their defaults.
 #[derive(Clone, Debug)]
 pub struct RaftOptions(pub raft::options::Options);
 

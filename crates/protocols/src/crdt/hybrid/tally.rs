@@ -1,7 +1,8 @@
-//! The hybrid counter's replicated state: one tally (running total) per origin (one generation of a replica).
+//! The hybrid counter's replicated state: one tally (running total) per origin. An origin is a node and its generation, which
+//! changes when the node loses its disk.
 
 use crate::crdt::types::dot::Origin;
-use crate::sorted::{Merged, Sorted};
+use crate::sorted::Sorted;
 use quorate_engine::{NodeId, Sink, Wire};
 
 /// The greatest known tally of each origin.
@@ -23,15 +24,10 @@ impl Tallies {
 
     /// Takes the per-origin maximum. Returns whether any tally changed.
     pub fn merge(&mut self, other: &Tallies) -> bool {
-        match self.by_origin.merge(&other.by_origin, |ours, theirs| *ours.max(theirs)) {
-            Merged::Ours => return false,
-            Merged::Theirs => self.by_origin = other.by_origin.clone(),
-            Merged::New(merged) => self.by_origin = merged,
-        }
-        true
+        self.by_origin.merge_in_place(&other.by_origin, |ours, theirs| *ours.max(theirs))
     }
 
-    /// Raises the tally of an origin, if the new value is greater.
+    /// Sets the tally of an origin to `tally`, unless a greater tally is already known.
     pub fn raise(&mut self, origin: Origin, tally: u64) {
         if self.get(origin).is_none_or(|known| known < tally) {
             self.by_origin.insert(origin, tally);
@@ -44,13 +40,14 @@ impl Tallies {
     }
 }
 
-/// The key under which Raft's state machine stores an origin's tally: the node id, followed by 8 bits of generation.
+/// The key under which Raft's state machine stores an origin's tally: the node id in the upper 24 bits, and the generation in the
+/// lower 8 bits.
 pub(super) fn register_key(origin: Origin) -> u32 {
     origin.node.0 << 8 | u32::from(origin.generation)
 }
 
 /// The inverse of [`register_key`].
-pub(super) fn register_origin(key: u32) -> Origin {
+pub(super) fn origin_of_register(key: u32) -> Origin {
     Origin { node: NodeId(key >> 8), generation: key as u8 }
 }
 

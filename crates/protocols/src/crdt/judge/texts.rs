@@ -1,11 +1,11 @@
-//! Checks text CRDTs against the list specification (Attiya et al. 2016), using the edits and the document states that users saw.
+//! Checks text CRDTs against the list specification (Attiya et al. 2016), using the edits and the texts that users saw.
 
-use super::super::data::Data;
+use super::super::data::AnyCrdt;
 use super::super::monitor::{TEXTS_KEPT_MAX, TextEvent};
 use super::super::replica::Replica;
-use super::super::replica::session::{ReplayStep, Session};
-use super::super::replica::texts::{CHECKED_LENGTH_MAX, apply_edits, character_ids};
-use super::super::types::Rule;
+use super::super::replica::recording::{Recording, ReplayStep};
+use super::super::replica::texts::{CHECKED_TEXT_LENGTH_MAX, apply_edits, character_ids};
+use super::super::types::CrdtConfig;
 use super::super::types::dot::{Dot, VersionVector};
 use crate::harness::RunView;
 use quorate_check::Verdict;
@@ -13,16 +13,16 @@ use quorate_check::list::{Interleaving, ListMonitor};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Checks that a single total order of all characters explains every text that a replica showed. For a recorded session, also
-/// checks that replicas end with the recorded text. Texts that are too long for the list specification get only the second check.
+/// checks that replicas end with the recorded text. Texts that are too long for the list checker get only the second check.
 pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
-    let Some((session, recorded_text)) = run.options.session.as_deref().zip(run.job.text) else {
+    let Some((recording, recorded_text)) = run.options.recording.as_deref().zip(run.job.text) else {
         return build_checker(run).map_or_else(Verdict::Unknown, |checker| checker.judge());
     };
-    let edit_count = session.edits.len();
-    let applied_edits: BTreeSet<Dot> = run.monitor.applied().map(|(envelope, _)| envelope.dot).collect();
-    let first_missing = session.edits.iter().position(|edit| !applied_edits.contains(&edit.dot));
-    let author_of = |edit_index: usize| session.edits[edit_index].dot.origin.node;
-    if run.monitor.refused > 0 {
+    let edit_count = recording.edits.len();
+    let applied_edits: BTreeSet<Dot> = run.monitor.applied_operations().map(|(envelope, _)| envelope.dot).collect();
+    let first_missing = recording.edits.iter().position(|edit| !applied_edits.contains(&edit.dot));
+    let author_of = |edit_index: usize| recording.edits[edit_index].dot.origin.node;
+    if run.monitor.refused_count > 0 {
         let (number, node) = (first_missing.unwrap_or(0) + 1, author_of(first_missing.unwrap_or(0)));
         return Verdict::Violation(format!(
             "edit {number} of the recorded session, at {node}, changes a position that the text does not have there"
@@ -36,10 +36,10 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
         }
     });
     for (node, replica) in run.live() {
-        let Data::Text(text) = &replica.data else { continue };
+        let AnyCrdt::Text(text) = &replica.state else { continue };
         let final_text: String = text.characters().map(|(_, character)| character).collect();
         let Some(difference) = describe_difference(recorded_text, &final_text) else { continue };
-        match replica.missing_edit_count(session) {
+        match replica.missing_edit_count(recording) {
             0 => return Verdict::Violation(format!("n{node} ends with a different text: {difference}")),
             count => {
                 unfinished_reason.get_or_insert_with(|| {
@@ -72,62 +72,63 @@ fn describe_difference(recorded: &str, text: &str) -> Option<String> {
 }
 
 /// Counts how often concurrent typing at the same position ended up interleaved.
-pub(in crate::crdt) fn interleaving(run: &RunView<'_, Replica>) -> Option<Interleaving> {
+pub(in crate::crdt) fn count_interleaving(run: &RunView<'_, Replica>) -> Option<Interleaving> {
     let (_, replica) = run.live().next()?;
-    let Data::Text(text) = &replica.data else { return None };
+    let AnyCrdt::Text(text) = &replica.state else { return None };
     build_checker(run).ok().map(|checker| checker.count_interleaving(&character_ids(text)))
 }
 
 /// Builds a list checker from the run's edits, deliveries and texts. Returns the reason as an error if the run cannot be checked.
 fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
-    let text_length = |replica: &Replica| match &replica.data {
-        Data::Text(text) => text.length(),
+    let text_length = |replica: &Replica| match &replica.state {
+        AnyCrdt::Text(text) => text.length(),
         _ => 0,
     };
-    let too_long = || format!("texts of more than {CHECKED_LENGTH_MAX} characters are not judged by the list specification");
-    if run.live().any(|(_, replica)| text_length(replica) > CHECKED_LENGTH_MAX) {
-        return Err(too_long());
+    let too_long_reason =
+        || format!("texts of more than {CHECKED_TEXT_LENGTH_MAX} characters are not judged by the list specification");
+    if run.live().any(|(_, replica)| text_length(replica) > CHECKED_TEXT_LENGTH_MAX) {
+        return Err(too_long_reason());
     }
-    let mut checker = match run.options.session.as_deref().filter(|session| session.is_prepared()) {
-        Some(session) => replay_session(session, &run.options.rule).ok_or_else(too_long)?,
+    let mut checker = match run.options.recording.as_deref().filter(|recording| recording.is_prepared()) {
+        Some(recording) => checker_for_recording(recording, &run.options.config).ok_or_else(too_long_reason)?,
         None => ListMonitor::default(),
     };
-    let mut list_count = 0;
-    let mut histories: BTreeMap<u32, VersionVector> = BTreeMap::new();
+    let mut text_count = 0;
+    let mut delivered_by_replica: BTreeMap<u32, VersionVector> = BTreeMap::new();
     // Records the operations that a replica has received since its previous text.
-    let mut record_deliveries = |checker: &mut ListMonitor, replica: u32, history: &VersionVector| {
-        let previous = histories.entry(replica).or_default();
-        for (origin, count) in history.iter() {
-            (previous.count(origin) + 1..=count).for_each(|number| checker.record_delivery(replica, edit_id(origin.dot(number))));
+    let mut record_deliveries = |checker: &mut ListMonitor, replica: u32, version_vector: &VersionVector| {
+        let previous = delivered_by_replica.entry(replica).or_default();
+        for (origin, count) in version_vector.iter() {
+            (previous.count(origin) + 1..=count).for_each(|number| checker.record_delivery(replica, origin.dot(number).to_u64()));
         }
-        *previous = history.clone();
+        *previous = version_vector.clone();
     };
     for event in &run.monitor.text_events {
         match event {
             TextEvent::Edited(node, dot, changes) => {
-                checker.record_edit(node.0, edit_id(*dot), changes.as_ref().ok_or_else(too_long)?)
+                checker.record_edit(node.0, dot.to_u64(), changes.as_ref().ok_or_else(too_long_reason)?)
             }
-            TextEvent::Started(node, history) => {
+            TextEvent::Started(node, version_vector) => {
                 // After a restart the replica has only the operations on its disk, so clear its history and redeliver those.
                 checker.record_restart(node.0, []);
                 record_deliveries(&mut checker, node.0, &VersionVector::default());
-                record_deliveries(&mut checker, node.0, history);
+                record_deliveries(&mut checker, node.0, version_vector);
             }
-            TextEvent::Shown(node, history, list) => {
-                record_deliveries(&mut checker, node.0, history);
+            TextEvent::Shown(node, version_vector, list) => {
+                record_deliveries(&mut checker, node.0, version_vector);
                 checker.record_list(node.0, list);
-                list_count += 1;
-                // The monitor dropped all later texts. Because of that gap, the final texts must not be compared with earlier
-                // ones.
-                if list_count == TEXTS_KEPT_MAX {
+                text_count += 1;
+                // The monitor dropped all later texts, so the final texts do not directly follow the ones recorded so far
+                // and must not be compared with them.
+                if text_count == TEXTS_KEPT_MAX {
                     checker.forget_lists();
                 }
             }
         }
     }
     for (node, replica) in run.live() {
-        if let Data::Text(text) = &replica.data {
-            record_deliveries(&mut checker, node, &replica.history);
+        if let AnyCrdt::Text(text) = &replica.state {
+            record_deliveries(&mut checker, node, &replica.version_vector);
             checker.record_list(node, &character_ids(text));
         }
     }
@@ -139,35 +140,29 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
 ///
 /// In the simulation, a replica may receive edits earlier than its author did in the recording. So after the replay, the checker
 /// resets every replica, and treats the simulated edits as deliveries.
-fn replay_session(session: &Session, rule: &Rule) -> Option<ListMonitor> {
-    let (mut checker, mut list_count, mut is_checkable) = (ListMonitor::default(), 0, true);
-    session.replay_recording(rule, &mut |author, step, text| {
-        is_checkable &= text.length() <= CHECKED_LENGTH_MAX;
+fn checker_for_recording(recording: &Recording, config: &CrdtConfig) -> Option<ListMonitor> {
+    let (mut checker, mut text_count, mut is_checkable) = (ListMonitor::default(), 0, true);
+    recording.replay_offline(config, &mut |author, step, text| {
+        is_checkable &= text.length() <= CHECKED_TEXT_LENGTH_MAX;
         if !is_checkable {
             return;
         }
-        if !matches!(step, ReplayStep::Received(_)) && list_count < TEXTS_KEPT_MAX {
+        if !matches!(step, ReplayStep::Received(_)) && text_count < TEXTS_KEPT_MAX {
             checker.record_list(author.0, &character_ids(text));
-            list_count += 1;
+            text_count += 1;
         }
         match step {
-            ReplayStep::Received(dot) => checker.record_delivery(author.0, edit_id(dot)),
+            ReplayStep::Received(dot) => checker.record_delivery(author.0, dot.to_u64()),
             ReplayStep::BeforeEdit(edit) => checker.record_edit(
                 author.0,
-                edit_id(edit.dot),
+                edit.dot.to_u64(),
                 &apply_edits(&mut character_ids(text), edit.dot, &edit.text_edits),
             ),
             ReplayStep::AfterEdit => {}
         }
     });
-    (0..session.author_count()).for_each(|author| checker.record_restart(author, []));
+    (0..recording.author_count()).for_each(|author| checker.record_restart(author, []));
     is_checkable.then_some(checker)
-}
-
-/// Packs a dot into the unique integer that identifies the edit in the checker.
-fn edit_id(dot: Dot) -> u64 {
-    let update = dot.update();
-    (u64::from(update.origin.0) << 32) | u64::from(update.number)
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Gateway-ledger messages and the ledger's log records. A payment's id is its client operation id, which stays the same across
-//! retries.
+//! The messages between the payment gateways and the ledger node, and the ledger's log records. A payment is identified by the id
+//! of the client's request, which stays the same across retries.
 
 use crate::patterns::sums::{Request, Response};
 use quorate_derive::{Message, Timer, Wire};
@@ -39,7 +39,7 @@ pub struct Charge {
 pub struct Resend;
 
 impl Message {
-    /// The version that a byzantine node sends: adds `1..=1024` to the payment amount or to the balance.
+    /// The forged version of this message that a Byzantine node sends: adds `1..=1024` to the payment amount or to the balance.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {

@@ -1,8 +1,7 @@
 //! Idempotent payments. Node 0 keeps the ledger, and clients may contact any node. Every other node is a gateway, which forwards
-//! a payment to the ledger and retries if it gets no response. Delivery is therefore at-least-once. The ledger achieves
-//! exactly-once semantics by storing each payment's id with its charge, and acknowledging a known id without charging again
-//! (Birrell and Nelson, "Implementing remote procedure calls", 1984, "call identifier"; Helland, "Idempotence is not a medical
-//! condition", 2012).
+//! a payment to the ledger and retries if it gets no response, so delivery is at-least-once. To charge each payment exactly once,
+//! the ledger stores the payment's id with its charge, and acknowledges a known id without charging again (the "call identifier"
+//! of Birrell and Nelson, "Implementing remote procedure calls", 1984; Helland, "Idempotence is not a medical condition", 2012).
 //!
 //! The ledger cannot keep ids forever. The option `remember` sets their lifetime, which must exceed the whole retry period.
 //!
@@ -19,7 +18,7 @@ use crate::harness::RunView;
 use crate::patterns::sums::{Request, Sums};
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use monitor::CHARGED_ONCE;
-use node::Node;
+use node::PaymentNode;
 use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
@@ -27,14 +26,14 @@ use quorate_harness::objects::Object;
 pub const PROTOCOL: Protocol = Protocol::of::<Payments>();
 
 const PAID_IS_CHARGED_CHECK: &str = "paid-is-charged";
-const DOUBLE_CHARGED: &str = "payments.double_charged";
-const OVERCHARGED: &str = "payments.overcharged";
-const DUPLICATES_SUPPRESSED: &str = "payments.turned_away";
+const DOUBLE_CHARGED_METRIC: &str = "payments.double_charged";
+const OVERCHARGED_METRIC: &str = "payments.overcharged";
+const DUPLICATES_METRIC: &str = "payments.turned_away";
 
 struct Payments;
 
 impl Declaration for Payments {
-    type Actor = Node;
+    type Actor = PaymentNode;
     /// Each key is an account, and its value is the sum of the account's charges.
     type Object = Sums<()>;
 
@@ -52,9 +51,9 @@ impl Declaration for Payments {
         ),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(DOUBLE_CHARGED, "charges beyond the first of each payment"),
-        MetricInfo::count(OVERCHARGED, "total amount of the charges beyond the first of each payment"),
-        MetricInfo::count(DUPLICATES_SUPPRESSED, "deliveries of payments that were recognised by their id as already charged"),
+        MetricInfo::count(DOUBLE_CHARGED_METRIC, "charges beyond the first of each payment"),
+        MetricInfo::count(OVERCHARGED_METRIC, "total amount of the charges beyond the first of each payment"),
+        MetricInfo::count(DUPLICATES_METRIC, "deliveries of payments that were recognised by their id as already charged"),
     ];
     const SCENARIOS: &'static [&'static str] =
         &["crdt/payments.toml", "crdt/payments-swarm.toml", "museum/idempotency-expiry.toml"];
@@ -68,7 +67,7 @@ impl Declaration for Payments {
         }
     }
 
-    fn report(run: &RunView<'_, Node>, report: &mut Report) {
+    fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
         report::report(run, report);
     }
 }

@@ -1,7 +1,7 @@
-//! The facts that the ledger reports, and a monitor that checks that no payment is charged twice.
+//! The events (facts) that the ledger node reports, and a monitor that checks that no payment is charged twice.
 
 use super::message::Charge;
-use super::node::Node;
+use super::node::PaymentNode;
 use super::options::Options;
 use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
@@ -25,6 +25,7 @@ pub const CHARGED_ONCE: &str = "charged-once";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ChargeMonitor {
+    /// How often each payment has been charged, by payment id.
     charge_counts: BTreeMap<OpId, u32>,
     /// The number of duplicate deliveries that the ledger recognised and did not charge.
     pub(super) duplicate_count: u64,
@@ -44,7 +45,7 @@ impl ChargeMonitor {
     }
 }
 
-impl Monitor<Node> for ChargeMonitor {
+impl Monitor<PaymentNode> for ChargeMonitor {
     const PROPERTIES: &'static [&'static str] = &[CHARGED_ONCE];
 
     fn fact(&mut self, _: &Options, _: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
@@ -54,8 +55,8 @@ impl Monitor<Node> for ChargeMonitor {
                 self.duplicate_count += 1;
                 Ok(())
             }
-            // Recount from the recovered ledger, which may contain charges that became durable but were not reported before a
-            // crash.
+            // Count again from the recovered ledger, which may contain charges that became durable just before a crash and were
+            // never reported.
             Fact::Opened(charges) => {
                 self.charge_counts.clear();
                 charges.iter().try_for_each(|charge| self.count_charge(charge))

@@ -10,30 +10,30 @@ use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId, OpId, Update, Wire};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-type Ctx<'a> = Context<'a, Node>;
+type Ctx<'a> = Context<'a, PaymentNode>;
 
 /// The node that keeps the ledger.
-pub const LEDGER: NodeId = NodeId(0);
+pub const LEDGER_NODE: NodeId = NodeId(0);
 
-/// A gateway or the node with the ledger.
+/// A gateway, or the ledger node. Only the ledger node uses the journal, the ledger and the deduplication table.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Node {
+pub struct PaymentNode {
     journal: Journal,
-    has_ledger: bool,
+    is_ledger_node: bool,
     /// The durable charges, in order.
     pub(super) ledger: Vec<Charge>,
-    /// A hash chain over the durable charges.
+    /// A hash chain over the durable charges, which the simulator uses to compare states.
     digest: u64,
-    known_ids: DeduplicationTable,
-    /// Payments waiting for the log to be synced: the id, where to respond, and the new charge (`None` for a duplicate).
-    awaiting_sync: SyncQueue<(OpId, Sender, Option<Charge>)>,
+    recent_payments: DeduplicationTable,
+    /// Payments that are waiting for the log to be synced: `(id, requester, new charge)`. The charge is `None` for a duplicate.
+    awaiting_sync: SyncQueue<(OpId, Requester, Option<Charge>)>,
     /// Gateways only: requests that the ledger has not answered.
-    unanswered: BTreeMap<OpId, PendingRequest>,
+    pending_requests: BTreeMap<OpId, PendingRequest>,
 }
 
-/// The sender of a request to the ledger.
+/// Where a request to the ledger came from, and therefore where the response goes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Sender {
+enum Requester {
     Client,
     Gateway(NodeId),
 }
@@ -42,51 +42,52 @@ enum Sender {
 struct PendingRequest {
     request: Request,
     /// How many times the resend timer has fired since the request was first forwarded.
-    elapsed_periods: u32,
+    timer_ticks: u32,
 }
 
-/// The deduplication table: the ids of recently charged payments, including charges that are not durable yet.
+/// The ids of recently charged payments, including charges that are not durable yet.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct DeduplicationTable {
-    known: BTreeSet<OpId>,
-    /// The expiry queue: `(charge time in ns, id)`, oldest first.
-    by_age: VecDeque<(u64, OpId)>,
+    ids: BTreeSet<OpId>,
+    /// `(charge time in ns, payment id)`, oldest first.
+    expiry_queue: VecDeque<(u64, OpId)>,
 }
 
 impl DeduplicationTable {
     fn remember(&mut self, charge: &Charge) {
-        self.known.insert(charge.operation);
-        self.by_age.push_back((charge.at, charge.operation));
+        self.ids.insert(charge.operation);
+        self.expiry_queue.push_back((charge.at, charge.operation));
     }
 
     /// Forgets the ids of payments that were charged more than `lifetime` before `now`.
     fn expire(&mut self, now: u64, lifetime: Nanos) {
-        while let Some((charged_at, operation)) = self.by_age.front().copied()
+        while let Some((charged_at, operation)) = self.expiry_queue.front().copied()
             && now.saturating_sub(charged_at) > lifetime
         {
-            self.by_age.pop_front();
-            self.known.remove(&operation);
+            self.expiry_queue.pop_front();
+            self.ids.remove(&operation);
         }
     }
 }
 
-impl Node {
-    /// Handles a payment that reaches the ledger. Charges the payment unless its id is known.
-    fn handle_payment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, account: u32, amount: u32, sender: Sender) {
-        let at = ctx.elapsed();
-        let is_known = ctx.options().effective_id_lifetime().is_some_and(|lifetime| {
-            self.known_ids.expire(at, lifetime);
-            self.known_ids.known.contains(&operation)
+impl PaymentNode {
+    /// Handles a payment at the ledger node. Logs a charge unless the payment's id is known, and responds once the log is
+    /// durable.
+    fn handle_payment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, account: u32, amount: u32, requester: Requester) {
+        let now = ctx.elapsed();
+        let is_duplicate = ctx.options().effective_id_lifetime().is_some_and(|lifetime| {
+            self.recent_payments.expire(now, lifetime);
+            self.recent_payments.ids.contains(&operation)
         });
-        let new_charge = (!is_known).then_some(Charge { operation, account, amount, at });
+        let new_charge = (!is_duplicate).then_some(Charge { operation, account, amount, at: now });
         match new_charge {
             None => ctx.fact(Fact::Duplicate(operation)),
             Some(charge) => {
                 self.journal.append(ctx, charge);
-                self.known_ids.remember(&charge);
+                self.recent_payments.remember(&charge);
             }
         }
-        self.awaiting_sync.push(&self.journal, (operation, sender, new_charge));
+        self.awaiting_sync.push(&self.journal, (operation, requester, new_charge));
         self.journal.force(ctx);
         self.apply_durable(ctx);
     }
@@ -94,50 +95,48 @@ impl Node {
     /// Applies the charges that have become durable, and responds to the payments that were waiting for them.
     fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
         let mut completed = Vec::new();
-        while let Some((operation, sender, new_charge)) = self.awaiting_sync.pop_durable(&self.journal) {
+        while let Some((operation, requester, new_charge)) = self.awaiting_sync.pop_durable(&self.journal) {
             if let Some(charge) = new_charge {
                 self.append_to_ledger(ctx, charge);
                 ctx.fact(Fact::Charged(charge));
                 ctx.publish(self.digest);
             }
-            completed.push((operation, sender));
+            completed.push((operation, requester));
         }
-        completed.into_iter().for_each(|(operation, sender)| send_response(ctx, operation, Response::Added(()), sender));
+        completed.into_iter().for_each(|(operation, requester)| send_response(ctx, operation, Response::Added(()), requester));
     }
 
-    /// Adds a durable charge to the ledger.
     fn append_to_ledger(&mut self, ctx: &mut Ctx<'_>, charge: Charge) {
         self.ledger.push(charge);
         self.digest = extend_digest(self.digest, &charge);
-        ctx.accept(charge.operation, Update { origin: LEDGER, number: self.ledger.len() as u32 });
+        ctx.accept(charge.operation, Update { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
     }
 
-    fn handle_request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request, sender: Sender) {
+    fn handle_request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request, requester: Requester) {
         match request {
-            Request::Add { key: account, amount } => self.handle_payment(ctx, operation, account, amount, sender),
+            Request::Add { key: account, amount } => self.handle_payment(ctx, operation, account, amount, requester),
             Request::Read(account) => {
                 let charges = self.ledger.iter().filter(|charge| charge.account == account);
                 let balance = charges.map(|charge| u64::from(charge.amount)).sum();
-                send_response(ctx, operation, Response::Sum(balance), sender);
+                send_response(ctx, operation, Response::Sum(balance), requester);
             }
         }
     }
 }
 
-/// Extends the hash chain over the ledger by a charge.
 fn extend_digest(digest: u64, charge: &Charge) -> u64 {
     (digest, *charge).wire_digest()
 }
 
-/// Answers a request to the ledger, through the gateway that forwarded it, if any.
-fn send_response(ctx: &mut Ctx<'_>, operation: OpId, response: Response<()>, sender: Sender) {
-    match sender {
-        Sender::Client => ctx.reply(operation, response),
-        Sender::Gateway(gateway) => ctx.send(gateway, Message::Answer(operation, response)),
+/// Sends the ledger's response to the client, through the gateway that forwarded the request, if any.
+fn send_response(ctx: &mut Ctx<'_>, operation: OpId, response: Response<()>, requester: Requester) {
+    match requester {
+        Requester::Client => ctx.reply(operation, response),
+        Requester::Gateway(gateway) => ctx.send(gateway, Message::Answer(operation, response)),
     }
 }
 
-impl Actor for Node {
+impl Actor for PaymentNode {
     type Options = Options;
     type Message = Message;
     type Timer = Resend;
@@ -149,33 +148,33 @@ impl Actor for Node {
 
     fn summary(&self) -> StateSummary {
         StateSummary {
-            role: if self.has_ledger { "keeps the ledger" } else { "gateway" },
+            role: if self.is_ledger_node { "keeps the ledger" } else { "gateway" },
             is_highlighted: false,
-            values: [("charges", self.ledger.len() as u64), ("unanswered", self.unanswered.len() as u64), ("", 0)],
+            values: [("charges", self.ledger.len() as u64), ("unanswered", self.pending_requests.len() as u64), ("", 0)],
         }
     }
 
-    fn new(node: NodeId, _: u32, _: &Options) -> Node {
-        Node {
+    fn new(node: NodeId, _: u32, _: &Options) -> PaymentNode {
+        PaymentNode {
             journal: Journal::recovered(0),
-            has_ledger: node == LEDGER,
+            is_ledger_node: node == LEDGER_NODE,
             ledger: Vec::new(),
             digest: 0,
-            known_ids: DeduplicationTable::default(),
+            recent_payments: DeduplicationTable::default(),
             awaiting_sync: SyncQueue::default(),
-            unanswered: BTreeMap::new(),
+            pending_requests: BTreeMap::new(),
         }
     }
 
     /// Restores the ledger and the known ids from the log. A gateway restores nothing, because clients repeat their requests.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Charge]) {
-        if !self.has_ledger {
+        if !self.is_ledger_node {
             return;
         }
         self.journal = Journal::recovered(records.len());
         for charge in records {
             self.append_to_ledger(ctx, *charge);
-            self.known_ids.remember(charge);
+            self.recent_payments.remember(charge);
         }
         ctx.fact(Fact::Opened(self.ledger.clone()));
         ctx.publish(self.digest);
@@ -183,9 +182,9 @@ impl Actor for Node {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Forward { operation, request, .. } => self.handle_request(ctx, operation, request, Sender::Gateway(from)),
+            Message::Forward { operation, request, .. } => self.handle_request(ctx, operation, request, Requester::Gateway(from)),
             Message::Answer(operation, response) => {
-                if self.unanswered.remove(&operation).is_some() {
+                if self.pending_requests.remove(&operation).is_some() {
                     ctx.reply(operation, response);
                 }
             }
@@ -195,31 +194,31 @@ impl Actor for Node {
     /// Resends a gateway's unanswered requests with exponential backoff.
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         let options = ctx.options();
-        self.unanswered.retain(|operation, pending| {
-            pending.elapsed_periods += 1;
-            // Attempt n is sent after 2^(n-1) - 1 periods, that is, after 0, 1, 3, 7, ... periods. The gateway gives up when
-            // attempt `options.attempts + 1` would be due.
-            let has_attempts_left = (pending.elapsed_periods + 1) >> options.attempts == 0;
-            if has_attempts_left && (pending.elapsed_periods + 1).is_power_of_two() {
-                ctx.send(LEDGER, Message::Forward { operation: *operation, request: pending.request, is_retry: true });
+        self.pending_requests.retain(|operation, pending| {
+            pending.timer_ticks += 1;
+            // Attempt n is sent after 2^(n-1) - 1 ticks, that is, after 0, 1, 3, 7, ... ticks. The gateway gives up when attempt
+            // `attempts_max + 1` would be due.
+            let has_attempts_left = (pending.timer_ticks + 1) >> options.attempts_max == 0;
+            if has_attempts_left && (pending.timer_ticks + 1).is_power_of_two() {
+                ctx.send(LEDGER_NODE, Message::Forward { operation: *operation, request: pending.request, is_retry: true });
             }
             has_attempts_left
         });
-        if !self.unanswered.is_empty() {
-            ctx.set_timer(Resend, options.resend);
+        if !self.pending_requests.is_empty() {
+            ctx.set_timer(Resend, options.resend_interval);
         }
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        if self.has_ledger {
-            return self.handle_request(ctx, operation, request, Sender::Client);
+        if self.is_ledger_node {
+            return self.handle_request(ctx, operation, request, Requester::Client);
         }
-        if self.unanswered.is_empty() {
-            ctx.set_timer(Resend, ctx.options().resend);
+        if self.pending_requests.is_empty() {
+            ctx.set_timer(Resend, ctx.options().resend_interval);
         }
-        let is_retry = self.unanswered.contains_key(&operation);
-        self.unanswered.entry(operation).or_insert(PendingRequest { request, elapsed_periods: 0 });
-        ctx.send(LEDGER, Message::Forward { operation, request, is_retry });
+        let is_retry = self.pending_requests.contains_key(&operation);
+        self.pending_requests.entry(operation).or_insert(PendingRequest { request, timer_ticks: 0 });
+        ctx.send(LEDGER_NODE, Message::Forward { operation, request, is_retry });
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
@@ -229,11 +228,11 @@ impl Actor for Node {
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        self.has_ledger.then(|| self.ledger.iter().fold(0, extend_digest))
+        self.is_ledger_node.then(|| self.ledger.iter().fold(0, extend_digest))
     }
 
     fn keeps_state(_: &Options, node: NodeId, _: u32) -> bool {
-        node == LEDGER
+        node == LEDGER_NODE
     }
 
     fn reads_clocks(_: &Options) -> bool {

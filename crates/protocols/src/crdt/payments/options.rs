@@ -1,4 +1,4 @@
-//! Options of payments: how gateways retry, and how long the ledger remembers ids.
+//! Options of the payments protocol: how gateways retry, and how long the ledger remembers payment ids.
 
 use super::monitor::CHARGED_ONCE;
 use quorate_derive::{Options, Variant};
@@ -7,14 +7,14 @@ use quorate_engine::time::Nanos;
 #[derive(Clone, Debug, Options)]
 pub struct Options {
     /// How long a gateway waits for the ledger before it repeats a payment. Each further wait is twice as long.
-    #[option(default = "200ms")]
-    pub resend: Nanos,
+    #[option(name = "resend", default = "200ms")]
+    pub resend_interval: Nanos,
     /// Maximum number of times that a gateway sends a payment, including the first. After that, only the client retries.
-    #[option(default = 8, range = 1..=20)]
-    pub attempts: u32,
+    #[option(name = "attempts", default = 8, range = 1..=20)]
+    pub attempts_max: u32,
     /// How long the ledger remembers a payment's id. This must be longer than retries and delayed messages can keep arriving.
-    #[option(default = "24h", range = "1ms"..="8760h")]
-    pub remember: Nanos,
+    #[option(name = "remember", default = "24h", range = "1ms"..="8760h")]
+    pub id_lifetime: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -33,9 +33,9 @@ impl Options {
     /// How long the ledger remembers an id, in ns, taking the planted mistake into account. `None` disables deduplication.
     pub(super) fn effective_id_lifetime(&self) -> Option<Nanos> {
         match self.mistake {
-            None => Some(self.remember),
+            None => Some(self.id_lifetime),
             Some(Mistake::WithoutIds) => None,
-            Some(Mistake::IdempotencyExpiry) => Some(self.resend / 2),
+            Some(Mistake::IdempotencyExpiry) => Some(self.resend_interval / 2),
         }
     }
 }

@@ -1,10 +1,11 @@
-//! Checks the final ledger and builds the JSON evidence, which includes a complaint for each customer who was overcharged.
+//! Builds the report of a payments run: checks the final ledger, and builds the JSON evidence, which includes a complaint from
+//! each customer who was overcharged.
 
 use super::message::Charge;
 use super::monitor::CHARGED_ONCE;
-use super::node::{LEDGER, Node};
+use super::node::{LEDGER_NODE, PaymentNode};
 use super::options::Mistake;
-use super::{DOUBLE_CHARGED, DUPLICATES_SUPPRESSED, OVERCHARGED, PAID_IS_CHARGED_CHECK};
+use super::{DOUBLE_CHARGED_METRIC, DUPLICATES_METRIC, OVERCHARGED_METRIC, PAID_IS_CHARGED_CHECK};
 use crate::harness::{RunView, is_refuted};
 use crate::patterns::sums::Request;
 use crate::registry::{Check, Report};
@@ -16,9 +17,9 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The maximum number of complaints in the report.
-const COMPLAINTS_MAX: usize = 10;
+const COMPLAINTS_SHOWN_MAX: usize = 10;
 
-/// A payment requested by a client, with its result and its charges.
+/// A payment that a client requested, with the outcome that the client saw and the ledger's charges for the payment.
 struct Payment<'a> {
     operation: OpId,
     account: u32,
@@ -28,14 +29,14 @@ struct Payment<'a> {
 }
 
 /// Adds the check, metrics and evidence of payments to the report.
-pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
-    let Some(node) = run.replicas.get(LEDGER.index()).and_then(Option::as_ref) else {
-        let verdict = Verdict::Unknown(format!("{LEDGER} is down at the end, so the ledger cannot be read"));
+pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
+    let Some(ledger_node) = run.replicas.get(LEDGER_NODE.index()).and_then(Option::as_ref) else {
+        let verdict = Verdict::Unknown(format!("{LEDGER_NODE} is down at the end, so the ledger cannot be read"));
         report.checks.push(Check { name: PAID_IS_CHARGED_CHECK, verdict });
         return;
     };
     let mut charges_by_id: BTreeMap<OpId, Vec<Charge>> = BTreeMap::new();
-    for charge in &node.ledger {
+    for charge in &ledger_node.ledger {
         charges_by_id.entry(charge.operation).or_default().push(*charge);
     }
     let payments = collect_payments(run, &report.outcome.operations, &charges_by_id);
@@ -46,9 +47,9 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let duplicate_count = run.monitor.duplicate_count;
     report.checks.push(Check { name: PAID_IS_CHARGED_CHECK, verdict });
     report.metrics.extend([
-        (DOUBLE_CHARGED, extra_charge_count as f64),
-        (OVERCHARGED, overcharged_amount as f64),
-        (DUPLICATES_SUPPRESSED, duplicate_count as f64),
+        (DOUBLE_CHARGED_METRIC, extra_charge_count as f64),
+        (OVERCHARGED_METRIC, overcharged_amount as f64),
+        (DUPLICATES_METRIC, duplicate_count as f64),
     ]);
     let count_payments = |condition: &dyn Fn(&Payment<'_>) -> bool| payments.iter().filter(|payment| condition(payment)).count();
     let sent_count = count_payments(&|payment| payment.outcome.status != OperationStatus::Unsent);
@@ -63,63 +64,66 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             "asked": sent_count,
             "tried_again_by_clients": payments.iter().map(|payment| u64::from(payment.outcome.retries())).sum::<u64>(),
             "acknowledged": count_payments(&|payment| payment.outcome.status == OperationStatus::Ok),
-            "delivered_to_books": node.ledger.len() as u64 + duplicate_count,
+            "delivered_to_books": ledger_node.ledger.len() as u64 + duplicate_count,
             "turned_away_by_id": duplicate_count,
             "charged": count_payments(&|payment| !payment.charges.is_empty()),
             "charged_more_than_once": count_payments(&|payment| payment.charges.len() > 1),
         },
         "customers": {
             "meant_to_pay": payments.iter().filter(|payment| !payment.charges.is_empty()).map(|payment| u64::from(payment.amount)).sum::<u64>(),
-            "paid": node.ledger.iter().map(|charge| u64::from(charge.amount)).sum::<u64>(),
-            "say": payments.iter().filter_map(describe_complaint).take(COMPLAINTS_MAX).collect::<Vec<Value>>(),
+            "paid": ledger_node.ledger.iter().map(|charge| u64::from(charge.amount)).sum::<u64>(),
+            "say": payments.iter().filter_map(describe_complaint).take(COMPLAINTS_SHOWN_MAX).collect::<Vec<Value>>(),
         },
     }));
 }
 
-/// All payments that clients requested, ascending by operation.
+/// All payments that clients requested, sorted by id.
 fn collect_payments<'a>(
-    run: &RunView<'_, Node>,
+    run: &RunView<'_, PaymentNode>,
     outcomes: &'a [OperationOutcome],
     charges_by_id: &'a BTreeMap<OpId, Vec<Charge>>,
 ) -> Vec<Payment<'a>> {
     let operations = run.exchanges.iter().zip(outcomes).zip(0..);
-    let payment = |(((request, _), outcome), index): ((&(Request, _), &'a OperationOutcome), u32)| {
+    let to_payment = |(((request, _), outcome), index): ((&(Request, _), &'a OperationOutcome), u32)| {
         let Request::Add { key: account, amount } = *request else { return None };
         let operation = OpId(index);
         let charges = charges_by_id.get(&operation).map_or(&[][..], Vec::as_slice);
         Some(Payment { operation, account, amount, outcome, charges })
     };
-    operations.filter_map(payment).collect()
+    operations.filter_map(to_payment).collect()
 }
 
 /// Checks that acknowledged payments are charged, that refused payments are not, and that every charge matches a requested
 /// payment. Double charges are caught by the monitor.
 fn check_payments(payments: &[Payment<'_>], charges_by_id: &BTreeMap<OpId, Vec<Charge>>) -> Verdict {
     for Payment { operation, account, amount, outcome, charges } in payments {
-        let number = operation.0;
+        let payment_id = operation.0;
         if outcome.status == OperationStatus::Ok && charges.is_empty() {
-            let evidence = format!("payment {number} of {amount} by account {account} was acknowledged but is not in the ledger");
+            let evidence =
+                format!("payment {payment_id} of {amount} by account {account} was acknowledged but is not in the ledger");
             return Verdict::Violation(evidence);
         }
         if outcome.status == OperationStatus::Refused && !charges.is_empty() {
-            return Verdict::Violation(format!("payment {number} of {amount} by account {account} was refused but is charged"));
+            return Verdict::Violation(format!(
+                "payment {payment_id} of {amount} by account {account} was refused but is charged"
+            ));
         }
         let matches_payment = |charge: &Charge| charge.account == *account && charge.amount == *amount;
         if let Some(charge) = charges.iter().find(|charge| !matches_payment(charge)) {
             let Charge { account: charged_account, amount: charged_amount, .. } = charge;
             let evidence = format!(
-                "payment {number} is of {amount} by account {account}, but {charged_amount} is charged to account {charged_account}"
+                "payment {payment_id} is of {amount} by account {account}, but {charged_amount} is charged to account {charged_account}"
             );
             return Verdict::Violation(evidence);
         }
     }
-    // Payments are in ascending order of their operations.
+    // `payments` is sorted by id, so a binary search works.
     let is_payment = |operation: &OpId| payments.binary_search_by_key(operation, |payment| payment.operation).is_ok();
     let unexpected_charge = charges_by_id.keys().find(|operation| !is_payment(operation));
     unexpected_charge.map_or(Verdict::Ok, |operation| Verdict::Violation(format!("charge {} belongs to no payment", operation.0)))
 }
 
-/// The complaint of a customer who was charged more than once.
+/// The customer's complaint about a payment, or `None` unless the payment was charged more than once.
 fn describe_complaint(payment: &Payment<'_>) -> Option<Value> {
     let Payment { operation, account, amount, charges, .. } = payment;
     let charge_count = charges.len() as u64;

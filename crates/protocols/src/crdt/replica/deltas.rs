@@ -1,5 +1,6 @@
-//! Delta-state replication with acknowledgements (Almeida, Shoker and Baquero 2018, algorithm 2). It includes both optimisations
-//! of Enes, Almeida, Baquero and Leitão 2019: a delta is never sent back to its sender, and only its new part is forwarded.
+//! Delta-state replication with acknowledgements (Almeida, Shoker and Baquero 2018, algorithm 2), with both optimisations of
+//! Enes, Almeida, Baquero and Leitão 2019: a replica never sends a delta back to its sender, and forwards only the part of a
+//! delta that was new to it.
 //!
 //! The paper keeps the state and the sequence numbers on stable storage. Here a crash can lose records that were not synced, so
 //! sequence numbers are valid only within a *session*, which lasts from one start of the replica to its next crash. After a
@@ -14,128 +15,136 @@ use crate::sorted::Sorted;
 use quorate_engine::{NodeId, SharedContent};
 use std::collections::VecDeque;
 
-/// A node and one of its sessions.
+/// `(node, session number)`.
 type NodeSession = (NodeId, u32);
 
 /// The volatile bookkeeping of delta replication. It is lost in a crash.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Deltas {
+pub(super) struct DeltaState {
     /// The current session, in which the sequence numbers of this replica are valid.
     pub(super) session: u32,
-    /// The paper's c: the sequence number of the latest change.
+    /// The paper's `c`: the sequence number of the latest delta.
     last_sequence_number: u64,
-    /// The paper's D: the buffer of recent deltas, oldest first, each with the node and session that it came from.
-    changes: VecDeque<(NodeSession, SharedContent<VersionedData>)>,
-    /// The paper's A: each neighbour's session, and the highest local sequence number that the neighbour has acknowledged.
+    /// The paper's `D`: recent deltas, oldest first, each with the node and session from which it came.
+    buffer: VecDeque<(NodeSession, SharedContent<VersionedData>)>,
+    /// The paper's `A`. For each neighbour: `(its session, highest of our sequence numbers that it has acknowledged)`.
     acknowledged: Sorted<NodeId, (u32, u64)>,
-    /// Each neighbour's session, and the highest sequence number received from that neighbour without a gap.
+    /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
     received: Sorted<NodeId, (u32, u64)>,
     /// Neighbours whose full state has not arrived since this replica restarted. They may wrongly assume that this replica still
     /// has data that it lost in the crash.
-    unsynced_neighbours: Vec<NodeId>,
+    awaiting_full_state: Vec<NodeId>,
 }
 
-impl Deltas {
+impl DeltaState {
     /// Starts a new session. After a restart, the replica must fetch every neighbour's state, because it may have lost deltas
     /// that it had acknowledged.
-    pub(super) fn start_session(ctx: &Ctx<'_>, is_restart: bool) -> Deltas {
-        let unsynced_neighbours = if is_restart { ctx.neighbours().iter().collect() } else { Vec::new() };
+    pub(super) fn start_session(ctx: &Ctx<'_>, is_restart: bool) -> DeltaState {
+        let awaiting_full_state = if is_restart { ctx.neighbours().iter().collect() } else { Vec::new() };
         // The state recovered from disk counts as sequence number 1.
-        Deltas { session: ctx.restarts(), last_sequence_number: 1, unsynced_neighbours, ..Deltas::default() }
+        DeltaState { session: ctx.restarts(), last_sequence_number: 1, awaiting_full_state, ..DeltaState::default() }
     }
 
     /// Buffers a delta under the next sequence number, and evicts the oldest delta if the buffer is full.
     pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedContent<VersionedData>) {
         self.last_sequence_number += 1;
-        self.changes.push_back((source, delta));
-        if self.changes.len() > options.delta_buffer {
-            self.changes.pop_front();
+        self.buffer.push_back((source, delta));
+        if self.buffer.len() > options.delta_buffer {
+            self.buffer.pop_front();
         }
     }
 
     /// The highest sequence number that is no longer in the buffer.
-    fn last_discarded(&self) -> u64 {
-        self.last_sequence_number - self.changes.len() as u64
+    fn highest_discarded(&self) -> u64 {
+        self.last_sequence_number - self.buffer.len() as u64
     }
 
-    /// Joins the deltas after sequence number `acknowledged`, except those that came from `to`. Returns `None` if none are left.
-    fn changes_since(&self, options: &Options, acknowledged: u64, to: NodeSession) -> Option<SharedContent<VersionedData>> {
-        let first_index = (acknowledged - self.last_discarded()) as usize;
-        let mut missing = self.changes.range(first_index..).filter(|(source, _)| *source != to).map(|(_, delta)| delta);
+    /// Joins the buffered deltas after sequence number `acknowledged_upto` into one delta, leaving out the deltas that came from
+    /// `recipient`. Returns `None` if no delta remains.
+    fn deltas_since(
+        &self,
+        options: &Options,
+        acknowledged_upto: u64,
+        recipient: NodeSession,
+    ) -> Option<SharedContent<VersionedData>> {
+        let first_index = (acknowledged_upto - self.highest_discarded()) as usize;
+        let mut missing = self.buffer.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
         let first_delta = missing.next()?;
         // Share a single delta instead of copying it.
         let Some(second_delta) = missing.next() else { return Some(first_delta.clone()) };
         let mut merged = VersionedData::clone(first_delta);
         for delta in std::iter::once(second_delta).chain(missing) {
-            merged.data.merge(&options.rule, &delta.data);
+            merged.data.merge(&options.config, &delta.data);
             merged.history.merge(&delta.history);
         }
         Some(SharedContent::new(merged))
     }
 
-    /// The neighbour's session, and the highest sequence number that it has acknowledged.
-    fn acknowledged(&self, neighbour: NodeId) -> (u32, u64) {
+    /// Returns `(the neighbour's session, highest sequence number that it has acknowledged)`.
+    fn acknowledged_by(&self, neighbour: NodeId) -> (u32, u64) {
         self.acknowledged.get(neighbour).copied().unwrap_or_default()
     }
 
-    /// Discards the changes that all neighbours have acknowledged.
+    /// Garbage-collects the deltas that all neighbours have acknowledged.
     fn discard_acknowledged(&mut self, ctx: &Ctx<'_>) {
         // A neighbour without an entry has not acknowledged anything yet.
         let neighbours = ctx.neighbours();
         if self.acknowledged.len() < neighbours.len() as usize {
             return;
         }
-        let acknowledged_by_all = neighbours.iter().map(|peer| self.acknowledged(peer).1).min().unwrap_or(0);
-        while self.last_discarded() < acknowledged_by_all && self.changes.pop_front().is_some() {}
+        let acknowledged_by_all = neighbours.iter().map(|peer| self.acknowledged_by(peer).1).min().unwrap_or(0);
+        while self.highest_discarded() < acknowledged_by_all && self.buffer.pop_front().is_some() {}
     }
 }
 
 impl Replica {
-    /// Sends a neighbour the changes that it has not acknowledged.
+    /// Sends a neighbour the deltas that it has not acknowledged, joined into one message.
     pub(super) fn send_delta(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let options = ctx.options();
-        let (their_session, acknowledged) = self.deltas.acknowledged(to);
+        let (their_session, acknowledged) = self.deltas.acknowledged_by(to);
         let (sessions, upto) =
             (Sessions { sender: self.deltas.session, receiver: their_session }, self.deltas.last_sequence_number);
-        if acknowledged >= upto || self.history.is_empty() {
+        if acknowledged >= upto || self.version_vector.is_empty() {
             return;
         }
         // Fall back to the full state if the neighbour has acknowledged nothing, or needs deltas that were evicted.
-        let (from, delta) = if acknowledged == 0 || acknowledged < self.deltas.last_discarded() {
+        let (from, delta) = if acknowledged == 0 || acknowledged < self.deltas.highest_discarded() {
             (0, Some(self.snapshot()))
         } else {
-            (acknowledged, self.deltas.changes_since(options, acknowledged, (to, their_session)))
+            (acknowledged, self.deltas.deltas_since(options, acknowledged, (to, their_session)))
         };
         ctx.send(to, Message::Delta { sessions, from, upto, delta });
     }
 
     /// Called once per round. Requests the full state from one neighbour that has not sent it since this replica restarted.
     pub(super) fn request_missing_state(&mut self, ctx: &mut Ctx<'_>) {
-        let unsynced_neighbours = &mut self.deltas.unsynced_neighbours;
-        if !unsynced_neighbours.is_empty() {
+        let awaiting_full_state = &mut self.deltas.awaiting_full_state;
+        if !awaiting_full_state.is_empty() {
             // Rotate through the neighbours, so that an unreachable neighbour does not block the others.
-            unsynced_neighbours.rotate_left(1);
-            ctx.send(unsynced_neighbours[0], Message::StateRequest);
+            awaiting_full_state.rotate_left(1);
+            ctx.send(awaiting_full_state[0], Message::StateRequest);
         }
     }
 
-    /// Handles a request for the whole state. The requesting neighbour may have lost all changes that it had acknowledged.
+    /// Sends the full state to a neighbour that has restarted. Its earlier acknowledgements are void, because it may have lost
+    /// the deltas.
     pub(super) fn handle_state_request(&mut self, ctx: &mut Ctx<'_>, from: NodeId) {
         self.deltas.acknowledged.insert(from, (0, 0));
         self.send_delta(ctx, from);
     }
 
-    /// The paper's "on receive": merges the delta for the sequence numbers `from + 1..=upto`, unless that would leave a gap.
+    /// The paper's "on receive". Merges a delta that covers the peer's sequence numbers `after + 1..=upto`, unless earlier deltas
+    /// are missing, and acknowledges what has been received. If `after` is 0, the delta is the peer's full state.
     pub(super) fn handle_delta(
         &mut self,
         ctx: &mut Ctx<'_>,
         peer: NodeId,
         sessions: Sessions,
-        from: u64,
+        after: u64,
         upto: u64,
         delta: Option<SharedContent<VersionedData>>,
     ) {
-        let Sessions { sender: their_session, receiver: assumed_session } = sessions;
+        let Sessions { sender: their_session, receiver: our_assumed_session } = sessions;
         let reply_sessions = Sessions { sender: self.deltas.session, receiver: their_session };
         let received_upto = match self.deltas.received.get(peer) {
             Some((session, received_upto)) if *session == their_session => *received_upto,
@@ -143,13 +152,13 @@ impl Replica {
         };
         // The sender omits deltas that came from this replica. If this replica has since restarted, it may have lost them, so a
         // stale session also counts as a gap.
-        let has_gap = from > received_upto || (from > 0 && assumed_session != reply_sessions.sender);
-        if has_gap && ctx.options().rule.mistake != Some(Mistake::DeltaGap) {
-            let upto = if assumed_session == reply_sessions.sender { received_upto } else { 0 };
+        let has_gap = after > received_upto || (after > 0 && our_assumed_session != reply_sessions.sender);
+        if has_gap && ctx.options().config.mistake != Some(Mistake::DeltaGap) {
+            let upto = if our_assumed_session == reply_sessions.sender { received_upto } else { 0 };
             return ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, upto });
         }
-        if from == 0 {
-            self.deltas.unsynced_neighbours.retain(|neighbour| *neighbour != peer);
+        if after == 0 {
+            self.deltas.awaiting_full_state.retain(|neighbour| *neighbour != peer);
         }
         self.deltas.received.insert(peer, (their_session, received_upto.max(upto)));
         if let Some(received) = delta
@@ -160,7 +169,7 @@ impl Replica {
         ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, upto: received_upto.max(upto) });
     }
 
-    /// Records an acknowledgement. Acknowledgements for an earlier session of this replica are ignored.
+    /// Records that a neighbour has our deltas up to sequence number `upto`. Ignores acknowledgements for our earlier sessions.
     pub(super) fn handle_acknowledge(&mut self, ctx: &Ctx<'_>, from: NodeId, sessions: Sessions, upto: u64) {
         if sessions.receiver == self.deltas.session && upto <= self.deltas.last_sequence_number {
             self.deltas.acknowledged.insert(from, (sessions.sender, upto));

@@ -1,16 +1,17 @@
-//! Anti-entropy with Merkle trees (Merkle 1987; DeCandia et al. 2007, §4.7). Two replicas descend into the subtrees whose digests
-//! differ, and exchange the pieces of state in the differing leaves. The tree has a fanout of 16: the children of node n are
-//! nodes 16n to 16n + 15 of the next level. The most significant bits of a piece's id select its leaf.
+//! Anti-entropy with Merkle trees (Merkle 1987; DeCandia et al. 2007, §4.7). A state consists of *pieces*, such as one per key,
+//! and the most significant bits of a piece's id select its leaf. Two replicas take turns descending into the subtrees whose
+//! digests differ, and finally exchange the pieces in the differing leaves. The tree has a fanout of 16: the children of node n
+//! are nodes 16n to 16n + 15 of the next level.
 
 use super::super::types::Crdt;
 use super::message::{Descent, MerkleNode, Message, VersionedData};
 use super::node::{Ctx, Replica};
-use super::options::Summary;
+use super::options::Comparison;
 use quorate_engine::{NodeId, SharedContent, Wire};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// One map from node index to digest per level, root first. Empty subtrees are omitted and have the digest 0.
+/// For each level, root first: the digests of the level's nodes, by node index. Empty subtrees are omitted and have the digest 0.
 type MerkleTree = Vec<BTreeMap<u32, u64>>;
 
 impl Descent {
@@ -23,41 +24,42 @@ impl Descent {
 impl Replica {
     /// Compares a peer's state digest with the local digest. If they differ, starts a Merkle descent or sends the full state.
     pub(super) fn handle_compare(&mut self, ctx: &mut Ctx<'_>, from: NodeId, their_digest: u64) {
-        let own_digest = self.data.digest();
+        let own_digest = self.state.digest();
         if own_digest == their_digest {
             return;
         }
-        match ctx.options().summary {
-            Summary::Merkle => {
+        match ctx.options().comparison {
+            Comparison::Merkle => {
                 let root = self.nodes_with_child_digests(&self.build_tree(ctx.options().merkle_depth), 0, &[0]);
                 let descent = Descent { sender_digest: own_digest, receiver_digest: their_digest, level: 0 };
                 ctx.send(from, Message::MerkleNodes(descent, root));
             }
-            Summary::Full | Summary::Digest => ctx.send(from, Message::PushPull(self.snapshot())),
+            Comparison::Full | Comparison::Digest => ctx.send(from, Message::PushPull(self.snapshot())),
         }
     }
 
-    /// Compares a peer's child digests with the local tree. Descends one level, or at the leaves sends the differing pieces.
+    /// Compares a peer's child digests with the local tree. Replies with the next level below the differing children, or with the
+    /// pieces themselves if those children are leaves.
     pub(super) fn handle_merkle_nodes(&mut self, ctx: &mut Ctx<'_>, from: NodeId, descent: Descent, nodes: &[MerkleNode]) {
-        if descent.receiver_digest != self.data.digest() {
+        if descent.receiver_digest != self.state.digest() {
             return; // the state changed during the descent; a later round starts over
         }
         let depth = ctx.options().merkle_depth;
         let tree = self.build_tree(depth);
         let level = descent.level + 1;
-        let differing: Vec<u32> = nodes
+        let differing_children: Vec<u32> = nodes
             .iter()
             .flat_map(|node| (node.index * 16..).zip(&node.children))
             .filter(|(child, digest)| tree[level as usize].get(child).copied().unwrap_or(0) != **digest)
             .map(|(child, _)| child)
             .collect();
         let descent = descent.reply(level);
-        if level == depth || differing.is_empty() {
-            let leaves = if level == depth { differing } else { Vec::new() };
+        if level == depth || differing_children.is_empty() {
+            let leaves = if level == depth { differing_children } else { Vec::new() };
             let pieces = self.pieces_of_leaves(ctx, &leaves);
             return ctx.send(from, Message::Pieces { descent, leaves: Rc::new(leaves), pieces, wants_reply: true });
         }
-        let child_digests = self.nodes_with_child_digests(&tree, level, &differing);
+        let child_digests = self.nodes_with_child_digests(&tree, level, &differing_children);
         ctx.send(from, Message::MerkleNodes(descent, child_digests));
     }
 
@@ -68,10 +70,10 @@ impl Replica {
         from: NodeId,
         descent: Descent,
         leaves: &Rc<Vec<u32>>,
-        theirs: &SharedContent<VersionedData>,
+        their_pieces: &SharedContent<VersionedData>,
         wants_reply: bool,
     ) {
-        if self.data.digest() != descent.receiver_digest {
+        if self.state.digest() != descent.receiver_digest {
             return; // the state changed during the descent
         }
         if wants_reply {
@@ -79,28 +81,29 @@ impl Replica {
             let descent = descent.reply(descent.level);
             ctx.send(from, Message::Pieces { descent, leaves: Rc::clone(leaves), pieces, wants_reply: false });
         }
-        let (rule, depth) = (&ctx.options().rule, ctx.options().merkle_depth);
-        let previous = self.data.clone();
-        self.data.merge_pieces(rule, &theirs.data, &|piece_id| leaves.binary_search(&leaf_of(piece_id, depth)).is_ok());
-        let new_data = self.data.minimal_delta(rule, &previous);
-        if new_data.is_some() || !self.history.covers(&theirs.history) {
-            self.record_merge(ctx, new_data, &theirs.history);
+        let (config, depth) = (&ctx.options().config, ctx.options().merkle_depth);
+        let state_before = self.state.clone();
+        self.state
+            .merge_pieces(config, &their_pieces.data, &|piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok());
+        let new_data = self.state.minimal_delta(config, &state_before);
+        if new_data.is_some() || !self.version_vector.covers(&their_pieces.history) {
+            self.finish_merge(ctx, new_data, &their_pieces.history);
         }
     }
 
     /// Extracts the pieces of the local state that belong to `leaves`, which must be sorted.
     fn pieces_of_leaves(&self, ctx: &Ctx<'_>, leaves: &[u32]) -> SharedContent<VersionedData> {
         let depth = ctx.options().merkle_depth;
-        let data = self.data.extract_pieces(&|piece_id| leaves.binary_search(&leaf_of(piece_id, depth)).is_ok());
-        SharedContent::new(VersionedData { data, history: self.history.clone() })
+        let data = self.state.extract_pieces(&|piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok());
+        SharedContent::new(VersionedData { data, history: self.version_vector.clone() })
     }
 
     /// Builds the tree of the current state. A leaf's digest is the sum of its pieces' hashes. A parent's digest is the sum of
     /// its children's digests, each mixed with the child's index.
     fn build_tree(&self, depth: u32) -> MerkleTree {
         let mut leaves: BTreeMap<u32, u64> = BTreeMap::new();
-        self.data.pieces(&mut |piece_id, hash| {
-            let sum = leaves.entry(leaf_of(piece_id, depth)).or_default();
+        self.state.for_each_piece(&mut |piece_id, hash| {
+            let sum = leaves.entry(leaf_index(piece_id, depth)).or_default();
             *sum = sum.wrapping_add(hash);
         });
         let mut levels = vec![leaves];
@@ -116,7 +119,7 @@ impl Replica {
         levels
     }
 
-    /// Builds the message payload for the nodes `parents` of `level`: each node's index and the digests of its children.
+    /// For each node in `parents`, which are on `level`, returns the node's index and the digests of its children.
     fn nodes_with_child_digests(&self, tree: &MerkleTree, level: u32, parents: &[u32]) -> Rc<Vec<MerkleNode>> {
         let next_level = &tree[level as usize + 1];
         let child_digests =
@@ -126,6 +129,6 @@ impl Replica {
 }
 
 /// The index of the leaf that holds a piece: the top `4 * depth` bits of the piece's id.
-fn leaf_of(piece_id: u64, depth: u32) -> u32 {
+fn leaf_index(piece_id: u64, depth: u32) -> u32 {
     (piece_id >> (64 - 4 * depth)) as u32
 }

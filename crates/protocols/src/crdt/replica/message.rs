@@ -1,6 +1,6 @@
-//! Messages, log records and facts of replicas.
+//! The messages that CRDT replicas exchange, the records that they log, and the events (facts) that they report to the monitor.
 
-use super::super::data::{Data, Operation};
+use super::super::data::{AnyCrdt, AnyOperation};
 use super::super::types;
 use super::super::types::dot::{Dot, Origin, VersionVector};
 use quorate_check::list::Change;
@@ -14,8 +14,8 @@ use std::rc::Rc;
 /// count towards message sizes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct VersionedData {
-    pub data: Data,
-    /// The included operations. For a part of a state, the operations that the receiver has after merging it.
+    pub data: AnyCrdt,
+    /// The operations that `data` includes. For a partial state, the operations that the receiver will have after merging it.
     #[wire(skip)]
     pub history: VersionVector,
 }
@@ -23,10 +23,11 @@ pub struct VersionedData {
 /// An operation with its id and its causal dependencies, as sent between replicas.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
+    /// The operation's unique id.
     pub dot: Dot,
-    /// The operations that the source replica had already applied. Every replica must deliver them before this operation.
+    /// The causal past: the operations that the source replica had already applied. Every replica must apply them first.
     pub past: VersionVector,
-    pub operation: Operation,
+    pub operation: AnyOperation,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -90,7 +91,7 @@ pub struct Sessions {
     pub receiver: u32,
 }
 
-/// The state of a level-by-level comparison of two Merkle trees. The comparison is aborted if either replica's state changes,
+/// The progress of a level-by-level comparison of two Merkle trees. The comparison is aborted if either replica's state changes,
 /// because it could then miss differences.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Descent {
@@ -98,7 +99,7 @@ pub struct Descent {
     pub sender_digest: u64,
     /// The digest of the receiver's state when the descent began.
     pub receiver_digest: u64,
-    /// The level of the nodes; the root has level 0.
+    /// The level of the tree nodes in this message. The root has level 0.
     pub level: u32,
 }
 
@@ -106,19 +107,21 @@ pub struct Descent {
 pub struct MerkleNode {
     /// The node's index in its level.
     pub index: u32,
+    /// The digests of the node's children.
     pub children: [u64; 16],
 }
 
+/// A record in a replica's write-ahead log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
-    /// A local operation and the client operation that requested it, or `None` if the replica issued the operation itself.
+    /// An operation issued by this replica, with the id of the client request that caused it, if any.
     OwnOperation(Option<OpId>, Rc<Envelope>),
     /// An operation received from another replica.
     ReceivedOperation(Rc<Envelope>),
     /// The new part of a state or delta received from another replica.
     MergedState(SharedContent<VersionedData>),
-    /// Starts a generation. Every intact log begins with this record; if it is missing, the log has lost its head and recovery
-    /// ignores all records.
+    /// Starts a generation, in which the replica numbers its operations from 1 again. Every intact log begins with this record.
+    /// If it is missing, the log has lost its head and recovery ignores all records.
     Generation {
         number: u8,
         /// Whether the records before this one are still valid.
@@ -129,8 +132,8 @@ pub enum Record {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Request {
     pub data_request: types::Request,
-    /// Set only for edits of a recorded session: how many edits of each author had been seen when the edit was recorded. The
-    /// replica delays the request until it has those edits.
+    /// Set only when replaying a recorded editing session: how many edits of each author this edit's author had seen. The replica
+    /// delays the request until it has those edits.
     #[wire(skip)]
     pub seen_counts: Option<Rc<Vec<u32>>>,
 }
@@ -193,7 +196,7 @@ pub enum Fact {
 }
 
 impl Wire for MerkleNode {
-    /// Writes no length, because every node has 16 children.
+    /// Omits the length of `children`, which is always 16.
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.index);
         self.children.iter().for_each(|digest| sink.u64(*digest));

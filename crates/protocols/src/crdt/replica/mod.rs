@@ -6,12 +6,13 @@
 //! | Shapiro et al. 2011, §2.1: update, then send the state; on receipt, merge | [`Replication::State`], `states.rs` |
 //! | Almeida et al. 2018, algorithm 2: delta-intervals, acknowledgements, causal delta-merging | [`Replication::Delta`], `deltas.rs` |
 //! | Enes et al. 2019, §4: avoid back-propagation, remove redundant state | `deltas.rs`, [`Crdt::minimal_delta`](super::types::Crdt::minimal_delta) |
-//! | Shapiro et al. 2011, §2.2: prepare, effect; causal delivery, each once | [`Replication::Operation`], `operations.rs` |
+//! | Shapiro et al. 2011, §2.2: prepare and effect, with exactly-once causal delivery | [`Replication::Operation`], `operations.rs` |
 //! | Demers et al. 1987, §1.3: anti-entropy by state or checksum | [`Dissemination::AntiEntropy`] |
-//! | Merkle trees, as Dynamo has them (DeCandia et al. 2007, §4.7) | `merkle.rs` |
+//! | DeCandia et al. 2007, §4.7: anti-entropy with Merkle trees, as in Dynamo | `merkle.rs` |
 //!
-//! A replica handles its clients' operations one at a time, and propagates an operation only after it is durable. Received data
-//! is logged too, but not synced: the sync of the next local operation also covers everything that the operation depends on.
+//! A replica executes client operations one at a time, and propagates an operation only after it is durable. Data received from
+//! peers is logged without an fsync. That is safe because the fsync of the next local operation also covers everything on which
+//! the operation depends.
 
 mod deltas;
 mod merkle;
@@ -19,7 +20,7 @@ pub mod message;
 mod node;
 mod operations;
 pub mod options;
-pub mod session;
+pub mod recording;
 mod states;
 pub(super) mod texts;
 mod writes;

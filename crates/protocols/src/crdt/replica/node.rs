@@ -1,14 +1,15 @@
-//! The replica actor: client requests, recovery and the gossip round. The sibling modules implement the replication styles.
+//! The replica actor: serves client requests, recovers from its log, and contacts peers in periodic gossip rounds. The sibling
+//! modules implement state-based, delta-based and operation-based replication.
 
-use super::super::data::{Data, Kind};
+use super::super::data::{AnyCrdt, CrdtKind};
 use super::super::mistakes::Mistake;
 use super::super::monitor::CrdtMonitor;
 use super::super::types::dot::{Dot, Origin, VersionVector};
 use super::super::types::{self, Clock, Crdt, Value};
-use super::deltas::Deltas;
+use super::deltas::DeltaState;
 use super::message::{Fact, Message, Record, Request, Response, VersionedData};
-use super::operations::Operations;
-use super::options::{Dissemination, Options, Replication, Summary};
+use super::operations::OperationBuffer;
+use super::options::{Comparison, Dissemination, Options, Replication};
 use super::writes::PendingWrite;
 use crate::epidemic::gossip::message::Tick;
 use crate::epidemic::gossip::options::{Mode, Reply};
@@ -22,10 +23,11 @@ pub(super) type Ctx<'a> = Context<'a, Replica>;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
-    pub(in crate::crdt) data: Data,
-    /// The version vector of `data`. State and delta replication track it mainly for the monitor (see [`VersionedData`]).
-    pub(in crate::crdt) history: VersionVector,
-    /// The origin of this replica's operations: its node and current generation.
+    pub(in crate::crdt) state: AnyCrdt,
+    /// The operations that `state` includes. State and delta replication track them mainly for the monitor (see
+    /// [`VersionedData`]).
+    pub(in crate::crdt) version_vector: VersionVector,
+    /// The id under which this replica numbers its operations: its node and its current generation.
     pub(in crate::crdt) origin: Origin,
     /// The number of records appended to the log.
     pub(super) record_count: u64,
@@ -33,18 +35,19 @@ pub struct Replica {
     pub(super) snapshot: Option<SharedContent<VersionedData>>,
     /// The snapshot taken at the start of the latest round. Only kept with [`Reply::RoundStart`].
     pub(super) round_start_snapshot: Option<SharedContent<VersionedData>>,
+    /// The local operation whose log record is being synced. There is at most one.
     pub(super) pending_write: Option<Box<PendingWrite>>,
-    /// Client requests that have not started yet. Requests of a recorded session are sorted in recording order.
+    /// Client requests that have not started yet. When replaying a recorded editing session, they are sorted in recording order.
     pub(super) waiting_requests: VecDeque<(OpId, Request)>,
-    /// Whether, in the previous round, the request for the next recorded edit had not arrived.
+    /// Replay only: whether the request for the next recorded edit was already missing in the previous round.
     was_request_missing: bool,
-    /// For each recorded author, the number of edits that are known to be included in the state.
+    /// Replay only: for each author, the number of recorded edits that `state` is known to include.
     pub(super) included_edit_counts: Vec<u32>,
     /// Messages that arrived while a local operation was being synced. They are deferred so that the operation is applied to the
     /// same state on which it was prepared.
     deferred_messages: VecDeque<(NodeId, Message)>,
-    pub(super) deltas: Deltas,
-    pub(super) operations: Operations,
+    pub(super) deltas: DeltaState,
+    pub(super) operations: OperationBuffer,
 }
 
 impl Replica {
@@ -54,47 +57,56 @@ impl Replica {
         ctx.append(record);
     }
 
-    /// Adds an operation to the version vector, and tells the engine that this replica has it.
-    pub(super) fn record_operation(&mut self, ctx: &mut Ctx<'_>, dot: Dot) {
-        self.history.extend_to(dot);
-        ctx.holds(dot.update());
+    /// Adds an operation to the version vector, and tells the simulator's convergence tracker that this replica has the
+    /// operation.
+    pub(super) fn mark_applied(&mut self, ctx: &mut Ctx<'_>, dot: Dot) {
+        self.version_vector.extend_to(dot);
+        ctx.holds(dot.to_update_id());
     }
 
-    /// Like [`Replica::record_operation`], for all operations in `history`.
-    pub(super) fn record_operations(&mut self, ctx: &mut Ctx<'_>, history: &VersionVector) {
-        for (origin, count) in history.iter() {
-            let first_new = self.history.count(origin) + 1;
+    /// Like [`Replica::mark_applied`], for all operations in `operations`.
+    pub(super) fn mark_all_applied(&mut self, ctx: &mut Ctx<'_>, operations: &VersionVector) {
+        for (origin, count) in operations.iter() {
+            let first_new = self.version_vector.count(origin) + 1;
             if first_new <= count {
-                ctx.holds_range(origin.node, origin.dot(first_new).update().number, origin.dot(count).update().number);
+                ctx.holds_range(
+                    origin.node,
+                    origin.dot(first_new).to_update_id().number,
+                    origin.dot(count).to_update_id().number,
+                );
             }
         }
-        self.history.merge(history);
+        self.version_vector.merge(operations);
     }
 
-    /// Reports a changed state to the engine and the monitor, and invalidates the cached snapshot.
+    /// Reports a changed state to the simulator and the monitor, and invalidates the cached snapshot.
     pub(super) fn publish_state(&mut self, ctx: &mut Ctx<'_>) {
         self.snapshot = None;
-        let digest = self.data.digest();
+        let digest = self.state.digest();
         ctx.publish(digest);
-        ctx.fact(Fact::StateChanged { history_hash: self.history.wire_digest(), operation_count: self.history.size(), digest });
-        self.emit_text_fact(ctx, false);
+        ctx.fact(Fact::StateChanged {
+            history_hash: self.version_vector.wire_digest(),
+            operation_count: self.version_vector.operation_count(),
+            digest,
+        });
+        self.report_text(ctx, false);
     }
 
-    /// Exchanges data with one peer in a round.
+    /// Starts this round's exchange with one peer.
     fn exchange_with(&mut self, ctx: &mut Ctx<'_>, peer: NodeId) {
         let options = ctx.options();
         match (options.replication, options.dissemination) {
             (Replication::Operation, _) => self.send_version_vector(ctx, peer, true),
             (Replication::Delta, _) => self.send_delta(ctx, peer),
-            (Replication::State, Dissemination::AntiEntropy) if options.summary != Summary::Full => {
-                ctx.send(peer, Message::Compare(self.data.digest()));
+            (Replication::State, Dissemination::AntiEntropy) if options.comparison != Comparison::Full => {
+                ctx.send(peer, Message::Compare(self.state.digest()));
             }
             (Replication::State, Dissemination::Direct) => {
                 let state = self.snapshot();
                 ctx.send(peer, Message::Push(state));
             }
             (Replication::State, _) => match options.rounds.mode {
-                Mode::Push if self.history.is_empty() => {} // there is nothing to push
+                Mode::Push if self.version_vector.is_empty() => {} // there is nothing to push
                 Mode::Push => ctx.send(peer, Message::Push(self.snapshot())),
                 Mode::Pull => ctx.send(peer, Message::Pull),
                 Mode::PushPull => ctx.send(peer, Message::PushPull(self.snapshot())),
@@ -114,19 +126,23 @@ impl Actor for Replica {
     type Monitor = CrdtMonitor;
 
     fn summary(&self) -> StateSummary {
-        let (name, value) = match &self.data {
-            Data::Counter(counter) if counter.sum() < 0 => ("below zero", counter.sum().unsigned_abs()),
-            Data::Counter(counter) => ("value", counter.sum().unsigned_abs()),
-            Data::GrowSet(set) => ("elements", set.len() as u64),
+        let (name, value) = match &self.state {
+            AnyCrdt::Counter(counter) if counter.sum() < 0 => ("below zero", counter.sum().unsigned_abs()),
+            AnyCrdt::Counter(counter) => ("value", counter.sum().unsigned_abs()),
+            AnyCrdt::GrowSet(set) => ("elements", set.len() as u64),
             _ => ("", 0),
         };
-        StateSummary { role: "", is_highlighted: false, values: [(name, value), ("operations", self.history.size()), ("", 0)] }
+        StateSummary {
+            role: "",
+            is_highlighted: false,
+            values: [(name, value), ("operations", self.version_vector.operation_count()), ("", 0)],
+        }
     }
 
     fn new(node: NodeId, _: u32, options: &Options) -> Replica {
         Replica {
-            data: Data::new(options.kind),
-            history: VersionVector::default(),
+            state: AnyCrdt::new(options.kind),
+            version_vector: VersionVector::default(),
             origin: Origin { node, generation: 0 },
             record_count: 0,
             snapshot: None,
@@ -136,38 +152,38 @@ impl Actor for Replica {
             was_request_missing: false,
             included_edit_counts: Vec::new(),
             deferred_messages: VecDeque::new(),
-            deltas: Deltas::default(),
-            operations: Operations::default(),
+            deltas: DeltaState::default(),
+            operations: OperationBuffer::default(),
         }
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         let options = ctx.options();
         self.record_count = records.len() as u64;
-        let replayed_records = valid_records(records);
+        let replayed_records = replayable_records(records);
         for record in replayed_records {
             self.replay_record(ctx, record);
         }
         let is_log_complete = !replayed_records.is_empty() && ctx.damage().is_none() && !ctx.disk_is_new();
         if !is_log_complete {
-            // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. The replay of a
-            // recorded session stays in generation 0, because recorded edits have fixed ids.
-            let keeps_generation = options.session.is_some() || options.rule.mistake == Some(Mistake::ActorIdReuse);
+            // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. When replaying a
+            // recorded editing session it stays in generation 0, because recorded edits have fixed ids.
+            let keeps_generation = options.recording.is_some() || options.config.mistake == Some(Mistake::ActorIdReuse);
             self.origin.generation = if keeps_generation { 0 } else { ctx.restarts() as u8 };
             let (number, continues_log) = (self.origin.generation, !replayed_records.is_empty());
             self.append(ctx, Record::Generation { number, continues_log });
         }
-        self.emit_text_fact(ctx, true);
+        self.report_text(ctx, true);
         self.publish_state(ctx);
         if options.replication == Replication::Delta {
-            self.deltas = Deltas::start_session(ctx, ctx.restarts() > 0);
+            self.deltas = DeltaState::start_session(ctx, ctx.restarts() > 0);
         }
         if options.rounds.reply == Reply::RoundStart {
             self.round_start_snapshot = Some(self.snapshot());
         }
         options.rounds.schedule_first(ctx);
-        if let Some(session) = options.session.as_ref().filter(|_| ctx.restarts() > 0) {
-            self.requeue_remaining_edits(ctx, session);
+        if let Some(recording) = options.recording.as_ref().filter(|_| ctx.restarts() > 0) {
+            self.requeue_remaining_edits(ctx, recording);
         }
     }
 
@@ -180,21 +196,22 @@ impl Actor for Replica {
         if options.replication == Replication::Delta {
             self.request_missing_state(ctx);
         }
-        if options.kind == Kind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
-            // Rebalance the rights of a bounded counter. No client is waiting, so a refusal can be ignored.
+        if options.kind == CrdtKind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
+            // Rebalance the rights of a bounded counter. No client is waiting for this operation, so a refusal can be ignored.
             let _ = self.start_operation(ctx, None, &types::Request::Share);
         }
-        if let Some(session) = &options.session {
-            let next_operation = self.next_recorded_edit(ctx).map(|next| next.operation);
+        if let Some(recording) = &options.recording {
+            let next_request_id = self.next_recorded_edit(ctx).map(|next| next.request_id);
             let is_request_missing = self.pending_write.is_none()
-                && next_operation.is_some()
-                && next_operation != self.waiting_requests.front().map(|(queued, _)| *queued);
+                && next_request_id.is_some()
+                && next_request_id != self.waiting_requests.front().map(|(queued, _)| *queued);
             // The request may still be in flight, so treat it as lost only if it is missing in two consecutive rounds.
             if std::mem::replace(&mut self.was_request_missing, is_request_missing) && is_request_missing {
-                self.requeue_remaining_edits(ctx, session);
+                self.requeue_remaining_edits(ctx, recording);
             }
         }
-        // Direct dissemination has already broadcast every operation. Its rounds only repair losses, so one peer is enough.
+        // Direct dissemination has already broadcast every update, so rounds only repair losses. Any peer can supply lost
+        // operations, so one peer per round is enough. States and deltas are resent to all neighbours.
         let fanout = match (options.dissemination, options.replication) {
             (Dissemination::Direct, Replication::Operation) => 1,
             (Dissemination::Direct, _) => usize::MAX,
@@ -218,12 +235,12 @@ impl Actor for Replica {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        let Some(PendingWrite { operation, envelope, .. }) =
-            self.pending_write.take_if(|write| write.upto <= upto).map(|write| *write)
+        let Some(PendingWrite { request_id, envelope, .. }) =
+            self.pending_write.take_if(|write| write.required_records <= upto).map(|write| *write)
         else {
             return;
         };
-        self.complete_operation(ctx, operation, envelope);
+        self.complete_operation(ctx, request_id, envelope);
         while self.pending_write.is_none() {
             let Some((from, message)) = self.deferred_messages.pop_front() else { break };
             self.handle_message(ctx, from, message);
@@ -231,15 +248,15 @@ impl Actor for Replica {
         self.make_progress(ctx);
     }
 
-    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+    fn request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request) {
         if let types::Request::Read { key } = request.data_request {
-            let value = self.data.read(&ctx.options().rule, key);
-            ctx.fact(Fact::Read { key, value: value.clone(), history: Rc::new(self.history.clone()) });
-            return ctx.reply(operation, Response::Value(value));
+            let value = self.state.read(&ctx.options().config, key);
+            ctx.fact(Fact::Read { key, value: value.clone(), history: Rc::new(self.version_vector.clone()) });
+            return ctx.reply(request_id, Response::Value(value));
         }
         match request.seen_counts {
-            Some(_) => self.queue_recorded_request(operation, request),
-            None => self.waiting_requests.push_back((operation, request)),
+            Some(_) => self.queue_recorded_request(request_id, request),
+            None => self.waiting_requests.push_back((request_id, request)),
         }
         self.make_progress(ctx);
     }
@@ -260,11 +277,11 @@ impl Actor for Replica {
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        Some(self.data.recompute_digest())
+        Some(self.state.recompute_digest())
     }
 
     fn reads_clocks(options: &Options) -> bool {
-        options.rule.clock != Clock::Lamport
+        options.config.clock != Clock::Lamport
     }
 }
 
@@ -276,15 +293,15 @@ impl Replica {
                 self.merge_received(ctx, from, &their_state);
             }
             Message::Pull => {
-                let state = self.reply_state(ctx);
+                let state = self.snapshot_for_reply(ctx);
                 ctx.send(from, Message::PullReply(state));
             }
             Message::PushPull(their_state) => {
                 self.merge_received(ctx, from, &their_state);
-                let state = self.reply_state(ctx);
+                let state = self.snapshot_for_reply(ctx);
                 ctx.send(from, Message::PushPullReply(state));
             }
-            Message::Delta { sessions, from: first, upto, delta } => self.handle_delta(ctx, from, sessions, first, upto, delta),
+            Message::Delta { sessions, from: after, upto, delta } => self.handle_delta(ctx, from, sessions, after, upto, delta),
             Message::Acknowledge { sessions, upto } => self.handle_acknowledge(ctx, from, sessions, upto),
             Message::StateRequest => self.handle_state_request(ctx, from),
             Message::Operations(envelopes) => self.handle_operations(ctx, &envelopes),
@@ -299,34 +316,34 @@ impl Replica {
 
     /// Applies a record of the log after a restart.
     fn replay_record(&mut self, ctx: &mut Ctx<'_>, record: &Record) {
-        let rule = &ctx.options().rule;
+        let config = &ctx.options().config;
         let envelope = match record {
             Record::Generation { number, .. } => return self.origin.generation = *number,
             Record::MergedState(merged) => {
-                self.data.merge(rule, &merged.data);
-                return self.record_operations(ctx, &merged.history);
+                self.state.merge(config, &merged.data);
+                return self.mark_all_applied(ctx, &merged.history);
             }
             Record::ReceivedOperation(envelope) => envelope,
-            Record::OwnOperation(operation, envelope) => {
+            Record::OwnOperation(request_id, envelope) => {
                 // A logged operation takes effect even if the replica crashed before acknowledging it.
-                if let Some(operation) = operation {
-                    ctx.accept(*operation, envelope.dot.update());
+                if let Some(request_id) = request_id {
+                    ctx.accept(*request_id, envelope.dot.to_update_id());
                 }
-                ctx.fact(Fact::Replayed(Rc::clone(envelope), *operation));
+                ctx.fact(Fact::Replayed(Rc::clone(envelope), *request_id));
                 envelope
             }
         };
-        self.data.apply(rule, envelope.dot, &envelope.operation);
-        self.record_operation(ctx, envelope.dot);
+        self.state.apply(config, envelope.dot, &envelope.operation);
+        self.mark_applied(ctx, envelope.dot);
         if ctx.options().replication == Replication::Operation {
             self.operations.delivered.insert(envelope.dot, Rc::clone(envelope));
         }
     }
 }
 
-/// The suffix of the log that starts at the last `Generation` record with `continues_log: false`. Returns no records if there is
-/// no such record, which means that the log has lost its head.
-fn valid_records(records: &[Record]) -> &[Record] {
+/// The part of the log to replay: the suffix that starts at the last `Generation` record with `continues_log: false`. If there is
+/// no such record, the log has lost its head and the result is empty.
+fn replayable_records(records: &[Record]) -> &[Record] {
     let start = records.iter().rposition(|record| matches!(record, Record::Generation { continues_log: false, .. }));
     start.map_or(&[], |index| &records[index..])
 }

@@ -9,16 +9,16 @@ use super::super::types::Crdt;
 use super::super::types::dot::{Dot, VersionVector};
 use super::message::{Envelope, Message, Record};
 use super::node::{Ctx, Replica};
-use super::session::RecordedEdit;
+use super::recording::RecordedEdit;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// A replica's own and received operations.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Operations {
+pub(super) struct OperationBuffer {
+    /// All applied operations, local and remote, kept for retransmission to peers.
     pub(super) delivered: BTreeMap<Dot, Rc<Envelope>>,
-    /// Received operations whose causal dependencies are not all delivered yet.
+    /// Received operations that are waiting for their causal dependencies.
     pub(super) pending: BTreeMap<Dot, Rc<Envelope>>,
 }
 
@@ -26,9 +26,9 @@ impl Replica {
     /// Buffers received operations, drops duplicates, and delivers whatever has become causally ready.
     pub(super) fn handle_operations(&mut self, ctx: &mut Ctx<'_>, envelopes: &[Rc<Envelope>]) {
         for envelope in envelopes {
-            if self.history.contains(envelope.dot) {
-                if ctx.options().rule.mistake == Some(Mistake::ApplyTwice) {
-                    self.data.apply(&ctx.options().rule, envelope.dot, &envelope.operation);
+            if self.version_vector.contains(envelope.dot) {
+                if ctx.options().config.mistake == Some(Mistake::ApplyTwice) {
+                    self.state.apply(&ctx.options().config, envelope.dot, &envelope.operation);
                     self.publish_state(ctx);
                 }
             } else {
@@ -46,8 +46,8 @@ impl Replica {
         while let Some(envelope) = self.next_deliverable(next_edit) {
             self.operations.pending.remove(&envelope.dot);
             self.append(ctx, Record::ReceivedOperation(Rc::clone(&envelope)));
-            self.data.apply(&ctx.options().rule, envelope.dot, &envelope.operation);
-            self.record_operation(ctx, envelope.dot);
+            self.state.apply(&ctx.options().config, envelope.dot, &envelope.operation);
+            self.mark_applied(ctx, envelope.dot);
             self.operations.delivered.insert(envelope.dot, envelope);
             has_delivered = true;
         }
@@ -57,43 +57,49 @@ impl Replica {
         has_delivered
     }
 
-    /// Finds a pending operation that is causally ready. Each origin's operations are delivered in sequence, so only the next
-    /// operation of each origin is a candidate.
+    /// Finds a pending operation whose causal dependencies have all been delivered. Each origin (issuing replica) numbers its
+    /// operations consecutively, so only the next operation of each origin is a candidate.
     fn next_deliverable(&self, next_edit: Option<&RecordedEdit>) -> Option<Rc<Envelope>> {
         let pending = &self.operations.pending;
-        let mut candidate = pending.keys().next().copied();
-        while let Some(Dot { origin, .. }) = candidate {
-            let dot = origin.dot(self.history.count(origin) + 1);
+        let mut first_of_origin = pending.keys().next().copied();
+        while let Some(Dot { origin, .. }) = first_of_origin {
+            let dot = origin.dot(self.version_vector.count(origin) + 1);
             if let Some(envelope) = pending.get(&dot)
-                && self.history.covers(&envelope.past)
+                && self.version_vector.covers(&envelope.past)
                 && next_edit.is_none_or(|edit| edit.had_seen(dot))
             {
                 return Some(Rc::clone(envelope));
             }
             // Skip to the next origin.
-            candidate = pending.range(origin.dot(u32::MAX)..).next().map(|(dot, _)| *dot);
+            first_of_origin = pending.range(origin.dot(u32::MAX)..).next().map(|(dot, _)| *dot);
         }
         None
     }
 
-    /// Sends a peer the version vector, so that the peer sends the missing operations.
+    /// Sends our version vector to a peer, which responds with the operations that we lack.
     pub(super) fn send_version_vector(&self, ctx: &mut Ctx<'_>, to: NodeId, wants_reply: bool) {
-        ctx.send(to, Message::VersionVector { vector: Rc::new(self.history.clone()), wants_reply });
+        ctx.send(to, Message::VersionVector { vector: Rc::new(self.version_vector.clone()), wants_reply });
     }
 
-    /// Sends the operations that the peer's version vector lacks. If `wants_reply` is set and the peer is ahead, also sends the
-    /// local version vector, so that the peer can do the same.
-    pub(super) fn handle_version_vector(&mut self, ctx: &mut Ctx<'_>, from: NodeId, theirs: &VersionVector, wants_reply: bool) {
+    /// Sends a peer the operations that its version vector lacks. If `wants_reply` is set and the peer has operations that we
+    /// lack, also sends our version vector, so that the peer responds in the same way.
+    pub(super) fn handle_version_vector(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        from: NodeId,
+        their_vector: &VersionVector,
+        wants_reply: bool,
+    ) {
         let delivered = &self.operations.delivered;
-        let missing = self.history.iter().flat_map(|(origin, count)| {
-            let first = theirs.count(origin) + 1;
-            (first <= count).then(|| delivered.range(origin.dot(first)..=origin.dot(count))).into_iter().flatten()
+        let missing = self.version_vector.iter().flat_map(|(origin, count)| {
+            let first_missing = their_vector.count(origin) + 1;
+            (first_missing <= count).then(|| delivered.range(origin.dot(first_missing)..=origin.dot(count))).into_iter().flatten()
         });
         let missing: Vec<Rc<Envelope>> = missing.map(|(_, envelope)| Rc::clone(envelope)).collect();
         if !missing.is_empty() {
             ctx.send(from, Message::Operations(Rc::new(missing)));
         }
-        if wants_reply && !self.history.covers(theirs) {
+        if wants_reply && !self.version_vector.covers(their_vector) {
             self.send_version_vector(ctx, from, false);
         }
     }

@@ -1,8 +1,8 @@
-//! Options of replication.
+//! The options that select what CRDT replicas send each other, when, and to whom.
 
-use super::super::data::Kind;
-use super::super::types::Rule;
-use super::session::Session;
+use super::super::data::CrdtKind;
+use super::super::types::CrdtConfig;
+use super::recording::Recording;
 use crate::epidemic::gossip::options::{Mode, Rounds};
 use crate::options::{OptionError, Options as _, Values};
 use crate::registry::Job;
@@ -19,8 +19,8 @@ pub struct Options {
     #[option(name = "spread", default = Dissemination::Gossip)]
     pub dissemination: Dissemination,
     /// What two replicas compare during anti-entropy.
-    #[option(default = Summary::Digest)]
-    pub summary: Summary,
+    #[option(name = "summary", default = Comparison::Digest)]
+    pub comparison: Comparison,
     #[option(group)]
     pub rounds: Rounds,
     /// Levels of the Merkle tree below its root; each node has 16 children.
@@ -30,13 +30,13 @@ pub struct Options {
     #[option(default = 1_000, range = 1..=1_000_000)]
     pub delta_buffer: usize,
     #[option(group)]
-    pub rule: Rule,
+    pub config: CrdtConfig,
     /// The data type.
-    #[option(computed, default = Kind::Counter)]
-    pub kind: Kind,
+    #[option(computed, default = CrdtKind::Counter)]
+    pub kind: CrdtKind,
     /// Text only: the recorded session that the clients replay.
     #[option(computed)]
-    pub session: Option<Rc<Session>>,
+    pub recording: Option<Rc<Recording>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
@@ -60,7 +60,7 @@ pub enum Dissemination {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-pub enum Summary {
+pub enum Comparison {
     /// Nothing is compared: states are exchanged.
     Full,
     /// A digest of the whole state; states are exchanged if it differs.
@@ -74,31 +74,33 @@ impl Options {
     ///
     /// # Errors
     /// Fails if the options are incompatible with each other.
-    pub(crate) fn for_type(kind: Kind, job: &Job<'_>) -> Result<Options, OptionError> {
+    pub(crate) fn for_type(kind: CrdtKind, job: &Job<'_>) -> Result<Options, OptionError> {
         // Each protocol exposes only some of the options. The rest keep their defaults.
         let mut values = Values::defaults(Options::FIELDS);
         job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
         let mut options = Options::from_job(&Job { options: &values, ..job.clone() })?;
-        options.rule.replicas = job.setup.nodes;
-        options.kind = options.rule.apply_mistake_and_select_kind(kind);
-        if kind == Kind::Text {
-            options.session = Session::from_workload(job.workload, &options.rule, options.replication);
+        options.config.replica_count = job.setup.nodes;
+        options.config.apply_clock_mistake();
+        options.kind = options.config.select_representation(kind);
+        if kind == CrdtKind::Text {
+            options.recording = Recording::from_workload(job.workload, &options.config, options.replication);
         }
         Ok(options)
     }
 
     /// The initial value of a counter. Only a bounded counter may start above 0.
     pub(crate) fn initial_sum(&self) -> i128 {
-        if self.kind == Kind::Bounded { self.rule.initial_sum() } else { 0 }
+        if self.kind == CrdtKind::Bounded { self.config.initial_sum() } else { 0 }
     }
 
+    /// Rejects combinations of options that make no sense together.
     fn check_combination(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         let (field, message) = match (self.replication, self.dissemination) {
             (Replication::Delta, Dissemination::AntiEntropy) => (
                 "spread",
                 "deltas are acknowledged, so they need no anti-entropy; use \"direct\" or \"gossip\", or replication = \"state\"",
             ),
-            (Replication::Operation, Dissemination::AntiEntropy) if self.summary == Summary::Merkle => {
+            (Replication::Operation, Dissemination::AntiEntropy) if self.comparison == Comparison::Merkle => {
                 ("summary", "operations are compared by their version vectors; use \"digest\"")
             }
             (Replication::State, Dissemination::Gossip) => return Ok(()),

@@ -1,6 +1,6 @@
 //! State-based replication: merges received states and deltas, and provides snapshots for outgoing messages.
 
-use super::super::data::Data;
+use super::super::data::AnyCrdt;
 use super::super::types::Crdt;
 use super::super::types::dot::{Origin, VersionVector};
 use super::message::{Fact, Record, VersionedData};
@@ -10,21 +10,21 @@ use quorate_engine::{NodeId, SharedContent};
 
 /// The maximum number of changes in one [`Fact::Merged`].
 const CHANGES_REPORTED_MAX: usize = 8;
-/// The maximum number of per-replica counter entries that are compared to find the changes for a [`Fact::Merged`].
+/// The maximum number of a counter's per-replica totals (tallies) that are compared to find the changes for a [`Fact::Merged`].
 const TALLIES_SEARCHED_MAX: usize = 64;
 
 impl Replica {
     /// A shared snapshot of the current state, cached until the state changes.
     pub(super) fn snapshot(&mut self) -> SharedContent<VersionedData> {
-        let (data, history) = (&self.data, &self.history);
+        let (data, history) = (&self.state, &self.version_vector);
         self.snapshot
             .get_or_insert_with(|| SharedContent::new(VersionedData { data: data.clone(), history: history.clone() }))
             .clone()
     }
 
-    /// The state to reply with: the snapshot from the start of the round if the option `reply` asks for it, otherwise the current
-    /// state.
-    pub(super) fn reply_state(&mut self, ctx: &Ctx<'_>) -> SharedContent<VersionedData> {
+    /// The state to send in reply to a pull: the current state, or with [`Reply::RoundStart`] the snapshot from the start of the
+    /// round.
+    pub(super) fn snapshot_for_reply(&mut self, ctx: &Ctx<'_>) -> SharedContent<VersionedData> {
         match (ctx.options().rounds.reply, &self.round_start_snapshot) {
             (Reply::RoundStart, Some(state)) => state.clone(),
             _ => self.snapshot(),
@@ -38,36 +38,36 @@ impl Replica {
         from: NodeId,
         received: &SharedContent<VersionedData>,
     ) -> Option<SharedContent<VersionedData>> {
-        let rule = &ctx.options().rule;
-        let new_data = received.data.minimal_delta(rule, &self.data);
-        if new_data.is_none() && self.history.covers(&received.history) {
+        let config = &ctx.options().config;
+        let new_data = received.data.minimal_delta(config, &self.state);
+        if new_data.is_none() && self.version_vector.covers(&received.history) {
             return None;
         }
-        self.emit_counter_fact(ctx, from, &received.data);
-        self.data.merge(rule, &received.data);
-        Some(self.record_merge(ctx, new_data, &received.history))
+        self.report_counter_changes(ctx, from, &received.data);
+        self.state.merge(config, &received.data);
+        Some(self.finish_merge(ctx, new_data, &received.history))
     }
 
-    /// Logs the new data, if any, and the merged version vector, and reports the resulting state.
-    pub(super) fn record_merge(
+    /// Completes a merge: logs the newly merged data and operations, and reports the resulting state. Returns what was logged.
+    pub(super) fn finish_merge(
         &mut self,
         ctx: &mut Ctx<'_>,
-        new_data: Option<Data>,
-        history: &VersionVector,
+        new_data: Option<AnyCrdt>,
+        merged_operations: &VersionVector,
     ) -> SharedContent<VersionedData> {
-        let data = new_data.unwrap_or_else(|| Data::new(ctx.options().kind));
-        let new_part = SharedContent::new(VersionedData { data, history: history.clone() });
+        let data = new_data.unwrap_or_else(|| AnyCrdt::new(ctx.options().kind));
+        let new_part = SharedContent::new(VersionedData { data, history: merged_operations.clone() });
         self.append(ctx, Record::MergedState(new_part.clone()));
-        self.record_operations(ctx, history);
+        self.mark_all_applied(ctx, merged_operations);
         self.publish_state(ctx);
         new_part
     }
 
-    /// Reports up to [`CHANGES_REPORTED_MAX`] counter tallies that merging `theirs` will change. Must be called before the merge.
-    fn emit_counter_fact(&self, ctx: &mut Ctx<'_>, from: NodeId, theirs: &Data) {
-        let (Data::Counter(ours), Data::Counter(theirs)) = (&self.data, theirs) else { return };
-        let changes = theirs.tallies().take(TALLIES_SEARCHED_MAX).filter_map(|(origin, theirs)| {
-            let (before, after) = (ours.tally(origin), ours.tally(origin).join(theirs));
+    /// For counters, reports to the monitor which tallies merging `their_state` will change. Must be called before the merge.
+    fn report_counter_changes(&self, ctx: &mut Ctx<'_>, from: NodeId, their_state: &AnyCrdt) {
+        let (AnyCrdt::Counter(ours), AnyCrdt::Counter(theirs)) = (&self.state, their_state) else { return };
+        let changes = theirs.tallies().take(TALLIES_SEARCHED_MAX).filter_map(|(origin, their_tally)| {
+            let (before, after) = (ours.tally(origin), ours.tally(origin).join(their_tally));
             (before != after).then(|| (origin, before.value_clamped(), after.value_clamped()))
         });
         let changes: Vec<(Origin, i64, i64)> = changes.take(CHANGES_REPORTED_MAX).collect();

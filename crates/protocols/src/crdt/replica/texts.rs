@@ -1,6 +1,7 @@
-//! Emits the facts that the list specification checker needs: each edit by position, and the resulting texts.
+//! Reports text edits and the resulting texts to the monitor, which later checks them against the list specification (Attiya et
+//! al. 2016). The checker sees a text as a list of character ids, and an edit as a change at a position in that list.
 
-use super::super::data::{Data, Operation};
+use super::super::data::{AnyCrdt, AnyOperation};
 use super::super::types::dot::Dot;
 use super::super::types::text::{CharacterId, Text};
 use super::super::types::{Crdt, Request, TextEdit};
@@ -11,45 +12,48 @@ use quorate_engine::Wire;
 use std::rc::Rc;
 
 /// Texts with more characters than this are not checked against the list specification.
-pub(crate) const CHECKED_LENGTH_MAX: u32 = 500;
+pub(crate) const CHECKED_TEXT_LENGTH_MAX: u32 = 500;
 
 impl Replica {
     /// Reports the positional changes that a request is about to make to the text.
-    pub(super) fn emit_edit_fact(&self, ctx: &mut Ctx<'_>, envelope: &Rc<Envelope>, request: &Request) {
-        let Data::Text(text) = &self.data else { return };
-        let changes = (text.length() <= CHECKED_LENGTH_MAX).then(|| Rc::new(self.list_changes(ctx, text, envelope, request)));
+    pub(super) fn report_edit(&self, ctx: &mut Ctx<'_>, envelope: &Rc<Envelope>, request: &Request) {
+        let AnyCrdt::Text(text) = &self.state else { return };
+        let changes =
+            (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(self.positional_changes(ctx, text, envelope, request)));
         ctx.fact(Fact::EditPrepared(envelope.dot, changes));
     }
 
-    pub(super) fn emit_text_fact(&self, ctx: &mut Ctx<'_>, has_restarted: bool) {
-        let Data::Text(text) = &self.data else { return };
-        let list = (text.length() <= CHECKED_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
-        ctx.fact(Fact::TextShown { history: Rc::new(self.history.clone()), list, has_restarted });
+    /// Reports the current text. Does nothing for other data types.
+    pub(super) fn report_text(&self, ctx: &mut Ctx<'_>, has_restarted: bool) {
+        let AnyCrdt::Text(text) = &self.state else { return };
+        let list = (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
+        ctx.fact(Fact::TextShown { history: Rc::new(self.version_vector.clone()), list, has_restarted });
     }
 
     /// The positional changes that a request makes. If the replica chose the position at random, finds it by diffing the texts.
-    fn list_changes(&self, ctx: &Ctx<'_>, text: &Text, envelope: &Envelope, request: &Request) -> Vec<Change> {
+    fn positional_changes(&self, ctx: &Ctx<'_>, text: &Text, envelope: &Envelope, request: &Request) -> Vec<Change> {
         let mut list = character_ids(text);
         match request {
             Request::Edit(edits) if edits.iter().all(|edit| edit.place.is_some()) => apply_edits(&mut list, envelope.dot, edits),
             _ => {
-                let Operation::Text(change) = &envelope.operation else {
+                let AnyOperation::Text(change) = &envelope.operation else {
                     unreachable!("a text replica prepared an operation of another data type")
                 };
                 let mut edited_text = text.clone();
-                edited_text.apply(&ctx.options().rule, envelope.dot, change);
-                vec![find_change(&list, &character_ids(&edited_text))]
+                edited_text.apply(&ctx.options().config, envelope.dot, change);
+                vec![diff_lists(&list, &character_ids(&edited_text))]
             }
         }
     }
 }
 
-/// The hashed ids of the characters.
+/// The hashed ids of the visible characters, in document order.
 pub(crate) fn character_ids(text: &Text) -> Vec<u64> {
     text.characters().map(|(id, _)| id.wire_digest()).collect()
 }
 
-/// Applies edits with explicit positions to `list`, the character ids of a text, and returns the resulting changes.
+/// Applies edits to `list`, the character ids of a text, and returns the resulting changes. All edits must have explicit
+/// positions. `dot` is the id of the operation that inserts the new characters.
 pub(crate) fn apply_edits(list: &mut Vec<u64>, dot: Dot, edits: &[TextEdit]) -> Vec<Change> {
     let mut inserted_count = 0;
     let mut changes = Vec::new();
@@ -74,7 +78,7 @@ pub(crate) fn apply_edits(list: &mut Vec<u64>, dot: Dot, edits: &[TextEdit]) -> 
 }
 
 /// Finds the single change between two texts by stripping their common prefix and suffix.
-fn find_change(before: &[u64], after: &[u64]) -> Change {
+fn diff_lists(before: &[u64], after: &[u64]) -> Change {
     let prefix_length = before.iter().zip(after).take_while(|(a, b)| a == b).count();
     // The prefix and the suffix must not overlap.
     let remaining_length = before.len().min(after.len()) - prefix_length;

@@ -1,6 +1,7 @@
-//! The write path for local operations: prepare, log, sync, and only then apply, reply and propagate.
+//! The write path for local operations: prepare the operation, log it, sync the log, and only then apply the operation, reply to
+//! the client and propagate the operation to peers.
 
-use super::super::types::dot::OPERATIONS_MAX;
+use super::super::types::dot::SEQUENCE_NUMBER_MAX;
 use super::super::types::{self, Clock, Crdt, PrepareContext};
 use super::message::{Envelope, Fact, Message, Record, Response, VersionedData};
 use super::node::{Ctx, Replica};
@@ -11,10 +12,11 @@ use std::rc::Rc;
 /// An operation that is in the log and not yet durable.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct PendingWrite {
-    pub(super) operation: Option<OpId>,
+    /// The client request that caused the operation. `None` if the replica issued the operation on its own.
+    pub(super) request_id: Option<OpId>,
     pub(super) envelope: Rc<Envelope>,
-    /// The operation is durable once the first `upto` log records are synced.
-    pub(super) upto: u64,
+    /// The operation is durable once this many log records are synced.
+    pub(super) required_records: u64,
 }
 
 impl Replica {
@@ -23,8 +25,8 @@ impl Replica {
     pub(super) fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         while self.pending_write.is_none() {
             let has_delivered = self.deliver_pending(ctx);
-            let has_started = match &ctx.options().session {
-                Some(session) => self.start_recorded_edit(ctx, session),
+            let has_started = match &ctx.options().recording {
+                Some(recording) => self.start_recorded_edit(ctx, recording),
                 None => self.start_next_request(ctx),
             };
             if !has_delivered && !has_started {
@@ -33,75 +35,75 @@ impl Replica {
         }
     }
 
-    /// Starts the next request. Returns whether there was one.
+    /// Starts the oldest waiting request. Returns `false` if there is none.
     pub(super) fn start_next_request(&mut self, ctx: &mut Ctx<'_>) -> bool {
-        let Some((operation, request)) = self.waiting_requests.pop_front() else { return false };
-        if let Err(reason) = self.start_operation(ctx, Some(operation), &request.data_request) {
-            self.refuse(ctx, operation, reason);
+        let Some((request_id, request)) = self.waiting_requests.pop_front() else { return false };
+        if let Err(reason) = self.start_operation(ctx, Some(request_id), &request.data_request) {
+            self.refuse(ctx, request_id, reason);
         }
         true
     }
 
-    pub(super) fn refuse(&self, ctx: &mut Ctx<'_>, operation: OpId, reason: &'static str) {
+    pub(super) fn refuse(&self, ctx: &mut Ctx<'_>, request_id: OpId, reason: &'static str) {
         ctx.fact(Fact::Refused(reason));
-        ctx.refuse(operation);
+        ctx.refuse(request_id);
     }
 
     /// Prepares an operation and starts syncing it to disk. The operation takes effect only once it is durable.
     pub(super) fn start_operation(
         &mut self,
         ctx: &mut Ctx<'_>,
-        operation: Option<OpId>,
+        request_id: Option<OpId>,
         request: &types::Request,
     ) -> Result<(), &'static str> {
-        let number = self.history.count(self.origin) + 1;
-        if number > OPERATIONS_MAX {
+        let number = self.version_vector.count(self.origin) + 1;
+        if number > SEQUENCE_NUMBER_MAX {
             return Err("this replica has used all ids for operations");
         }
-        let (dot, rule) = (self.origin.dot(number), &ctx.options().rule);
-        let wall_clock = if rule.clock == Clock::Lamport { 0 } else { ctx.wall() };
+        let (dot, config) = (self.origin.dot(number), &ctx.options().config);
+        let wall_clock = if config.clock == Clock::Lamport { 0 } else { ctx.wall() };
         let mut context = PrepareContext { dot, wall_clock, draw_below: &mut |bound| ctx.choose(bound) };
-        let prepared = self.data.prepare(rule, request, &mut context)?;
-        let envelope = Rc::new(Envelope { dot, past: self.history.clone(), operation: prepared });
-        self.emit_edit_fact(ctx, &envelope, request);
-        self.log_and_sync_operation(ctx, operation, envelope);
+        let prepared = self.state.prepare(config, request, &mut context)?;
+        let envelope = Rc::new(Envelope { dot, past: self.version_vector.clone(), operation: prepared });
+        self.report_edit(ctx, &envelope, request);
+        self.log_and_sync_operation(ctx, request_id, envelope);
         Ok(())
     }
 
-    pub(super) fn log_and_sync_operation(&mut self, ctx: &mut Ctx<'_>, operation: Option<OpId>, envelope: Rc<Envelope>) {
-        self.append(ctx, Record::OwnOperation(operation, Rc::clone(&envelope)));
+    pub(super) fn log_and_sync_operation(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
+        self.append(ctx, Record::OwnOperation(request_id, Rc::clone(&envelope)));
         ctx.sync();
-        self.pending_write = Some(Box::new(PendingWrite { operation, envelope, upto: self.record_count }));
+        self.pending_write = Some(Box::new(PendingWrite { request_id, envelope, required_records: self.record_count }));
     }
 
     /// Applies a local operation that has become durable, replies to the client, and propagates the operation.
-    pub(super) fn complete_operation(&mut self, ctx: &mut Ctx<'_>, operation: Option<OpId>, envelope: Rc<Envelope>) {
+    pub(super) fn complete_operation(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
         let options = ctx.options();
-        if let Some(operation) = operation {
-            ctx.accept(operation, envelope.dot.update());
+        if let Some(request_id) = request_id {
+            ctx.accept(request_id, envelope.dot.to_update_id());
         }
-        ctx.fact(Fact::TookEffect(Rc::clone(&envelope), operation));
+        ctx.fact(Fact::TookEffect(Rc::clone(&envelope), request_id));
         let delta = (options.replication == Replication::Delta)
-            .then(|| self.data.delta(&options.rule, envelope.dot, &envelope.operation));
-        self.data.apply(&options.rule, envelope.dot, &envelope.operation);
-        self.history.extend_to(envelope.dot);
+            .then(|| self.state.delta(&options.config, envelope.dot, &envelope.operation));
+        self.state.apply(&options.config, envelope.dot, &envelope.operation);
+        self.version_vector.extend_to(envelope.dot);
         self.publish_state(ctx);
         if let Some(data) = delta {
             let source = (ctx.node(), self.deltas.session);
-            self.deltas.push(options, source, SharedContent::new(VersionedData { data, history: self.history.clone() }));
+            self.deltas.push(options, source, SharedContent::new(VersionedData { data, history: self.version_vector.clone() }));
         }
         if options.replication == Replication::Operation {
             self.operations.delivered.insert(envelope.dot, Rc::clone(&envelope));
         }
-        if let Some(operation) = operation {
-            ctx.reply(operation, Response::Done);
+        if let Some(request_id) = request_id {
+            ctx.reply(request_id, Response::Done);
         }
         if options.dissemination == Dissemination::Direct {
             self.send_to_neighbours(ctx, &envelope);
         }
     }
 
-    /// Sends an operation to all neighbours immediately.
+    /// Pushes a new local operation to all neighbours immediately, as a state, a delta or an operation.
     fn send_to_neighbours(&mut self, ctx: &mut Ctx<'_>, envelope: &Rc<Envelope>) {
         match ctx.options().replication {
             Replication::State => {

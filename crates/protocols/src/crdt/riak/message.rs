@@ -1,4 +1,5 @@
-//! Requests and responses, messages between nodes, and log records of the counters.
+//! Client requests and responses, messages between nodes, and log records of the Riak-style counters. A *vnode* is a replica of a
+//! key, and the key's *preference list* names the nodes that host its vnodes.
 
 use crate::crdt::types::PnCounter;
 use quorate_derive::{Message, Timer, Wire};
@@ -16,9 +17,9 @@ pub enum Request {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Response {
-    /// The amount is on the disks of `w` vnodes.
+    /// A write quorum of vnodes has the increment on disk.
     Done,
-    /// The value of the merged states of `r` vnodes.
+    /// The value of the counter, merged from a read quorum of vnodes.
     Value(i64),
 }
 
@@ -66,9 +67,9 @@ pub enum Message {
 pub enum Record {
     /// The node applied a client's increment to its own entry of the counter.
     Counted { operation: OpId, key: u32, amount: i64, generation: u8 },
-    /// The node merged a received state into the counter with this key.
+    /// The node merged a received counter into its own counter for this key.
     Merged(u32, PnCounter),
-    /// The first record on a new disk: starts a generation.
+    /// The first record on a replacement disk: the generation that makes the node's new actor id unique.
     Generation(u8),
 }
 
@@ -77,7 +78,7 @@ pub enum Record {
 pub struct Tick;
 
 impl Message {
-    /// The version that a byzantine node sends: adds `1..=1024` to the amount of a forwarded increment.
+    /// The forged version of this message that a Byzantine node sends: adds `1..=1024` to the amount of a forwarded increment.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         let Message::Forward { amount, .. } = &mut forged else { return None };

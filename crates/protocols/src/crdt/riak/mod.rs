@@ -1,10 +1,11 @@
-//! Counters as in Riak (Basho's riak_core and riak_kv): keys are spread over a ring of partitions, and a key's counter is stored
-//! by the `n-val` vnodes that follow its position on the ring (Karger et al., "Consistent hashing and random trees", 1997; DeCandia
-//! et al., "Dynamo", 2007, §4.2 and §4.3).
+//! PN-Counters replicated as in Riak (Basho's riak_core and riak_kv). Keys are hashed onto a ring of partitions, each served by a
+//! virtual node (*vnode*). A key's counter is stored by the `n-val` vnodes that follow the key's position on the ring, its
+//! *preference list* (Karger et al., "Consistent hashing and random trees", 1997; DeCandia et al., "Dynamo", 2007, §4.2 and
+//! §4.3).
 //!
-//! **Increments.** The contacted node forwards an increment to a vnode in the key's preference list, or handles it if it is in
-//! the list. That vnode durably updates its own entry of the counter, sends the counter to the other vnodes, and responds once
-//! `w` vnodes have stored it.
+//! **Increments.** If the contacted node is in the key's preference list, it handles the increment itself; otherwise it forwards
+//! the increment to a node in the list. That vnode durably updates its own entry of the counter, sends the counter to the other
+//! vnodes, and responds once `w` vnodes have stored the counter.
 //!
 //! **Reads** query the whole preference list and return the join of the first `r` states. Stale vnodes are then sent the join of
 //! all states (read repair).
@@ -20,10 +21,10 @@
 //!
 //! | Riak | here |
 //! |---|---|
-//! | `riak_kv:update_counter` | `put` of [`node::Node`] |
-//! | `riak_kv:read_counter` | `get` of [`node::Node`] |
+//! | `riak_kv:update_counter` | `put` of [`node::RiakNode`] |
+//! | `riak_kv:read_counter` | `get` of [`node::RiakNode`] |
 //! | preference list (`riak_core_apl`) | [`options::Options::preference_list`] |
-//! | read repair, active anti-entropy | `try_complete_get`, `timer` of [`node::Node`] |
+//! | read repair, active anti-entropy | `try_complete_get`, `timer` of [`node::RiakNode`] |
 //! | vnode id and epoch | [`crate::crdt::types::dot::Origin`] |
 //!
 //! Not implemented: sloppy quorums and hinted handoff, nodes that join and leave the ring, and deletion.
@@ -39,7 +40,7 @@ use crate::history;
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use message::{Request, Response};
 use monitor::UNIQUE_ACTORS;
-use node::Node;
+use node::RiakNode;
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
@@ -48,15 +49,15 @@ pub const PROTOCOL: Protocol = Protocol::of::<RiakCounters>();
 
 const FINAL_VALUE_CHECK: &str = "bucket-value";
 const SURVIVORS_KEPT_CHECK: &str = "survivors-kept";
-const LOST_WITH_DISKS: &str = "riak.lost_with_disks";
-const READ_REPAIRS: &str = "riak.read_repairs";
-const STALE_READS: &str = "riak.stale_reads";
-const REPLICATION_DELAY: &str = "riak.remote_delay";
+const LOST_WITH_DISKS_METRIC: &str = "riak.lost_with_disks";
+const READ_REPAIRS_METRIC: &str = "riak.read_repairs";
+const STALE_READS_METRIC: &str = "riak.stale_reads";
+const REPLICATION_DELAY_METRIC: &str = "riak.remote_delay";
 
 struct RiakCounters;
 
 impl Declaration for RiakCounters {
-    type Actor = Node;
+    type Actor = RiakNode;
     type Object = RiakCounters;
 
     const NAME: &'static str = "riak-counter";
@@ -72,17 +73,20 @@ impl Declaration for RiakCounters {
         CheckInfo::new(SURVIVORS_KEPT_CHECK, "at the end each vnode of a key has everything that any disk has kept of it"),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(LOST_WITH_DISKS, "acknowledged increments that were lost with the only disks that had them"),
-        MetricInfo::count(READ_REPAIRS, "vnodes that a read found out of date and repaired"),
+        MetricInfo::count(LOST_WITH_DISKS_METRIC, "acknowledged increments that were lost with the only disks that had them"),
+        MetricInfo::count(READ_REPAIRS_METRIC, "vnodes that a read found out of date and repaired"),
         MetricInfo::ratio(
-            STALE_READS,
+            STALE_READS_METRIC,
             "share of reads that returned less than had been acknowledged before they began; only for counters that never decrease",
         ),
-        MetricInfo::seconds(REPLICATION_DELAY, "mean time from an increment at one vnode until another vnode has merged it"),
+        MetricInfo::seconds(
+            REPLICATION_DELAY_METRIC,
+            "mean time from an increment at one vnode until another vnode has merged it",
+        ),
     ];
     const SCENARIOS: &'static [&'static str] = &["crdt/riak.toml", "crdt/riak-swarm.toml"];
 
-    fn report(run: &RunView<'_, Node>, report: &mut Report) {
+    fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
         report::report(run, report);
     }
 }
@@ -104,10 +108,10 @@ impl Object for RiakCounters {
         })
     }
 
-    fn call(request: &Request, names: &mut ValueTable) -> (Value, Call) {
+    fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         match *request {
-            Request::Add { key, amount } => (history::intern_key(key, names), Call::Increment(amount)),
-            Request::Read(key) => (history::intern_key(key, names), Call::Read),
+            Request::Add { key, amount } => (history::intern_key(key, value_table), Call::Increment(amount)),
+            Request::Read(key) => (history::intern_key(key, value_table), Call::Read),
         }
     }
 

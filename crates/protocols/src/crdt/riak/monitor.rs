@@ -1,7 +1,7 @@
-//! The facts that vnodes report about their counters, and a monitor that detects reused actor ids and tracks what each disk
-//! holds.
+//! The events (facts) that vnodes report about their counters, and a monitor that detects reused actor ids and tracks what each
+//! disk holds. A *tally* is one actor's entry in a counter: its total increments and total decrements.
 
-use super::node::Node;
+use super::node::RiakNode;
 use super::options::Options;
 use crate::crdt::types::Tally;
 use crate::crdt::types::dot::Origin;
@@ -33,20 +33,21 @@ pub enum Fact {
 pub const UNIQUE_ACTORS: &str = "unique-actors";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct DiskMonitor {
+pub struct CounterMonitor {
     /// The latest tally that each actor has written, by `(key, actor)`.
-    counted: BTreeMap<(u32, Origin), Tally>,
+    latest_tallies: BTreeMap<(u32, Origin), Tally>,
     /// The tallies on each disk, by `(key, actor, node that owns the disk)`.
-    pub(super) on_disks: BTreeMap<(u32, Origin, NodeId), Tally>,
+    pub(super) tallies_on_disk: BTreeMap<(u32, Origin, NodeId), Tally>,
+    /// Increments and disk losses, in the order of their occurrence.
     pub(super) events: Vec<Event>,
     /// The number of vnodes that reads found out of date.
-    pub(super) repairs: u64,
+    pub(super) read_repair_count: u64,
 }
 
 /// An event that the final check uses to decide which increments may have been lost with a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Event {
-    /// A node counted a client's operation.
+    /// A node durably applied a client's increment.
     Counted(OpId, NodeId),
     LostDisk(NodeId),
 }
@@ -56,15 +57,15 @@ pub(super) fn gross_total(tally: &Tally) -> u64 {
     tally.added.saturating_add(tally.removed)
 }
 
-impl Monitor<Node> for DiskMonitor {
+impl Monitor<RiakNode> for CounterMonitor {
     const PROPERTIES: &'static [&'static str] = &[UNIQUE_ACTORS];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Counted { operation, key, amount, actor, tally } => {
                 self.events.push(Event::Counted(*operation, node));
-                self.on_disks.insert((*key, *actor, node), *tally);
-                let previous_total = self.counted.insert((*key, *actor), *tally).map_or(0, |before| gross_total(&before));
+                self.tallies_on_disk.insert((*key, *actor, node), *tally);
+                let previous_total = self.latest_tallies.insert((*key, *actor), *tally).map_or(0, |before| gross_total(&before));
                 let expected_total = previous_total.saturating_add(amount.unsigned_abs());
                 let new_total = gross_total(tally);
                 if new_total < expected_total {
@@ -76,12 +77,12 @@ impl Monitor<Node> for DiskMonitor {
                 }
             }
             Fact::Merged { key, changed_entries } => {
-                self.on_disks.extend(changed_entries.iter().map(|(actor, tally)| ((*key, *actor, node), *tally)));
+                self.tallies_on_disk.extend(changed_entries.iter().map(|(actor, tally)| ((*key, *actor, node), *tally)));
             }
-            Fact::Repaired { .. } => self.repairs += 1,
+            Fact::Repaired { .. } => self.read_repair_count += 1,
             Fact::LostDisk => {
                 self.events.push(Event::LostDisk(node));
-                self.on_disks.retain(|(_, _, holder), _| *holder != node);
+                self.tallies_on_disk.retain(|(_, _, holder), _| *holder != node);
             }
         }
         Ok(())

@@ -1,33 +1,33 @@
 //! The Riak node actor. It stores the counters of its vnodes and coordinates client requests.
 
 use super::message::{Message, Record, Request, Response, Tick};
-use super::monitor::{DiskMonitor, Fact};
+use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::crdt::types::dot::Origin;
-use crate::crdt::types::{Crdt, PnCounter, Rule, Tally};
+use crate::crdt::types::{Crdt, CrdtConfig, PnCounter, Tally};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId, OpId, Wire};
 use std::collections::{BTreeMap, BTreeSet};
 
-type Ctx<'a> = Context<'a, Node>;
+type Ctx<'a> = Context<'a, RiakNode>;
 
 /// A physical node. The counters of all its vnodes share one map.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Node {
-    /// The actor id under which the node's vnodes count.
-    actor: Origin,
-    /// The counters by key, with durable changes only.
+pub struct RiakNode {
+    /// The actor id: the counter entry that this node's vnodes increment. It changes when the node loses its disk.
+    actor_id: Origin,
+    /// The counters by key. They reflect only changes that are durable.
     pub(super) counters: BTreeMap<u32, PnCounter>,
-    /// The client operations in the log, for deduplicating retries.
+    /// The ids of the client requests in the log, for deduplicating retries.
     logged_operations: BTreeSet<OpId>,
     journal: Journal,
     /// Changes that take effect when their records are durable.
-    awaiting_sync: SyncQueue<DurableChange>,
-    /// Increments that are not yet on `w` disks, by operation.
-    pending_puts: BTreeMap<OpId, Put>,
+    awaiting_sync: SyncQueue<LoggedChange>,
+    /// Increments that have not reached the write quorum yet, by request id.
+    pending_puts: BTreeMap<OpId, PendingPut>,
     /// Reads that are still waiting for some vnode, by read number.
-    pending_gets: BTreeMap<u32, Get>,
+    pending_gets: BTreeMap<u32, PendingGet>,
     last_read_number: u32,
     /// Increments forwarded to another node and not yet acknowledged, as `(key, amount)`.
     pending_forwards: BTreeMap<OpId, (u32, i64)>,
@@ -37,38 +37,41 @@ pub struct Node {
 
 /// A logged change that is applied and acknowledged once its record is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum DurableChange {
-    Counted { operation: OpId, key: u32, amount: i64, is_new: bool, sender: Sender },
+enum LoggedChange {
+    /// A client's increment. `is_new` is false for a retry, which is acknowledged but not applied again.
+    Counted { operation: OpId, key: u32, amount: i64, is_new: bool, requester: Requester },
+    /// A counter from another vnode. `reply_to` is the node and request to acknowledge, if any.
     Merged { key: u32, counter: PnCounter, reply_to: Option<(NodeId, OpId)> },
 }
 
+/// Where an increment came from, and therefore where its acknowledgement goes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Sender {
+enum Requester {
     Client,
     Node(NodeId),
 }
 
-/// An increment that is not yet on `w` disks.
+/// An increment that has not reached the write quorum yet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Put {
+struct PendingPut {
     key: u32,
     /// The nodes that have the increment on disk.
-    stored: BTreeSet<NodeId>,
-    sender: Sender,
+    stored_on: BTreeSet<NodeId>,
+    requester: Requester,
 }
 
 /// A read in progress. It outlives the response to the client, because read repair needs the states of all vnodes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Get {
+struct PendingGet {
     operation: OpId,
     key: u32,
-    /// The states received so far, including the coordinator's own state if it is in the preference list.
-    answers: BTreeMap<NodeId, PnCounter>,
+    /// The counters received so far, by vnode, including the coordinator's own counter if it is in the preference list.
+    replies: BTreeMap<NodeId, PnCounter>,
     /// Whether the client has received its response.
-    is_answered: bool,
+    has_responded: bool,
 }
 
-impl Node {
+impl RiakNode {
     pub fn counter(&self, key: u32) -> PnCounter {
         self.counters.get(&key).cloned().unwrap_or_default()
     }
@@ -76,7 +79,7 @@ impl Node {
     /// Handles a client's increment locally if this node is in the key's preference list, and forwards it otherwise.
     fn put(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64) {
         if ctx.options().preference_list(key).contains(&ctx.node()) {
-            return self.count_increment(ctx, operation, key, amount, Sender::Client);
+            return self.log_increment(ctx, operation, key, amount, Requester::Client);
         }
         self.pending_forwards.insert(operation, (key, amount));
         self.forward(ctx, operation, key, amount);
@@ -89,41 +92,43 @@ impl Node {
     }
 
     /// Logs an increment unless it is a duplicate. The increment is applied and replicated once it is durable.
-    fn count_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64, sender: Sender) {
+    fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64, requester: Requester) {
         let is_new = self.logged_operations.insert(operation);
         if is_new {
-            let generation = self.actor.generation;
+            let generation = self.actor_id.generation;
             self.journal.append(ctx, Record::Counted { operation, key, amount, generation });
         }
-        self.awaiting_sync.push(&self.journal, DurableChange::Counted { operation, key, amount, is_new, sender });
+        self.awaiting_sync.push(&self.journal, LoggedChange::Counted { operation, key, amount, is_new, requester });
         self.journal.force(ctx);
         self.apply_durable(ctx);
     }
 
-    /// Logs and merges a received counter. If `reply_to` is set, acknowledges that node's operation once the result is durable.
-    fn merge(&mut self, ctx: &mut Ctx<'_>, key: u32, counter: PnCounter, reply_to: Option<(NodeId, OpId)>) {
+    /// Logs a received counter and merges it once the record is durable. If `reply_to` is set, then acknowledges that node's
+    /// request.
+    fn log_merge(&mut self, ctx: &mut Ctx<'_>, key: u32, counter: PnCounter, reply_to: Option<(NodeId, OpId)>) {
         let current = self.counter(key);
-        if merged(&current, &counter) != current {
+        if join_counters(&current, &counter) != current {
             self.journal.append(ctx, Record::Merged(key, counter.clone()));
         }
-        self.awaiting_sync.push(&self.journal, DurableChange::Merged { key, counter, reply_to });
+        self.awaiting_sync.push(&self.journal, LoggedChange::Merged { key, counter, reply_to });
         self.journal.force(ctx);
         self.apply_durable(ctx);
     }
 
+    /// Applies and acknowledges the changes whose log records have become durable.
     fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(change) = self.awaiting_sync.pop_durable(&self.journal) {
             match change {
-                DurableChange::Counted { operation, key, amount, is_new, sender } => {
+                LoggedChange::Counted { operation, key, amount, is_new, requester } => {
                     if is_new {
-                        self.add(key, amount);
-                        let tally = self.counter(key).tally(self.actor);
-                        ctx.fact(Fact::Counted { operation, key, amount, actor: self.actor, tally });
+                        self.add_to_own_entry(key, amount);
+                        let tally = self.counter(key).tally(self.actor_id);
+                        ctx.fact(Fact::Counted { operation, key, amount, actor: self.actor_id, tally });
                     }
-                    self.replicate(ctx, operation, key, sender);
+                    self.replicate(ctx, operation, key, requester);
                 }
-                DurableChange::Merged { key, counter, reply_to } => {
-                    self.merge_durable(ctx, key, &counter);
+                LoggedChange::Merged { key, counter, reply_to } => {
+                    self.apply_merge(ctx, key, &counter);
                     if let Some((from, operation)) = reply_to {
                         ctx.send(from, Message::Stored(operation));
                     }
@@ -132,16 +137,15 @@ impl Node {
         }
     }
 
-    /// Adds an amount to the node's own entry.
-    fn add(&mut self, key: u32, amount: i64) {
+    fn add_to_own_entry(&mut self, key: u32, amount: i64) {
         // A counter uses only the dot's origin, so the sequence number is a dummy.
-        self.counters.entry(key).or_default().apply(&Rule::default(), self.actor.dot(0), &amount);
+        self.counters.entry(key).or_default().apply(&CrdtConfig::default(), self.actor_id.dot(0), &amount);
     }
 
-    /// Merges a counter whose record is durable.
-    fn merge_durable(&mut self, ctx: &mut Ctx<'_>, key: u32, counter: &PnCounter) {
+    /// Merges a counter whose log record is durable, and reports the changed entries to the monitor.
+    fn apply_merge(&mut self, ctx: &mut Ctx<'_>, key: u32, counter: &PnCounter) {
         let current = self.counter(key);
-        let joined = merged(&current, counter);
+        let joined = join_counters(&current, counter);
         let is_changed = |(actor, tally): &(Origin, Tally)| current.tally(*actor) != *tally;
         let changed: Vec<(Origin, Tally)> = joined.tallies().map(|(actor, tally)| (actor, *tally)).filter(is_changed).collect();
         if !changed.is_empty() {
@@ -150,27 +154,26 @@ impl Node {
         }
     }
 
-    /// Sends the counter to the other vnodes of the preference list. The client gets its answer when `w` nodes have stored the
-    /// increment.
-    fn replicate(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, sender: Sender) {
-        let (me, counter) = (ctx.node(), self.counter(key));
-        let needs_others = ctx.options().w > 1;
+    /// Sends the counter to the other vnodes of the preference list, and starts waiting for the write quorum.
+    fn replicate(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, requester: Requester) {
+        let (this_node, counter) = (ctx.node(), self.counter(key));
+        let needs_acknowledgements = ctx.options().write_quorum > 1;
         let preference_list = ctx.options().preference_list(key);
-        let message = Message::Store(key, counter, needs_others.then_some(operation));
-        ctx.multicast(preference_list.into_iter().filter(|node| *node != me), message);
-        self.pending_puts.insert(operation, Put { key, stored: BTreeSet::from([me]), sender });
+        let message = Message::Store(key, counter, needs_acknowledgements.then_some(operation));
+        ctx.multicast(preference_list.into_iter().filter(|node| *node != this_node), message);
+        self.pending_puts.insert(operation, PendingPut { key, stored_on: BTreeSet::from([this_node]), requester });
         self.try_complete_put(ctx, operation);
     }
 
-    /// Acknowledges an increment once the write quorum `w` has stored it.
+    /// Acknowledges an increment if a write quorum of vnodes has stored it.
     fn try_complete_put(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
-        let required = ctx.options().w as usize;
-        if self.pending_puts.get(&operation).is_some_and(|put| put.stored.len() >= required)
+        let required = ctx.options().write_quorum as usize;
+        if self.pending_puts.get(&operation).is_some_and(|put| put.stored_on.len() >= required)
             && let Some(put) = self.pending_puts.remove(&operation)
         {
-            match put.sender {
-                Sender::Client => ctx.reply(operation, Response::Done),
-                Sender::Node(node) => ctx.send(node, Message::Done(operation)),
+            match put.requester {
+                Requester::Client => ctx.reply(operation, Response::Done),
+                Requester::Node(node) => ctx.send(node, Message::Done(operation)),
             }
         }
     }
@@ -178,32 +181,32 @@ impl Node {
     /// Asks all vnodes of the preference list for their state of a counter.
     fn get(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32) {
         self.last_read_number = self.last_read_number.wrapping_add(1);
-        let (me, read_number) = (ctx.node(), self.last_read_number);
+        let (this_node, read_number) = (ctx.node(), self.last_read_number);
         let preference_list = ctx.options().preference_list(key);
-        let answers = preference_list.contains(&me).then(|| (me, self.counter(key))).into_iter().collect();
-        ctx.multicast(preference_list.into_iter().filter(|node| *node != me), Message::Get { read_number, key });
-        self.pending_gets.insert(read_number, Get { operation, key, answers, is_answered: false });
+        let replies = preference_list.contains(&this_node).then(|| (this_node, self.counter(key))).into_iter().collect();
+        ctx.multicast(preference_list.into_iter().filter(|node| *node != this_node), Message::Get { read_number, key });
+        self.pending_gets.insert(read_number, PendingGet { operation, key, replies, has_responded: false });
         self.try_complete_get(ctx, read_number);
     }
 
-    /// Responds to the client once `r` states have arrived, and performs read repair once all states have arrived.
+    /// Responds to the client once a read quorum has answered, and performs read repair once all vnodes have answered.
     fn try_complete_get(&mut self, ctx: &mut Ctx<'_>, read_number: u32) {
         let options = ctx.options();
         let Some(get) = self.pending_gets.get_mut(&read_number) else { return };
-        let joined = get.answers.values().fold(PnCounter::default(), |all, counter| merged(&all, counter));
-        if !get.is_answered && get.answers.len() >= options.r as usize {
-            get.is_answered = true;
+        let joined = get.replies.values().fold(PnCounter::default(), |all, counter| join_counters(&all, counter));
+        if !get.has_responded && get.replies.len() >= options.read_quorum as usize {
+            get.has_responded = true;
             ctx.reply(get.operation, Response::Value(joined.sum()));
         }
-        if get.answers.len() < options.preference_list(get.key).len() {
+        if get.replies.len() < options.preference_list(get.key).len() {
             return;
         }
         let Some(get) = self.pending_gets.remove(&read_number) else { return };
-        for (node, counter) in get.answers {
+        for (node, counter) in get.replies {
             if counter != joined {
                 ctx.fact(Fact::Repaired { key: get.key, vnode: node });
                 if node == ctx.node() {
-                    self.merge(ctx, get.key, joined.clone(), None);
+                    self.log_merge(ctx, get.key, joined.clone(), None);
                 } else {
                     ctx.send(node, Message::Store(get.key, joined.clone(), None));
                 }
@@ -211,14 +214,14 @@ impl Node {
         }
     }
 
-    /// The keys that `partner` also stores, each with the digest of the local counter.
-    fn shared_digests(&self, ctx: &Ctx<'_>, partner: NodeId) -> Vec<(u32, u64)> {
-        let is_shared = |key: u32| ctx.options().preference_list(key).contains(&partner);
+    /// `(key, digest of our counter)` for each key that `partner` also stores.
+    fn shared_digests(&self, ctx: &Ctx<'_>, peer: NodeId) -> Vec<(u32, u64)> {
+        let is_shared = |key: u32| ctx.options().preference_list(key).contains(&peer);
         let shared = self.counters.iter().filter(|(key, _)| is_shared(**key));
         shared.map(|(key, counter)| (*key, counter.wire_digest())).collect()
     }
 
-    /// Compares another node's digests with this node's, and sends each counter that differs.
+    /// Anti-entropy: compares a peer's digests with ours, and sends the peer each counter that differs.
     fn handle_summary(&mut self, ctx: &mut Ctx<'_>, from: NodeId, theirs: Vec<(u32, u64)>) {
         let (ours, theirs) = (BTreeSet::from_iter(self.shared_digests(ctx, from)), BTreeSet::from_iter(theirs));
         let differing: BTreeSet<u32> = ours.symmetric_difference(&theirs).map(|(key, _)| *key).collect();
@@ -227,16 +230,16 @@ impl Node {
         }
     }
 
-    /// Retransmits unanswered requests. Drops the reads that have already responded and are waiting only to perform read repair.
+    /// Retransmits unanswered requests. Reads that have already responded to their client are dropped, without read repair.
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
-        let (me, options) = (ctx.node(), ctx.options());
-        self.pending_gets.retain(|_, get| !get.is_answered);
+        let (this_node, options) = (ctx.node(), ctx.options());
+        self.pending_gets.retain(|_, get| !get.has_responded);
         for (read_number, get) in &self.pending_gets {
-            let unanswered = options.preference_list(get.key).into_iter().filter(|node| !get.answers.contains_key(node));
-            ctx.multicast(unanswered.filter(|node| *node != me), Message::Get { read_number: *read_number, key: get.key });
+            let unanswered = options.preference_list(get.key).into_iter().filter(|node| !get.replies.contains_key(node));
+            ctx.multicast(unanswered.filter(|node| *node != this_node), Message::Get { read_number: *read_number, key: get.key });
         }
         for (operation, put) in &self.pending_puts {
-            let missing = options.preference_list(put.key).into_iter().filter(|node| !put.stored.contains(node));
+            let missing = options.preference_list(put.key).into_iter().filter(|node| !put.stored_on.contains(node));
             ctx.multicast(missing, Message::Store(put.key, self.counter(put.key), Some(*operation)));
         }
         for (operation, (key, amount)) in &self.pending_forwards {
@@ -245,11 +248,11 @@ impl Node {
     }
 }
 
-fn merged(ours: &PnCounter, theirs: &PnCounter) -> PnCounter {
-    ours.merged(&Rule::default(), theirs)
+fn join_counters(ours: &PnCounter, theirs: &PnCounter) -> PnCounter {
+    ours.merged(&CrdtConfig::default(), theirs)
 }
 
-impl Actor for Node {
+impl Actor for RiakNode {
     type Options = Options;
     type Message = Message;
     type Timer = Tick;
@@ -257,7 +260,7 @@ impl Actor for Node {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = DiskMonitor;
+    type Monitor = CounterMonitor;
 
     fn summary(&self) -> StateSummary {
         StateSummary {
@@ -271,9 +274,9 @@ impl Actor for Node {
         }
     }
 
-    fn new(node: NodeId, _: u32, _: &Options) -> Node {
-        Node {
-            actor: Origin { node, generation: 0 },
+    fn new(node: NodeId, _: u32, _: &Options) -> RiakNode {
+        RiakNode {
+            actor_id: Origin { node, generation: 0 },
             counters: BTreeMap::new(),
             logged_operations: BTreeSet::new(),
             journal: Journal::recovered(0),
@@ -294,15 +297,15 @@ impl Actor for Node {
             match record {
                 Record::Counted { operation, key, amount, generation } => {
                     // The `Generation` record may have been lost, so every increment also records its generation.
-                    self.actor.generation = *generation;
+                    self.actor_id.generation = *generation;
                     self.logged_operations.insert(*operation);
-                    self.add(*key, *amount);
+                    self.add_to_own_entry(*key, *amount);
                 }
                 Record::Merged(key, counter) => {
-                    let joined = merged(&self.counter(*key), counter);
+                    let joined = join_counters(&self.counter(*key), counter);
                     self.counters.insert(*key, joined);
                 }
-                Record::Generation(generation) => self.actor.generation = *generation,
+                Record::Generation(generation) => self.actor_id.generation = *generation,
             }
         }
         // Give each incarnation its own range of read numbers, so that a late response cannot match a new read.
@@ -310,20 +313,20 @@ impl Actor for Node {
         if ctx.disk_is_new() {
             ctx.fact(Fact::LostDisk);
             if ctx.options().mistake != Some(Mistake::ActorIdReuse) {
-                self.actor.generation = ctx.restarts() as u8;
-                self.journal.append(ctx, Record::Generation(self.actor.generation));
+                self.actor_id.generation = ctx.restarts() as u8;
+                self.journal.append(ctx, Record::Generation(self.actor_id.generation));
                 self.journal.force(ctx);
             }
         }
-        ctx.set_timer_within(Tick, 0, ctx.options().interval);
+        ctx.set_timer_within(Tick, 0, ctx.options().anti_entropy_interval);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Forward { operation, key, amount, generation } if generation == self.actor.generation => {
-                self.count_increment(ctx, operation, key, amount, Sender::Node(from));
+            Message::Forward { operation, key, amount, generation } if generation == self.actor_id.generation => {
+                self.log_increment(ctx, operation, key, amount, Requester::Node(from));
             }
-            Message::Forward { .. } => ctx.send(from, Message::Outdated(self.actor.generation)),
+            Message::Forward { .. } => ctx.send(from, Message::Outdated(self.actor_id.generation)),
             Message::Done(operation) => {
                 if self.pending_forwards.remove(&operation).is_some() {
                     ctx.reply(operation, Response::Done);
@@ -337,11 +340,11 @@ impl Actor for Node {
                 self.pending_forwards.retain(|operation, (key, _)| options.forward_target(*operation, *key) != from);
             }
             Message::Store(key, counter, operation) => {
-                self.merge(ctx, key, counter, operation.map(|operation| (from, operation)));
+                self.log_merge(ctx, key, counter, operation.map(|operation| (from, operation)));
             }
             Message::Stored(operation) => {
                 if let Some(put) = self.pending_puts.get_mut(&operation) {
-                    put.stored.insert(from);
+                    put.stored_on.insert(from);
                 }
                 self.try_complete_put(ctx, operation);
             }
@@ -350,17 +353,17 @@ impl Actor for Node {
             }
             Message::GetReply { read_number, counter } => {
                 if let Some(get) = self.pending_gets.get_mut(&read_number) {
-                    get.answers.insert(from, counter);
+                    get.replies.insert(from, counter);
                 }
                 self.try_complete_get(ctx, read_number);
             }
             Message::Summary(theirs) => self.handle_summary(ctx, from, theirs),
             Message::Exchange(key, theirs) => {
-                let joined = merged(&self.counter(key), &theirs);
+                let joined = join_counters(&self.counter(key), &theirs);
                 if joined != theirs {
                     ctx.send(from, Message::Store(key, joined, None));
                 }
-                self.merge(ctx, key, theirs, None);
+                self.log_merge(ctx, key, theirs, None);
             }
         }
     }
@@ -369,12 +372,12 @@ impl Actor for Node {
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Tick) {
         let others = ctx.others();
         if !others.is_empty() {
-            let partner = others.get(ctx.choose(u64::from(others.len())) as u32);
-            let shared = self.shared_digests(ctx, partner);
-            ctx.send(partner, Message::Summary(shared));
+            let peer = others.get(ctx.choose(u64::from(others.len())) as u32);
+            let shared = self.shared_digests(ctx, peer);
+            ctx.send(peer, Message::Summary(shared));
         }
         self.retransmit(ctx);
-        ctx.set_timer(Tick, ctx.options().interval);
+        ctx.set_timer(Tick, ctx.options().anti_entropy_interval);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {

@@ -1,4 +1,4 @@
-//! Options of the Riak counters: the number of vnodes per key, and how many of them a client waits for.
+//! Options of the Riak-style counters: the size of the ring, the replication factor, and the read and write quorums.
 
 use super::monitor::UNIQUE_ACTORS;
 use crate::options::OptionError;
@@ -15,19 +15,19 @@ pub struct Options {
     #[option(default = 64, range = 1..=1_024)]
     pub ring_size: u32,
     /// Number of vnodes that store each key, all on different nodes.
-    #[option(default = 3, range = 1..=100)]
-    pub n_val: u32,
+    #[option(name = "n-val", default = 3, range = 1..=100)]
+    pub replication_factor: u32,
     /// Number of vnodes that must have an increment on disk before its client is answered. 1: no coordination.
-    #[option(default = 1, range = 1..=100)]
-    pub w: u32,
+    #[option(name = "w", default = 1, range = 1..=100)]
+    pub write_quorum: u32,
     /// Number of vnodes whose states a read merges before its client is answered.
-    #[option(default = 1, range = 1..=100)]
-    pub r: u32,
+    #[option(name = "r", default = 1, range = 1..=100)]
+    pub read_quorum: u32,
     /// How often a node compares its counters with another node's (anti-entropy).
-    #[option(default = "1s")]
-    pub interval: Nanos,
+    #[option(name = "interval", default = "1s")]
+    pub anti_entropy_interval: Nanos,
     #[option(computed)]
-    pub nodes: u32,
+    pub node_count: u32,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -41,28 +41,29 @@ pub enum Mistake {
 }
 
 impl Options {
-    /// Fills in `nodes`, and rejects read or write quorums that exceed the length of a preference list.
+    /// Fills in `node_count`, and rejects a read or write quorum that exceeds the number of vnodes per key.
     fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
-        self.nodes = job.setup.nodes;
-        let vnode_count = self.n_val.min(self.nodes).min(self.ring_size);
-        for (field, required) in [("w", self.w), ("r", self.r)] {
-            if required > vnode_count {
+        self.node_count = job.setup.nodes;
+        let vnode_count = self.replication_factor.min(self.node_count).min(self.ring_size);
+        for (field, quorum) in [("w", self.write_quorum), ("r", self.read_quorum)] {
+            if quorum > vnode_count {
                 let message =
-                    format!("a key is stored on {vnode_count} vnodes, but {required} are to answer; use at most {vnode_count}");
+                    format!("a key is stored on {vnode_count} vnodes, but {quorum} are to answer; use at most {vnode_count}");
                 return Err(OptionError { field, message });
             }
         }
         Ok(())
     }
 
-    /// The nodes that store a key: the first `n_val` distinct partition owners, walking the ring from the key's position.
+    /// The nodes that store a key: the first `replication_factor` distinct partition owners, walking the ring from the key's
+    /// position.
     pub fn preference_list(&self, key: u32) -> Vec<NodeId> {
         let first_partition = (mix(0, u64::from(key)) % u64::from(self.ring_size)) as u32;
-        let mut preference_list = Vec::with_capacity(self.n_val as usize);
+        let mut preference_list = Vec::with_capacity(self.replication_factor as usize);
         for step in 0..self.ring_size {
             // An owner can repeat, for example where the ring wraps around, so skip duplicates.
-            let owner = NodeId((first_partition + step) % self.ring_size % self.nodes);
-            if preference_list.len() < self.n_val as usize && !preference_list.contains(&owner) {
+            let owner = NodeId((first_partition + step) % self.ring_size % self.node_count);
+            if preference_list.len() < self.replication_factor as usize && !preference_list.contains(&owner) {
                 preference_list.push(owner);
             }
         }
@@ -82,7 +83,15 @@ mod tests {
 
     #[test]
     fn preference_lists_have_distinct_nodes_and_spread_evenly() {
-        let options = Options { ring_size: 64, n_val: 3, w: 1, r: 1, interval: 1, nodes: 5, mistake: None };
+        let options = Options {
+            ring_size: 64,
+            replication_factor: 3,
+            write_quorum: 1,
+            read_quorum: 1,
+            anti_entropy_interval: 1,
+            node_count: 5,
+            mistake: None,
+        };
         let mut keys_by_first_node = [0; 5];
         for key in 0..10_000 {
             let preference_list = options.preference_list(key);
@@ -96,6 +105,6 @@ mod tests {
             keys_by_first_node[preference_list[0].index()] += 1;
         }
         assert!(keys_by_first_node.iter().all(|keys| (1_500..2_500).contains(keys)), "{keys_by_first_node:?}");
-        assert_eq!(Options { nodes: 2, ..options }.preference_list(7).len(), 2);
+        assert_eq!(Options { node_count: 2, ..options }.preference_list(7).len(), 2);
     }
 }

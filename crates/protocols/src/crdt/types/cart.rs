@@ -1,33 +1,33 @@
-//! A shopping cart: one PN-counter per item, with one tally per *replica*. Quantities are not clamped, so the cart shows a
-//! negative quantity if more units are removed than were added.
+//! A shopping cart with one PN-Counter per item. Each counter stores the units added and removed separately for each replica.
+//! Quantities are not clamped, so the cart shows a negative quantity if more units are removed than were added.
 //!
 //! Three common implementation bugs are planted as variants: all replicas use the cart's id as their actor id
 //! ([`Mistake::SharedCartId`]), a removal that arrives before the addition is dropped ([`Mistake::DropEarlyRemoval`]), and
 //! negative quantities are shown as zero ([`Mistake::ClampNegative`]).
 
-use super::cells::{CellType, Cells};
 use super::dot::{Dot, Origin};
+use super::lattice_map::{LatticeMap, MapSemantics};
 use super::numbers::saturate_to_i64;
-use super::{Mistake, PrepareContext, Prepared, Request, Rule, Tally, Value};
+use super::{CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Tally, Value};
 use quorate_engine::NodeId;
 
-pub type Cart = Cells<CartCell>;
+pub type Cart = LatticeMap<CartSemantics>;
 
-/// Marker type for [`Cart`]. A cell holds the units of one item that one replica has added and removed.
+/// Marker type for [`Cart`]. A map entry holds the units of one item that one replica has added and removed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct CartCell;
+pub struct CartSemantics;
 
-/// The actor id that all replicas share under [`Mistake::SharedCartId`].
+/// The replica id under which all replicas count if [`Mistake::SharedCartId`] is planted.
 const SHARED_ORIGIN: Origin = Origin { node: NodeId(0), generation: 0 };
 
-impl CellType for CartCell {
-    /// The item and the replica's origin, encoded as a dot with number 0.
+impl MapSemantics for CartSemantics {
+    /// `(item, replica)`. The replica's id is stored as a dot (an operation id) with sequence number 0.
     type Key = (u32, Dot);
-    type Content = Tally;
-    /// The item, and the number of units to add; negative for a removal.
+    type Payload = Tally;
+    /// `(item, units to add)`. The number of units is negative for a removal.
     type Operation = (u32, i64);
 
-    fn prepare(_: &Cart, _: &Rule, request: &Request, _: &mut PrepareContext<'_>) -> Prepared<(u32, i64)> {
+    fn prepare(_: &Cart, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<(u32, i64)> {
         match *request {
             Request::Add { key, amount, .. } => Ok((key, amount)),
             Request::Remove { key, amount } => Ok((key, -amount)),
@@ -35,18 +35,18 @@ impl CellType for CartCell {
         }
     }
 
-    fn changes(cart: &Cart, rule: &Rule, dot: Dot, &(item, amount): &(u32, i64)) -> Vec<((u32, Dot), Tally)> {
+    fn updated_entries(cart: &Cart, config: &CrdtConfig, dot: Dot, &(item, amount): &(u32, i64)) -> Vec<((u32, Dot), Tally)> {
         // The planted mistake ignores removals of items that are not in the cart.
-        if rule.mistake == Some(Mistake::DropEarlyRemoval) && amount < 0 && cart.contents.entries_of(item).next().is_none() {
+        if config.mistake == Some(Mistake::DropEarlyRemoval) && amount < 0 && cart.entries.entries_of(item).next().is_none() {
             return Vec::new();
         }
-        let origin = if rule.mistake == Some(Mistake::SharedCartId) { SHARED_ORIGIN } else { dot.origin };
+        let origin = if config.mistake == Some(Mistake::SharedCartId) { SHARED_ORIGIN } else { dot.origin };
         let key = (item, origin.dot(0));
-        let current = cart.contents.get(key).copied().unwrap_or_default();
+        let current = cart.entries.get(key).copied().unwrap_or_default();
         vec![(key, current.after_adding(amount))]
     }
 
-    fn join(_: &Rule, ours: &Tally, theirs: &Tally) -> Tally {
+    fn join(_: &CrdtConfig, ours: &Tally, theirs: &Tally) -> Tally {
         ours.join(theirs)
     }
 
@@ -54,14 +54,14 @@ impl CellType for CartCell {
         u64::from(item)
     }
 
-    /// Includes all items that were ever added or removed, even if their count is 0.
-    fn value(cart: &Cart, rule: &Rule) -> Value {
-        Value::Entries(cart.contents.keys().into_iter().map(|item| (item, Self::read(cart, rule, item))).collect())
+    /// Lists every item that was ever added or removed, even if its quantity is 0.
+    fn value(cart: &Cart, config: &CrdtConfig) -> Value {
+        Value::Entries(cart.entries.keys().into_iter().map(|item| (item, Self::read(cart, config, item))).collect())
     }
 
-    fn read(cart: &Cart, rule: &Rule, item: u32) -> Value {
-        let quantity = saturate_to_i64(cart.contents.entries_of(item).map(|(_, tally)| tally.value()).sum());
-        Value::Number(if rule.mistake == Some(Mistake::ClampNegative) { quantity.max(0) } else { quantity })
+    fn read(cart: &Cart, config: &CrdtConfig, item: u32) -> Value {
+        let quantity = saturate_to_i64(cart.entries.entries_of(item).map(|(_, tally)| tally.value()).sum());
+        Value::Number(if config.mistake == Some(Mistake::ClampNegative) { quantity.max(0) } else { quantity })
     }
 }
 
@@ -75,7 +75,7 @@ mod tests {
 
     const BOOK: u32 = 1;
 
-    fn books(quantity: i64) -> Value {
+    fn cart_with_books(quantity: i64) -> Value {
         Value::Entries(vec![(BOOK, Value::Number(quantity))])
     }
 
@@ -90,27 +90,31 @@ mod tests {
     #[test]
     fn every_order_of_requests_gives_the_same_count() {
         let requests = [(0, add(BOOK, 2)), (1, add(BOOK, 3)), (0, remove(BOOK, 1))];
-        for (mistake, counts, converge) in [
+        for (mistake, expected_counts, should_converge) in [
             (None, [4; 6], true),
             (Some(Mistake::SharedCartId), [2; 6], true),
-            // The orders are 123, 132, 213, 231, 312, 321. In the last three, the removal (3) executes before the addition at the
-            // same replica (1).
+            // With the requests numbered from 1, the orders are 123, 132, 213, 231, 312 and 321. In the last three orders,
+            // replica 0 executes the removal (3) before its addition (1).
             (Some(Mistake::DropEarlyRemoval), [4, 4, 4, 5, 5, 5], false),
         ] {
-            let results = execute_in_all_orders(&Cart::default(), &Rule { mistake, ..Rule::default() }, &requests);
+            let results = execute_in_all_orders(&Cart::default(), &CrdtConfig { mistake, ..CrdtConfig::default() }, &requests);
             // Merge is commutative, so both replicas end with the same value and checking the first is enough.
             let values: Vec<Value> = results.iter().map(|result| result.values[0].clone()).collect();
-            assert_eq!((values, results_converge(&results)), (counts.map(books).to_vec(), converge), "{mistake:?}");
+            assert_eq!(
+                (values, results_converge(&results)),
+                (expected_counts.map(cart_with_books).to_vec(), should_converge),
+                "{mistake:?}"
+            );
         }
     }
 
     #[test]
     fn clamping_hides_a_negative_count() {
-        for (mistake, shown) in [(None, -1), (Some(Mistake::ClampNegative), 0)] {
+        for (mistake, shown_quantity) in [(None, -1), (Some(Mistake::ClampNegative), 0)] {
             let steps =
                 [OnReplica(0, add(BOOK, 1)), Exchange, OnReplica(0, remove(BOOK, 1)), OnReplica(1, remove(BOOK, 1)), Exchange];
-            let [replica, _] = replicas_after::<Cart>(&Rule { mistake, ..Rule::default() }, steps);
-            assert_eq!((replica.value(), replica.read(BOOK)), (books(shown), Value::Number(shown)));
+            let [replica, _] = replicas_after::<Cart>(&CrdtConfig { mistake, ..CrdtConfig::default() }, steps);
+            assert_eq!((replica.value(), replica.read(BOOK)), (cart_with_books(shown_quantity), Value::Number(shown_quantity)));
         }
     }
 }

@@ -11,7 +11,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
     pub node: NodeId,
-    /// The node's restart count at the start of the generation. The count survives the loss of the disk.
+    /// The node's restart count when the generation began. The simulator preserves this count even if the disk is lost.
     pub generation: u8,
 }
 
@@ -19,12 +19,12 @@ pub struct Origin {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Dot {
     pub origin: Origin,
-    /// Starts at 1 for each origin and is at most [`OPERATIONS_MAX`].
+    /// Starts at 1 for each origin and is at most [`SEQUENCE_NUMBER_MAX`].
     pub number: u32,
 }
 
-/// The maximum number of operations in one generation of a node. On the wire, generation and number share four bytes.
-pub const OPERATIONS_MAX: u32 = (1 << 24) - 1;
+/// The highest sequence number in one generation. The wire format packs the generation and the sequence number into four bytes.
+pub const SEQUENCE_NUMBER_MAX: u32 = (1 << 24) - 1;
 
 impl Origin {
     /// The id of this origin's operation with the given number.
@@ -35,17 +35,23 @@ impl Origin {
 
 impl Dot {
     /// Less than or equal to every dot.
-    pub const FIRST: Dot = Dot { origin: Origin { node: NodeId(0), generation: 0 }, number: 0 };
+    pub const MIN: Dot = Dot { origin: Origin { node: NodeId(0), generation: 0 }, number: 0 };
     /// Greater than or equal to every dot.
-    pub const LAST: Dot = Dot { origin: Origin { node: NodeId(u32::MAX), generation: u8::MAX }, number: u32::MAX };
+    pub const MAX: Dot = Dot { origin: Origin { node: NodeId(u32::MAX), generation: u8::MAX }, number: u32::MAX };
 
-    /// Converts the dot to the update id that the engine uses to track convergence.
-    pub fn update(self) -> Update {
+    /// Converts the dot to the id under which the simulator tracks which replicas have received an update.
+    pub fn to_update_id(self) -> Update {
         Update { origin: self.origin.node, number: (u32::from(self.origin.generation) << 24) | self.number }
+    }
+
+    /// Packs the dot into a unique integer: the node in the upper half, generation and sequence number in the lower half.
+    pub fn to_u64(self) -> u64 {
+        let Update { origin, number } = self.to_update_id();
+        u64::from(origin.0) << 32 | u64::from(number)
     }
 }
 
-/// A set of operations without gaps: for each origin, all sequence numbers from 1 up to a count.
+/// A gap-free set of operations: for each origin, the set contains the sequence numbers from 1 up to that origin's count.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct VersionVector {
     /// The number of operations of each origin in the set. Invariant: no count is 0.
@@ -62,21 +68,21 @@ impl VersionVector {
         dot.number <= self.count(dot.origin)
     }
 
-    /// Adds all operations of an origin up to and including `dot`.
+    /// Adds `dot` and all earlier operations of the same origin.
     pub fn extend_to(&mut self, dot: Dot) {
         if !self.contains(dot) {
             self.counts.insert(dot.origin, dot.number);
         }
     }
 
-    /// Adds all operations of `other`.
+    /// Set union: takes the maximum of each origin's count.
     pub fn merge(&mut self, other: &VersionVector) {
         for (origin, count) in other.counts.iter() {
             self.extend_to(origin.dot(*count));
         }
     }
 
-    /// Whether the set contains all operations of `other`.
+    /// Whether this set is a superset of `other`.
     pub fn covers(&self, other: &VersionVector) -> bool {
         other.counts.iter().all(|(origin, count)| self.count(origin) >= *count)
     }
@@ -90,8 +96,7 @@ impl VersionVector {
         self.counts.is_empty()
     }
 
-    /// The number of operations in the set.
-    pub fn size(&self) -> u64 {
+    pub fn operation_count(&self) -> u64 {
         self.counts.iter().map(|(_, count)| u64::from(*count)).sum()
     }
 }
@@ -104,7 +109,7 @@ impl VersionVector {
 pub struct CausalContext {
     /// The contiguous part: for each origin, the operations up to its first gap.
     pub(super) vector: VersionVector,
-    /// The dots after a gap. Invariant: the cloud never contains an origin's next dot after `vector`.
+    /// The dots that follow a gap. Invariant: no dot here directly follows its origin's count in `vector`.
     pub(super) cloud: BTreeSet<Dot>,
 }
 
@@ -120,7 +125,7 @@ impl CausalContext {
         }
     }
 
-    /// Adds all operations of `other`.
+    /// Set union.
     pub fn merge(&mut self, other: &CausalContext) {
         for (origin, count) in other.vector.iter() {
             if count > self.vector.count(origin) {
@@ -133,7 +138,7 @@ impl CausalContext {
         }
     }
 
-    /// Whether the set contains all operations of `other`.
+    /// Whether this set is a superset of `other`.
     pub fn covers(&self, other: &CausalContext) -> bool {
         let covers_vector = other.vector.iter().all(|(origin, count)| {
             let own_count = self.vector.count(origin);
@@ -142,7 +147,7 @@ impl CausalContext {
         covers_vector && other.cloud.iter().all(|dot| self.contains(*dot))
     }
 
-    /// The set difference `self - other`. Does not iterate over the prefix that both version vectors cover.
+    /// The set difference `self - other`. Skips the prefix that both version vectors cover, so the cost depends only on the rest.
     pub fn difference_from(&self, other: &CausalContext) -> impl Iterator<Item = Dot> {
         let after_prefix = self
             .vector
@@ -154,12 +159,12 @@ impl CausalContext {
 
     /// Restores the canonical form: moves the origin's dots that have become contiguous from the cloud into the vector.
     fn compact(&mut self, origin: Origin) {
-        let first = origin.dot(self.vector.count(origin) + 1);
-        let mut next = first;
+        let first_missing = origin.dot(self.vector.count(origin) + 1);
+        let mut next = first_missing;
         while self.cloud.remove(&next) {
             next.number += 1;
         }
-        if next != first {
+        if next != first_missing {
             self.vector.extend_to(origin.dot(next.number - 1));
         }
         // Drop the cloud dots that the vector now covers.
@@ -213,7 +218,7 @@ impl Wire for Origin {
 
 impl Wire for Dot {
     fn encode(&self, sink: &mut impl Sink) {
-        self.update().encode(sink);
+        self.to_update_id().encode(sink);
     }
 }
 
@@ -231,40 +236,40 @@ mod tests {
     use super::*;
 
     /// Three operations of each of two origins.
-    fn dots() -> Vec<Dot> {
+    fn sample_dots() -> Vec<Dot> {
         let origin = |node| Origin { node: NodeId(node), generation: 0 };
         (0..2).flat_map(|node| (1..=3).map(move |number| origin(node).dot(number))).collect()
     }
 
-    /// Builds the subset of `dots()` that the bitmask selects.
-    fn context(mask: u32) -> CausalContext {
+    /// Builds the subset of `sample_dots()` that the bitmask selects.
+    fn context_from_mask(mask: u32) -> CausalContext {
         let mut context = CausalContext::default();
-        dots().into_iter().enumerate().filter(|(bit, _)| mask >> bit & 1 == 1).for_each(|(_, dot)| context.insert(dot));
+        sample_dots().into_iter().enumerate().filter(|(bit, _)| mask >> bit & 1 == 1).for_each(|(_, dot)| context.insert(dot));
         context
     }
 
     #[test]
     fn contexts_behave_like_sets() {
-        for a in 0..64 {
-            for b in 0..64 {
-                let (ours, theirs) = (context(a), context(b));
+        for our_mask in 0..64 {
+            for their_mask in 0..64 {
+                let (ours, theirs) = (context_from_mask(our_mask), context_from_mask(their_mask));
                 let mut union = ours.clone();
                 union.merge(&theirs);
-                assert_eq!(union, context(a | b), "{a:b} {b:b}");
-                assert_eq!(ours.covers(&theirs), a & b == b, "{a:b} {b:b}");
+                assert_eq!(union, context_from_mask(our_mask | their_mask), "{our_mask:b} {their_mask:b}");
+                assert_eq!(ours.covers(&theirs), our_mask & their_mask == their_mask, "{our_mask:b} {their_mask:b}");
                 let mut difference = CausalContext::default();
                 ours.difference_from(&theirs).for_each(|dot| difference.insert(dot));
-                assert_eq!(difference, context(a & !b), "{a:b} {b:b}");
+                assert_eq!(difference, context_from_mask(our_mask & !their_mask), "{our_mask:b} {their_mask:b}");
             }
-            for (bit, dot) in dots().into_iter().enumerate() {
-                assert_eq!(context(a).contains(dot), a >> bit & 1 == 1);
+            for (bit, dot) in sample_dots().into_iter().enumerate() {
+                assert_eq!(context_from_mask(our_mask).contains(dot), our_mask >> bit & 1 == 1);
             }
         }
     }
 
     #[test]
     fn a_version_vector_contains_all_operations_up_to_its_counts() {
-        let dots = dots();
+        let dots = sample_dots();
         let mut vector = VersionVector::default();
         vector.extend_to(dots[1]);
         assert!(vector.contains(dots[0]) && !vector.contains(dots[2]) && !vector.contains(dots[3]));
@@ -272,6 +277,6 @@ mod tests {
         other.extend_to(dots[3]);
         assert!(!vector.covers(&other));
         vector.merge(&other);
-        assert!(vector.covers(&other) && vector.size() == 3);
+        assert!(vector.covers(&other) && vector.operation_count() == 3);
     }
 }

@@ -2,37 +2,37 @@
 //!
 //! [`Crdt`] supports the three equivalent replication styles of the literature:
 //!
-//! - **operation-based** (Shapiro et al. 2011, §2.2): the source *prepares* a request as an operation, and every replica
-//!   *applies* it once, after all operations that the source had applied before. Concurrent operations commute.
+//! - **operation-based** (Shapiro et al. 2011, §2.2): the source replica *prepares* an operation from a client request. Every
+//!   replica *applies* the operation exactly once, in causal order. Concurrent operations commute.
 //! - **state-based** (Shapiro et al. 2011, §2.1): states form a semilattice, and *merge* is its join.
-//! - **delta-based** (Almeida, Shoker and Baquero 2018, §4): a *delta* is a small state of the same lattice; merging it is the
-//!   same as applying the operation.
+//! - **delta-based** (Almeida, Shoker and Baquero 2018, §4): a *delta* is a small state of the same lattice. Merging an
+//!   operation's delta has the same effect as applying the operation.
 //!
 //! | Type | Description |
 //! |---|---|
 //! | [`numbers`] | counters, an event log, and a read-modify-write number |
 //! | [`sets`] | grow-only, two-phase, observed-remove with and without tombstones, remove-wins |
 //! | [`registers`] | last or first writer wins, multi-value |
-//! | [`CounterMap`], [`Cart`] | counters under keys, with and without removal |
-//! | [`Text`] | a text |
+//! | [`CounterMap`], [`Cart`] | one counter per key; only the map can remove keys |
+//! | [`Text`] | a collaboratively edited text (RGA or Fugue) |
 //! | [`Tree`] | a tree with concurrent moves |
 //!
-//! Most types are built on one of two stores: [`cells::Cells`], whose entries merge independently, and [`causal::Causal`], where
-//! a removed entry leaves only its id in the causal context.
+//! Most types are built on one of two stores. In a [`lattice_map::LatticeMap`], entries merge independently of each other. In a
+//! [`causal::CausalStore`], a removed entry leaves only its operation id (its *dot*) in the causal context.
 //!
 //! [`laws`] tests the algebraic laws on every type.
 
 mod cart;
 pub mod causal;
-pub mod cells;
-pub mod digested;
+mod config;
+mod counter_map;
+pub mod digested_map;
 pub mod dot;
+pub mod lattice_map;
 pub mod laws;
-mod map;
 pub mod numbers;
 pub mod registers;
 mod request;
-mod rule;
 pub mod sets;
 #[cfg(test)]
 mod tests;
@@ -40,21 +40,21 @@ pub mod text;
 mod tree;
 
 pub use super::mistakes::Mistake;
-pub use cart::{Cart, CartCell};
+pub use cart::{Cart, CartSemantics};
+pub use config::{Clock, CrdtConfig, SetForm, TextOrder, Winner};
+pub use counter_map::{CounterMap, CounterMapSemantics};
 use dot::Dot;
-pub use map::{CounterMap, CounterMapStore};
 pub use numbers::{PnCounter, Tally};
 use quorate_engine::Wire;
 pub use quorate_engine::workload::TextEdit;
 pub use request::{Request, Value};
-pub use rule::{Clock, Rule, SetForm, TextOrder, Winner};
 use std::fmt::Debug;
 use std::hash::Hash;
 pub use text::Text;
 pub use tree::{Operation as TreeOperation, ROOT, Tree};
 
 /// A prepared operation, or a short reason why the request was refused.
-pub type Prepared<O> = Result<O, &'static str>;
+pub type PrepareResult<O> = Result<O, &'static str>;
 
 /// A conflict-free replicated data type.
 pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
@@ -62,36 +62,37 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
     type Operation: Wire + Clone + Eq + Hash + Debug + 'static;
 
     /// Turns a request into the operation with the id `context.dot`. The result depends only on this state and `context`.
-    fn prepare(&self, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Prepared<Self::Operation>;
+    fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>)
+    -> PrepareResult<Self::Operation>;
 
     /// Applies an operation. The caller must apply each operation exactly once and in causal order.
-    fn apply(&mut self, rule: &Rule, dot: Dot, operation: &Self::Operation) {
-        self.merge(rule, &self.delta(rule, dot, operation));
+    fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &Self::Operation) {
+        self.merge(config, &self.delta(config, dot, operation));
     }
 
     /// The operation's delta: a small state whose merge into this state has the same effect as applying the operation.
-    fn delta(&self, rule: &Rule, dot: Dot, operation: &Self::Operation) -> Self;
+    fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &Self::Operation) -> Self;
 
     /// Joins another state into this one. The join is commutative, associative and idempotent.
-    fn merge(&mut self, rule: &Rule, other: &Self);
+    fn merge(&mut self, config: &CrdtConfig, other: &Self);
 
     #[must_use]
-    fn merged(&self, rule: &Rule, other: &Self) -> Self {
+    fn merged(&self, config: &CrdtConfig, other: &Self) -> Self {
         let mut merged = self.clone();
-        merged.merge(rule, other);
+        merged.merge(config, other);
         merged
     }
 
-    /// The smallest state whose merge into `known` has the same effect as merging all of `self` (the Δ of Enes, Almeida, Baquero
-    /// and Leitão 2019, §4). Returns `None` if `known` already includes `self`.
-    fn minimal_delta(&self, rule: &Rule, known: &Self) -> Option<Self>;
+    /// The smallest state that brings `known` up to date: merging the result into `known` has the same effect as merging `self`
+    /// (the Δ of Enes, Almeida, Baquero and Leitão 2019, §4). Returns `None` if `known` already includes `self`.
+    fn minimal_delta(&self, config: &CrdtConfig, known: &Self) -> Option<Self>;
 
     /// The whole value as users see it.
-    fn value(&self, rule: &Rule) -> Value;
+    fn value(&self, config: &CrdtConfig) -> Value;
 
     /// The value that a client reads under a key. Types without keys return the whole value.
-    fn read(&self, rule: &Rule, _key: u32) -> Value {
-        self.value(rule)
+    fn read(&self, config: &CrdtConfig, _key: u32) -> Value {
+        self.value(config)
     }
 
     /// A digest of the state; different states have different digests, up to collisions. Types that grow large update it
@@ -105,20 +106,22 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
         self.wire_digest()
     }
 
-    /// Splits the state into pieces for a Merkle tree, and calls `visit` with each piece's id and hash. Ids are stable across
-    /// states and uniformly distributed over `u64`. By default the whole state is a single piece.
-    fn pieces(&self, visit: &mut dyn FnMut(u64, u64)) {
+    /// Splits the state into *pieces*, the units that Merkle tree anti-entropy compares and transfers, and calls `visit(id,
+    /// hash)` for each piece. Ids are stable across states and uniformly distributed over `u64`. By default the whole state is
+    /// one piece.
+    fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
         visit(0, self.digest());
     }
 
-    /// Extracts the wanted pieces, plus any metadata that [`Crdt::merge_pieces`] needs.
+    /// Returns a partial state with the pieces whose ids `is_wanted` accepts, plus any metadata that [`Crdt::merge_pieces`]
+    /// needs.
     fn extract_pieces(&self, _is_wanted: &dyn Fn(u64) -> bool) -> Self {
         self.clone()
     }
 
-    /// Merges the wanted pieces of `other`. The two states must already be equal in all other pieces.
-    fn merge_pieces(&mut self, rule: &Rule, other: &Self, _is_wanted: &dyn Fn(u64) -> bool) {
-        self.merge(rule, other);
+    /// Merges the pieces of `other` whose ids `is_wanted` accepts. The two states must already be equal in all other pieces.
+    fn merge_pieces(&mut self, config: &CrdtConfig, other: &Self, _is_wanted: &dyn Fn(u64) -> bool) {
+        self.merge(config, other);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Requests to data types, and the values that users see.
+//! The requests that clients send to a CRDT, and the values that clients read. All data types share these two enums.
 
 use super::TextEdit;
 use quorate_derive::Wire;
@@ -7,8 +7,11 @@ use std::fmt;
 /// A client request. [`super::Crdt::prepare`] turns it into a type-specific operation.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Adds `amount` to a counter, or to the entry `key` of a map or cart; writes `value` to a register; adds the element `key`
-    /// to a set; inserts a letter into a text.
+    /// The generic update, whose meaning depends on the data type:
+    /// - a counter, or the entry `key` of a map or cart, grows by `amount`;
+    /// - the register `key` is set to `value`;
+    /// - a set gains the element `key`;
+    /// - a text gains one letter at a random position.
     Add {
         key: u32,
         /// Negative only for types that can decrease.
@@ -16,13 +19,13 @@ pub enum Request {
         /// The value to write to a register. It is unique to this request.
         value: u64,
     },
-    /// Subtracts `amount` from a counter or an entry; removes the element `key` from a set; deletes a character of a text.
+    /// Subtracts `amount` from a counter or an entry, removes the element `key` from a set, or deletes a character from a text.
     Remove {
         key: u32,
         /// At least 1.
         amount: i64,
     },
-    /// Removes the entry `key` of a map; resets a counter to zero; deletes the whole text.
+    /// Removes the entry `key` from a map, resets a counter to zero, or deletes a whole text.
     Clear { key: u32 },
     /// Applies a sequence of edits to a text.
     Edit(Vec<TextEdit>),
@@ -58,9 +61,9 @@ pub enum Value {
     Several(Vec<u64>),
     /// Whether an element is in the set.
     Present(bool),
-    /// The elements, ascending.
+    /// The elements of a set, in ascending order.
     Elements(Vec<u32>),
-    /// The entries' keys and values, ascending by key.
+    /// `(key, value)` for each entry of a map, cart or set of registers, sorted by key.
     Entries(Vec<(u32, Value)>),
     Text(String),
     /// `(node, parent)` for every tree node except the root, sorted by node.

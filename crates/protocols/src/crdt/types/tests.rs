@@ -1,23 +1,23 @@
-//! Helpers for the tests of the types.
+//! An in-memory replica and request builders, shared by the unit tests of the data types.
 
 use super::dot::{Dot, Origin};
-use super::{Crdt, PrepareContext, Prepared, Request, Rule, Value};
+use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
 use quorate_engine::NodeId;
 
 /// A replica without network or disk, for scripted tests.
 #[derive(Clone)]
 pub(super) struct TestReplica<T: Crdt> {
     pub(super) state: T,
-    rule: Rule,
+    config: CrdtConfig,
     next_dot: Dot,
     /// The wall clock reading in ns.
     pub(super) wall_clock: i64,
 }
 
 impl<T: Crdt + Default> TestReplica<T> {
-    pub(super) fn new(node: u32, rule: &Rule) -> TestReplica<T> {
+    pub(super) fn new(node: u32, config: &CrdtConfig) -> TestReplica<T> {
         let next_dot = Origin { node: NodeId(node), generation: 0 }.dot(1);
-        TestReplica { state: T::default(), rule: rule.clone(), next_dot, wall_clock: 1 }
+        TestReplica { state: T::default(), config: config.clone(), next_dot, wall_clock: 1 }
     }
 }
 
@@ -29,29 +29,29 @@ impl<T: Crdt> TestReplica<T> {
         assert!(result.is_ok(), "{request:?}: {result:?}");
     }
 
-    pub(super) fn try_execute(&mut self, request: Request) -> Prepared<T::Operation> {
+    pub(super) fn try_execute(&mut self, request: Request) -> PrepareResult<T::Operation> {
         let mut context = PrepareContext { dot: self.next_dot, wall_clock: self.wall_clock, draw_below: &mut |_| 0 };
-        let operation = self.state.prepare(&self.rule, &request, &mut context)?;
-        self.state.apply(&self.rule, self.next_dot, &operation);
+        let operation = self.state.prepare(&self.config, &request, &mut context)?;
+        self.state.apply(&self.config, self.next_dot, &operation);
         self.next_dot.number += 1;
         Ok(operation)
     }
 
     pub(super) fn merge(&mut self, other: &TestReplica<T>) {
-        self.state.merge(&self.rule, &other.state);
+        self.state.merge(&self.config, &other.state);
     }
 
     pub(super) fn value(&self) -> Value {
-        self.state.value(&self.rule)
+        self.state.value(&self.config)
     }
 
     pub(super) fn read(&self, key: u32) -> Value {
-        self.state.read(&self.rule, key)
+        self.state.read(&self.config, key)
     }
 }
 
-pub(super) fn two_replicas<T: Crdt + Default>(rule: &Rule) -> [TestReplica<T>; 2] {
-    [0, 1].map(|node| TestReplica::new(node, rule))
+pub(super) fn two_replicas<T: Crdt + Default>(config: &CrdtConfig) -> [TestReplica<T>; 2] {
+    [0, 1].map(|node| TestReplica::new(node, config))
 }
 
 /// A step of an example with two replicas.
@@ -64,8 +64,11 @@ pub(super) enum Step {
 
 /// Runs the steps on two fresh replicas and returns the replicas.
 #[track_caller]
-pub(super) fn replicas_after<T: Crdt + Default>(rule: &Rule, steps: impl IntoIterator<Item = Step>) -> [TestReplica<T>; 2] {
-    let mut replicas = two_replicas::<T>(rule);
+pub(super) fn replicas_after<T: Crdt + Default>(
+    config: &CrdtConfig,
+    steps: impl IntoIterator<Item = Step>,
+) -> [TestReplica<T>; 2] {
+    let mut replicas = two_replicas::<T>(config);
     for step in steps {
         match step {
             Step::OnReplica(replica, request) => replicas[replica].execute(request),

@@ -6,9 +6,9 @@
 //! The first move of a node creates it. Nodes are never destroyed: to delete a node, move it below a node that the application
 //! hides, such as a trash folder.
 
-use super::digested::DigestedMap;
+use super::digested_map::DigestedMap;
 use super::dot::Dot;
-use super::{Crdt, Mistake, PrepareContext, Prepared, Request, Rule, Value};
+use super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 use quorate_engine::random::mix;
 use std::collections::BTreeMap;
@@ -16,9 +16,9 @@ use std::collections::BTreeMap;
 /// The root. It always exists and never moves.
 pub const ROOT: u32 = 0;
 
-/// The sort key that totally orders moves: the clock reading, with the dot as tie-breaker.
+/// `(clock reading, operation id)`: the key that totally orders moves.
 type MoveTimestamp = (i64, Dot);
-/// A move: the node and its new parent.
+/// `(node, new parent)`.
 type Move = (u32, u32);
 
 /// A replicated tree. Only `moves` is encoded, because the other fields are derived from it.
@@ -34,7 +34,7 @@ pub struct Tree {
     parents: DigestedMap<u32, u32>,
 }
 
-/// A move of a node below a new parent.
+/// Moves `node` and its subtree below `parent`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Operation {
     /// The clock reading of the replica that issued the move.
@@ -63,7 +63,7 @@ impl Tree {
         false
     }
 
-    /// The paper's `do_op`: applies a move that is later than all applied ones.
+    /// Applies a move whose timestamp is higher than that of every applied move (the paper's `do_op`).
     fn apply_move(&mut self, timestamp: MoveTimestamp, (node, parent): Move) {
         self.previous_parents.insert(timestamp, self.parent(node));
         if !self.is_in_subtree(parent, node) {
@@ -71,7 +71,7 @@ impl Tree {
         }
     }
 
-    /// The paper's `undo_op`: undoes the latest move.
+    /// Reverts the most recently applied move (the paper's `undo_op`).
     fn undo_move(&mut self, timestamp: MoveTimestamp, (node, _): Move) {
         match self.previous_parents.remove(&timestamp).flatten() {
             Some(parent) => self.parents.insert(node, parent),
@@ -79,10 +79,10 @@ impl Tree {
         }
     }
 
-    /// The paper's `apply_op` for a batch: undoes later moves, inserts `new_moves` and redoes the log. The moves must be new and
-    /// sorted.
-    fn add_moves(&mut self, rule: &Rule, new_moves: &[(MoveTimestamp, Move)]) {
-        if rule.mistake == Some(Mistake::UncheckedMove) {
+    /// Undoes all later moves, inserts `new_moves` into the log, and redoes the log from there (the paper's `apply_op`, for a
+    /// batch). `new_moves` must be sorted, and none may be in the log yet.
+    fn add_moves(&mut self, config: &CrdtConfig, new_moves: &[(MoveTimestamp, Move)]) {
+        if config.mistake == Some(Mistake::UncheckedMove) {
             // The planted mistake trusts the source replica's cycle check, which cannot see concurrent moves.
             for (timestamp, (node, parent)) in new_moves {
                 self.moves.insert(*timestamp, (*node, *parent));
@@ -90,19 +90,19 @@ impl Tree {
             }
             return;
         }
-        let Some((first, _)) = new_moves.first() else { return };
-        for (timestamp, later_move) in self.moves_from(*first).into_iter().rev() {
+        let Some((earliest, _)) = new_moves.first() else { return };
+        for (timestamp, later_move) in self.moves_since(*earliest).into_iter().rev() {
             self.undo_move(timestamp, later_move);
         }
         new_moves.iter().for_each(|(timestamp, new_move)| self.moves.insert(*timestamp, *new_move));
-        for (timestamp, next_move) in self.moves_from(*first) {
+        for (timestamp, next_move) in self.moves_since(*earliest) {
             self.apply_move(timestamp, next_move);
         }
     }
 
-    /// The moves with timestamp `first` or later, in ascending order.
-    fn moves_from(&self, first: MoveTimestamp) -> Vec<(MoveTimestamp, Move)> {
-        self.moves.range(first..).map(|(timestamp, known_move)| (timestamp, *known_move)).collect()
+    /// The logged moves from the timestamp `earliest` onwards, in ascending order.
+    fn moves_since(&self, earliest: MoveTimestamp) -> Vec<(MoveTimestamp, Move)> {
+        self.moves.range(earliest..).map(|(timestamp, known_move)| (timestamp, *known_move)).collect()
     }
 
     /// The moves that `known` lacks, in ascending order.
@@ -122,7 +122,7 @@ impl Tree {
 impl Crdt for Tree {
     type Operation = Operation;
 
-    fn prepare(&self, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         let Request::Move { node, parent } = *request else { return Err("a tree supports only moves") };
         if node == ROOT {
             return Err("the root cannot be moved");
@@ -135,34 +135,34 @@ impl Crdt for Tree {
             return Err("the node would be below itself");
         }
         let latest_stamp = self.moves.iter().next_back().map_or(0, |((stamp, _), _)| stamp);
-        Ok(Operation { stamp: rule.clock.next_timestamp(context.wall_clock, latest_stamp), node, parent })
+        Ok(Operation { stamp: config.clock.next_timestamp(context.wall_clock, latest_stamp), node, parent })
     }
 
-    fn apply(&mut self, rule: &Rule, dot: Dot, operation: &Operation) {
+    fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &Operation) {
         let timestamp = (operation.stamp, dot);
         if !self.moves.contains(timestamp) {
-            self.add_moves(rule, &[(timestamp, (operation.node, operation.parent))]);
+            self.add_moves(config, &[(timestamp, (operation.node, operation.parent))]);
         }
     }
 
-    fn delta(&self, rule: &Rule, dot: Dot, operation: &Operation) -> Tree {
+    fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &Operation) -> Tree {
         let mut delta = Tree::default();
-        delta.apply(rule, dot, operation);
+        delta.apply(config, dot, operation);
         delta
     }
 
-    fn merge(&mut self, rule: &Rule, other: &Tree) {
-        self.add_moves(rule, &other.moves_missing_in(self));
+    fn merge(&mut self, config: &CrdtConfig, other: &Tree) {
+        self.add_moves(config, &other.moves_missing_in(self));
     }
 
-    fn minimal_delta(&self, rule: &Rule, known: &Tree) -> Option<Tree> {
+    fn minimal_delta(&self, config: &CrdtConfig, known: &Tree) -> Option<Tree> {
         let missing = self.moves_missing_in(known);
         let mut delta = Tree::default();
-        delta.add_moves(rule, &missing);
+        delta.add_moves(config, &missing);
         (!missing.is_empty()).then_some(delta)
     }
 
-    fn value(&self, _: &Rule) -> Value {
+    fn value(&self, _: &CrdtConfig) -> Value {
         Value::Tree(self.parents.iter().map(|(node, parent)| (node, *parent)).collect())
     }
 
@@ -191,13 +191,13 @@ mod tests {
     /// Creates nodes 1 and 2 below the root on both replicas, then runs `steps`.
     fn replicas_with_two_nodes(mistake: Option<Mistake>, steps: impl IntoIterator<Item = Step>) -> [TestReplica<Tree>; 2] {
         let first_steps = [OnReplica(0, move_below(1, ROOT)), OnReplica(0, move_below(2, ROOT)), Exchange];
-        replicas_after(&Rule { mistake, ..Rule::default() }, first_steps.into_iter().chain(steps))
+        replicas_after(&CrdtConfig { mistake, ..CrdtConfig::default() }, first_steps.into_iter().chain(steps))
     }
 
     #[test]
     fn the_tree_obeys_the_crdt_laws_with_hybrid_and_wall_clocks() {
         for clock in [Clock::Hybrid, Clock::Wall] {
-            assert_crdt_laws::<Tree>(&Rule { clock, ..Rule::default() }, &[RequestKind::Move]);
+            assert_crdt_laws::<Tree>(&CrdtConfig { clock, ..CrdtConfig::default() }, &[RequestKind::Move]);
         }
     }
 
@@ -229,14 +229,14 @@ mod tests {
         let late_move = OnReplica(0, move_below(1, 2));
         let later_moves = [1, ROOT, 1, ROOT, 1].map(|parent| OnReplica(1, move_below(2, parent)));
         let [replica, _] = replicas_with_two_nodes(None, [late_move].into_iter().chain(later_moves).chain([Exchange]));
-        // In timestamp order, 1 moves below 2 first. The later moves of 2 below 1 would create a cycle and are skipped. The other
-        // moves put 2 below the root.
+        // In timestamp order, node 1 first moves below node 2. The later moves of node 2 below node 1 would create a cycle and
+        // are skipped, so node 2 stays below the root.
         assert_eq!(replica.value(), Value::Tree(vec![(1, 2), (2, ROOT)]));
     }
 
     #[test]
     fn impossible_moves_are_refused() {
-        let mut replica = TestReplica::<Tree>::new(0, &Rule::default());
+        let mut replica = TestReplica::<Tree>::new(0, &CrdtConfig::default());
         replica.execute(move_below(1, ROOT));
         replica.execute(move_below(2, 1));
         for (request, reason) in [

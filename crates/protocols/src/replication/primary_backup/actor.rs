@@ -1,4 +1,4 @@
-//! The actor, which dispatches events to either a replica or the view server.
+//! The primary-backup actor, which dispatches each event to either a replica or the view server.
 
 use super::message::{Message, Record, Timer};
 use super::monitor::{Fact, ViewMonitor};
@@ -11,16 +11,16 @@ use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId, OpId};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub enum Node {
+pub enum PrimaryBackupNode {
     /// A node that stores the data.
     Replica(Box<Replica>),
     /// The node that decides which replica is the primary.
     ViewServer(Box<ViewServer>),
 }
 
-pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Node>;
+pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, PrimaryBackupNode>;
 
-impl Actor for Node {
+impl Actor for PrimaryBackupNode {
     type Options = Options;
     type Message = Message;
     type Timer = Timer;
@@ -32,61 +32,61 @@ impl Actor for Node {
 
     fn summary(&self) -> StateSummary {
         match self {
-            Node::Replica(replica) => replica.summary(),
-            Node::ViewServer(server) => {
+            PrimaryBackupNode::Replica(replica) => replica.summary(),
+            PrimaryBackupNode::ViewServer(server) => {
                 let values = [("view", u64::from(server.view().number)), ("", 0), ("", 0)];
                 StateSummary { role: "view server", is_highlighted: false, values }
             }
         }
     }
 
-    fn new(node: NodeId, nodes: u32, options: &Options) -> Node {
+    fn new(node: NodeId, nodes: u32, options: &Options) -> PrimaryBackupNode {
         if options.view_server == Some(node) {
-            Node::ViewServer(Box::new(ViewServer::new(nodes)))
+            PrimaryBackupNode::ViewServer(Box::new(ViewServer::new(nodes)))
         } else {
-            Node::Replica(Box::new(Replica::new(node, options.object)))
+            PrimaryBackupNode::Replica(Box::new(Replica::new(node, options.object)))
         }
     }
 
-    fn recover(&mut self, ctx: &mut Context<'_, Node>, records: &[Record]) {
+    fn recover(&mut self, ctx: &mut Context<'_, PrimaryBackupNode>, records: &[Record]) {
         match self {
-            Node::Replica(replica) => replica.recover(ctx, records),
-            Node::ViewServer(server) => server.recover(ctx, records),
+            PrimaryBackupNode::Replica(replica) => replica.recover(ctx, records),
+            PrimaryBackupNode::ViewServer(server) => server.recover(ctx, records),
         }
     }
 
-    fn message(&mut self, ctx: &mut Context<'_, Node>, from: NodeId, message: Message) {
+    fn message(&mut self, ctx: &mut Context<'_, PrimaryBackupNode>, from: NodeId, message: Message) {
         match self {
-            Node::Replica(replica) => replica.message(ctx, from, message),
-            Node::ViewServer(server) => server.message(ctx, from, message),
+            PrimaryBackupNode::Replica(replica) => replica.message(ctx, from, message),
+            PrimaryBackupNode::ViewServer(server) => server.message(ctx, from, message),
         }
     }
 
-    fn timer(&mut self, ctx: &mut Context<'_, Node>, timer: Timer) {
+    fn timer(&mut self, ctx: &mut Context<'_, PrimaryBackupNode>, timer: Timer) {
         match self {
-            Node::Replica(replica) => replica.timer(ctx, timer),
-            Node::ViewServer(server) => server.timer(ctx),
+            PrimaryBackupNode::Replica(replica) => replica.timer(ctx, timer),
+            PrimaryBackupNode::ViewServer(server) => server.timer(ctx),
         }
     }
 
-    fn synced(&mut self, ctx: &mut Context<'_, Node>, upto: u64) {
+    fn synced(&mut self, ctx: &mut Context<'_, PrimaryBackupNode>, upto: u64) {
         match self {
-            Node::Replica(replica) => replica.synced(ctx, upto),
-            Node::ViewServer(server) => server.synced(ctx, upto),
+            PrimaryBackupNode::Replica(replica) => replica.synced(ctx, upto),
+            PrimaryBackupNode::ViewServer(server) => server.synced(ctx, upto),
         }
     }
 
-    fn request(&mut self, ctx: &mut Context<'_, Node>, operation: OpId, request: Request) {
+    fn request(&mut self, ctx: &mut Context<'_, PrimaryBackupNode>, operation: OpId, request: Request) {
         match self {
-            Node::Replica(replica) => replica.request(ctx, operation, request),
-            Node::ViewServer(server) => server.request(ctx, operation, &request),
+            PrimaryBackupNode::Replica(replica) => replica.request(ctx, operation, request),
+            PrimaryBackupNode::ViewServer(server) => server.request(ctx, operation, &request),
         }
     }
 
     fn replica_digest(&self) -> Option<u64> {
         match self {
-            Node::Replica(replica) => Some(replica.machine().compute_digest()),
-            Node::ViewServer(_) => None,
+            PrimaryBackupNode::Replica(replica) => Some(replica.machine().compute_digest()),
+            PrimaryBackupNode::ViewServer(_) => None,
         }
     }
 

@@ -1,6 +1,6 @@
-//! The replicated log. Each entry is tagged with the view in which it was appended. A view has one primary, which only appends,
-//! so two logs that have entries of the same view at the same index are identical up to that index (the log matching property of
-//! Ongaro and Ousterhout 2014, §5.3).
+//! The replicated log. Each entry is tagged with the view (the primary's term) in which it was appended. A view has one primary,
+//! which only appends. If two logs have an entry of the same view at the same index, they are therefore identical up to that
+//! index (the log matching property of Ongaro and Ousterhout 2014, §5.3).
 
 use crate::replication::machine::Command;
 use quorate_derive::Wire;
@@ -18,7 +18,7 @@ pub struct Entry {
     pub command: Command,
 }
 
-/// Identifies the end of a log. Of two candidates for primary, the one with the greater position has the more up-to-date log.
+/// Identifies the end of a log. Positions compare by view and then by length; a greater position means a more up-to-date log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Wire)]
 pub struct Position {
     /// The view of the last entry; 0 if there is none.
@@ -34,7 +34,7 @@ pub type ViewEnds = Vec<Position>;
 pub struct Log {
     /// Invariant: views are non-decreasing, and no operation occurs twice.
     entries: Vec<Entry>,
-    /// Operations whose entries are not applied yet.
+    /// The ids of the operations whose entries have not been applied to the state machine yet, for deduplicating retries.
     unapplied: BTreeSet<OpId>,
 }
 
@@ -112,7 +112,7 @@ impl Log {
         ends
     }
 
-    /// Length of the prefix that this log shares with the log summarised by `their_ends`.
+    /// The length of the prefix that this log shares with another log, given that log's [`Log::view_ends`].
     pub fn common_prefix_len(&self, their_ends: &[Position]) -> u32 {
         let mut common = 0;
         for (ours, theirs) in self.view_ends().iter().zip(their_ends) {
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
     use crate::replication::machine::Request;
 
-    fn log(views: &[u32]) -> Log {
+    fn log_with_views(views: &[u32]) -> Log {
         let entry = |(view, number): (&u32, u32)| {
             let command = Command { operation: OpId(number), request: Request::Write(0, 1) };
             Entry { view: *view, primary: NodeId(0), command }
@@ -158,14 +158,18 @@ mod tests {
         for ours in &logs {
             for theirs in &logs {
                 let equal = ours.iter().zip(theirs).take_while(|(a, b)| a == b).count() as u32;
-                assert_eq!(log(ours).common_prefix_len(&log(theirs).view_ends()), equal, "{ours:?} {theirs:?}");
+                assert_eq!(
+                    log_with_views(ours).common_prefix_len(&log_with_views(theirs).view_ends()),
+                    equal,
+                    "{ours:?} {theirs:?}"
+                );
             }
         }
     }
 
     #[test]
     fn truncating_forgets_the_removed_operations() {
-        let mut log = log(&[1, 1, 2]);
+        let mut log = log_with_views(&[1, 1, 2]);
         log.mark_applied(OpId(0));
         log.truncate(2);
         assert_eq!((log.len(), log.has_unapplied(OpId(1)), log.has_unapplied(OpId(2))), (2, true, false));

@@ -1,4 +1,4 @@
-//! Messages between replicas and the view server, and log records.
+//! The messages of primary-backup replication, its log records and its timers.
 
 use super::log::{Entry, Position, ViewEnds};
 use crate::replication::machine::{Access, Request};
@@ -13,7 +13,8 @@ pub struct View {
     pub primary: NodeId,
     /// The replicas that must have a command before it is acknowledged, in ascending order.
     pub backups: Vec<NodeId>,
-    /// The last active view before this one, which the primary must have joined. 0 if there is no such requirement.
+    /// The number of the last active view before this one. The primary must have joined (caught up with) that view. 0 if there is
+    /// no such requirement.
     pub previous_active: u32,
     /// The end of the primary's log when it was chosen. The primary must not lead if its log has since become shorter.
     pub min_position: Position,
@@ -63,7 +64,7 @@ pub struct Append {
 /// Why entries are sent.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum AppendReason {
-    /// A first transmission. With no entries, it asks whether the backup is still in the view.
+    /// A first transmission. An `Append` without entries asks the backup to confirm that it is still in the view.
     New,
     /// A retransmission of entries that may have been lost.
     Retry,
@@ -120,25 +121,26 @@ pub enum Message {
 }
 
 impl Message {
-    /// Byzantine mutation: changes a value, an entry count, a view's primary, or a replica's claim that its log is complete.
-    fn forged(&self, choice: u64) -> Option<Message> {
+    /// The forged version of this message that a Byzantine node sends. Changes a written value, an entry count, a view's primary,
+    /// or a replica's claim that its log is complete.
+    fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {
             Message::Append(_, Append { entries, .. }) | Message::FetchedLog { entries, .. } => {
-                *entries = forge_entries(entries, choice)?;
+                *entries = forge_entries(entries, random)?;
             }
             Message::Acked { safe_entries: count, .. } | Message::Heartbeat { committed: count, .. } => {
-                *count = count.saturating_add(1 + (choice % 8) as u32);
+                *count = count.saturating_add(1 + (random % 8) as u32);
             }
             Message::LogMismatch { view_ends, .. } => {
                 view_ends.pop()?;
             }
             Message::Ping(report) => {
                 report.joined_view = if report.joined_view == 0 { report.view } else { 0 };
-                report.position.length = report.position.length.saturating_add((choice % 8) as u32);
+                report.position.length = report.position.length.saturating_add((random % 8) as u32);
             }
             Message::View(view) => {
-                let index = (choice % view.backups.len().max(1) as u64) as usize;
+                let index = (random % view.backups.len().max(1) as u64) as usize;
                 std::mem::swap(view.backups.get_mut(index)?, &mut view.primary);
                 view.backups.sort_unstable();
             }
@@ -148,11 +150,11 @@ impl Message {
     }
 }
 
-/// Changes the value that one of the entries writes.
-fn forge_entries(entries: &[Entry], choice: u64) -> Option<SharedContent<Vec<Entry>>> {
+/// Alters the command of one randomly chosen entry. Returns `None` if there is nothing to alter.
+fn forge_entries(entries: &[Entry], random: u64) -> Option<SharedContent<Vec<Entry>>> {
     let mut entries = entries.to_vec();
-    let index = (choice % entries.len().max(1) as u64) as usize;
-    let increment = 1 + choice / 64 % 1024;
+    let index = (random % entries.len().max(1) as u64) as usize;
+    let increment = 1 + random / 64 % 1024;
     match &mut entries.get_mut(index)?.command.request {
         Request::Write(_, value) | Request::Cas { value, .. } => *value = value.wrapping_add(increment),
         Request::Transaction(accesses) => {
@@ -169,6 +171,7 @@ fn forge_entries(entries: &[Entry], choice: u64) -> Option<SharedContent<Vec<Ent
     Some(SharedContent::new(entries))
 }
 
+/// A record in the write-ahead log of a replica or of the view server.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
     /// Replica: the next entry of the log.

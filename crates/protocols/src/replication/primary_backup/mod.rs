@@ -1,4 +1,6 @@
-//! Primary-backup replication: the primary orders all commands and copies them to its backups, one of which can take over.
+//! Primary-backup replication: the primary orders all commands and copies them to its backups, one of which can take over. A
+//! *view* is a numbered configuration of one primary and its backups. A replica has *joined* a view once its log has caught up
+//! with that view's primary.
 //!
 //! **Synchronous** mode acknowledges a command once the primary and every backup in its view have it on disk. A primary that
 //! loses contact with a backup stops answering clients until the next view, so the system stays consistent but is briefly
@@ -11,25 +13,26 @@
 //! Safety does not depend on clocks: timeouts only trigger view changes, and there are no leases. The rules are:
 //!
 //! 1. Each view has one primary, which orders commands without restarting. A restarted primary needs a new view.
-//! 2. A primary first brings every backup in its view up to date. It removes from their logs any entries of older views that its
-//!    own log lacks; these were never acknowledged. The view server then records the view as *active*, and only then does the
+//! 2. A new primary first brings every backup in its view up to date. Backups drop any entries of older views that the primary
+//!    lacks; such entries were never acknowledged. The view server then records the view as *active*, and only then does the
 //!    primary serve clients.
-//! 3. The primary answers a command once all backups have it on disk, and a read once all backups have confirmed the view after
-//!    the read arrived. A backup in a later view refuses both, so a deposed primary cannot answer anything.
-//! 4. The next primary must be a member of the last *active* view and have joined it. By 2 and 3, any such replica has every
-//!    acknowledged command.
-//! 5. A primary that is alone in an active view needs no confirmation: by 4, no other node can become the next primary.
+//! 3. The primary answers a command once all backups have it on disk. It answers a read once all backups have confirmed, after
+//!    the read arrived, that they are still in the view. A backup in a later view refuses to do either, so a deposed primary
+//!    cannot answer anything.
+//! 4. The next primary must be a member of the last *active* view and have joined that view. By rules 2 and 3, any such replica
+//!    has every acknowledged command.
+//! 5. A primary that is alone in an active view needs no confirmations, because by rule 4 no other node can become primary.
 //!
-//! **Disks.** A restarted replica recovers its durable records and gets the rest from the primary. A replica whose log is
-//! unreadable reports the damage, and cannot become primary until it has caught up again (Alagappan et al., FAST 2018). If every
-//! member's log ends in an unreadable record, as after all nodes crash during a write, the longest log is used. This tolerates
-//! one damaged disk at a time. Limitation: if a node crashes between detecting damage and recording it, its log afterwards looks
-//! intact although it is too short.
+//! **Disks.** A restarted replica recovers its durable records and gets the remaining entries from the primary. A replica whose
+//! log is unreadable reports the damage, and cannot become primary until it has caught up again (Alagappan et al., FAST 2018). If
+//! every member's log ends in an unreadable record, as happens when all nodes crash during a write, the longest log is used. The
+//! protocol thus tolerates one damaged disk at a time. Limitation: if a node crashes between detecting damage and recording it,
+//! its log afterwards looks intact although it is too short.
 //!
 //! | literature | here |
 //! |---|---|
-//! | primary host, backup hosts (Alsberg and Day, "A principle for resilient sharing of distributed resources", ICSE 1976) | [`leading`], [`following`] |
-//! | *Pb1*: at most one primary; *Pb2*, *Pb3*: clients send requests to the primary, and backups reject them (Budhiraja, Marzullo, Schneider and Toueg, "The primary-backup approach", 1993, §8.2) | [`monitor::ONE_PRIMARY`]; redirects |
+//! | primary host, backup hosts (Alsberg and Day, "A principle for resilient sharing of distributed resources", ICSE 1976) | `primary.rs`, `backup.rs` |
+//! | *Pb1*: at most one primary; *Pb2*, *Pb3*: clients send requests to the primary, and backups reject them (Budhiraja, Marzullo, Schneider and Toueg, "The primary-backup approach", 1993, §8.2) | [`monitor::ONE_PRIMARY_PER_VIEW`]; redirects |
 //! | failover time (Budhiraja et al. 1993, §8.2) | the failure timeout `patience`, plus five message delays: `view`, `confirm`, `acked`, `activate`, `activated` |
 //! | view, view number, view change (Oki and Liskov, "Viewstamped replication", PODC 1988) | [`message::View`] |
 //! | viewstamp | the view of an [`log::Entry`] and its index |
@@ -39,12 +42,12 @@
 //! decides. Its failure is harmless until another node fails, and two replicas suffice to tolerate one failure.
 
 pub mod actor;
-mod following;
-mod leading;
+mod backup;
 pub mod log;
 pub mod message;
 pub mod monitor;
 pub mod options;
+mod primary;
 mod recovery;
 pub mod replica;
 mod report;
@@ -55,19 +58,19 @@ use super::machine::Request;
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
 use crate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
-use actor::Node;
-use monitor::{HANDED_OVER, ONE_PRIMARY};
+use actor::PrimaryBackupNode;
+use monitor::{ONE_PRIMARY_PER_VIEW, VIEW_HAS_ACKED_WRITES};
 use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Node>();
+pub const PROTOCOL: Protocol = Protocol::of::<PrimaryBackupNode>();
 
-const LOST_WRITES: &str = "replication.lost_writes";
-const FAILOVERS: &str = "replication.takeovers";
+const LOST_WRITES_METRIC: &str = "replication.lost_writes";
+const FAILOVERS_METRIC: &str = "replication.takeovers";
 
-impl Declaration for Node {
-    type Actor = Node;
+impl Declaration for PrimaryBackupNode {
+    type Actor = PrimaryBackupNode;
     type Object = KeyValue;
 
     const NAME: &'static str = "primary-backup";
@@ -79,9 +82,9 @@ impl Declaration for Node {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(ONE_PRIMARY, "each view has at most one primary, and the views of a primary increase"),
+        CheckInfo::new(ONE_PRIMARY_PER_VIEW, "each view has at most one primary, and the views of a primary increase"),
         CheckInfo::new(
-            HANDED_OVER,
+            VIEW_HAS_ACKED_WRITES,
             "each view begins with all writes that were acknowledged in earlier views; judged in synchronous mode",
         ),
         LINEARIZABLE,
@@ -93,8 +96,8 @@ impl Declaration for Node {
         NOTHING_LOST,
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(LOST_WRITES, "Acknowledged writes that are missing from the surviving log at the end"),
-        MetricInfo::count(FAILOVERS, "Views whose primary differs from the one before"),
+        MetricInfo::count(LOST_WRITES_METRIC, "Acknowledged writes that are missing from the surviving log at the end"),
+        MetricInfo::count(FAILOVERS_METRIC, "Views whose primary differs from the one before"),
     ];
     const SCENARIOS: &'static [&'static str] = &["replication/primary-backup.toml", "museum/pb-split-brain.toml"];
 
@@ -102,11 +105,11 @@ impl Declaration for Node {
         options.object.request(number, operation)
     }
 
-    fn history(options: &Options) -> HistoryAdapter<Node> {
+    fn history(options: &Options) -> HistoryAdapter<PrimaryBackupNode> {
         history_adapter(options.object)
     }
 
-    fn report(run: &RunView<'_, Node>, report: &mut Report) {
+    fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) {
         report::report(run, report);
     }
 }

@@ -1,7 +1,7 @@
-//! The facts that nodes emit, and a monitor that checks three invariants: each view has one primary, a primary's views increase,
-//! and each view starts with everything acknowledged in earlier views.
+//! The events (facts) that nodes report, and a monitor that checks three invariants: each view has at most one primary, a node
+//! becomes primary only of increasing views, and each view starts with all entries acknowledged in earlier views.
 
-use super::actor::Node;
+use super::actor::PrimaryBackupNode;
 use super::options::{Mode, Options};
 use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
@@ -40,9 +40,9 @@ pub enum Fact {
 }
 
 /// Property: each view has at most one primary, and the views of a primary increase.
-pub const ONE_PRIMARY: &str = "one-primary";
+pub const ONE_PRIMARY_PER_VIEW: &str = "one-primary";
 /// Property: a view begins with all entries that were acknowledged in earlier views. Only judged in synchronous mode.
-pub const HANDED_OVER: &str = "handed-over";
+pub const VIEW_HAS_ACKED_WRITES: &str = "handed-over";
 
 /// Tracks the start of each view and the entries acknowledged in it.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -54,7 +54,7 @@ pub struct ViewMonitor {
 }
 
 impl ViewMonitor {
-    /// Returns a violation message if `node` must not become the primary of `view`.
+    /// Returns a violation message if `view` already had a primary, or if `node` was already the primary of a later view.
     fn find_wrong_primary(&self, node: NodeId, view: u32) -> Option<String> {
         if let Some((earlier_primary, _)) = self.view_starts.get(&view) {
             return Some(format!("{node} becomes the primary of view {view}, but {earlier_primary} was its primary before"));
@@ -66,15 +66,17 @@ impl ViewMonitor {
     /// Returns a violation message for the first view that began with fewer entries than an earlier view had acknowledged.
     fn find_incomplete_view(&self) -> Option<String> {
         let mut acknowledgements = self.acknowledged.iter().peekable();
-        // (view, count) of the largest acknowledgement in any earlier view.
-        let mut highest: Option<(u32, u32)> = None;
+        // (view, entry count) of the longest prefix acknowledged in any earlier view.
+        let mut longest_acknowledged: Option<(u32, u32)> = None;
         for (view, (primary, entry_count)) in &self.view_starts {
             while let Some((earlier_view, acknowledged)) = acknowledgements.next_if(|(earlier_view, _)| *earlier_view < view) {
-                if highest.is_none_or(|(_, highest)| *acknowledged > highest) {
-                    highest = Some((*earlier_view, *acknowledged));
+                if longest_acknowledged.is_none_or(|(_, longest)| *acknowledged > longest) {
+                    longest_acknowledged = Some((*earlier_view, *acknowledged));
                 }
             }
-            if let Some((earlier_view, acknowledged)) = highest.filter(|(_, acknowledged)| acknowledged > entry_count) {
+            if let Some((earlier_view, acknowledged)) =
+                longest_acknowledged.filter(|(_, acknowledged)| acknowledged > entry_count)
+            {
                 return Some(format!(
                     "view {view} began at {primary} with {entry_count} entries, but {acknowledged} were acknowledged in view {earlier_view}"
                 ));
@@ -84,14 +86,14 @@ impl ViewMonitor {
     }
 }
 
-impl Monitor<Node> for ViewMonitor {
-    const PROPERTIES: &'static [&'static str] = &[ONE_PRIMARY, HANDED_OVER];
+impl Monitor<PrimaryBackupNode> for ViewMonitor {
+    const PROPERTIES: &'static [&'static str] = &[ONE_PRIMARY_PER_VIEW, VIEW_HAS_ACKED_WRITES];
 
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match *fact {
             Fact::Primary { view, entry_count } => {
                 if let Some(evidence) = self.find_wrong_primary(node, view) {
-                    return Err(PropertyViolation { property: ONE_PRIMARY, evidence });
+                    return Err(PropertyViolation { property: ONE_PRIMARY_PER_VIEW, evidence });
                 }
                 self.view_starts.insert(view, (node, entry_count));
             }
@@ -106,7 +108,7 @@ impl Monitor<Node> for ViewMonitor {
             _ => return Ok(()),
         }
         match self.find_incomplete_view().filter(|_| options.mode == Mode::Synchronous) {
-            Some(evidence) => Err(PropertyViolation { property: HANDED_OVER, evidence }),
+            Some(evidence) => Err(PropertyViolation { property: VIEW_HAS_ACKED_WRITES, evidence }),
             None => Ok(()),
         }
     }

@@ -9,7 +9,7 @@ use quorate_engine::NodeId;
 use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::complete)]
+#[options(complete = Options::resolve_and_validate)]
 pub struct Options {
     /// When a write is acknowledged to its client.
     #[option(default = Mode::Synchronous)]
@@ -18,14 +18,14 @@ pub struct Options {
     #[option(default = Failover::None)]
     pub failover: Failover,
     /// Time between two heartbeats of a node. They also tell backups what is committed.
-    #[option(default = "100ms")]
-    pub heartbeat: Nanos,
+    #[option(name = "heartbeat", default = "100ms")]
+    pub heartbeat_interval: Nanos,
     /// How long a node may be silent before the view server considers it down.
-    #[option(default = "500ms")]
-    pub patience: Nanos,
+    #[option(name = "patience", default = "500ms")]
+    pub failure_timeout: Nanos,
     /// How long a primary waits for a backup's answer before it resends a message. The actual wait may be up to twice as long.
-    #[option(default = "100ms")]
-    pub resend: Nanos,
+    #[option(name = "resend", default = "100ms")]
+    pub resend_interval: Nanos,
     /// The kind of object under each key.
     #[option(default = Object::Kv)]
     pub object: Object,
@@ -69,10 +69,11 @@ pub enum Mistake {
 impl Options {
     /// Number of missed heartbeats after which a node is considered down.
     pub fn missed_heartbeats_max(&self) -> u32 {
-        u32::try_from(self.patience.div_ceil(self.heartbeat)).unwrap_or(u32::MAX)
+        u32::try_from(self.failure_timeout.div_ceil(self.heartbeat_interval)).unwrap_or(u32::MAX)
     }
 
-    fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+    /// Fills in `view_server`, and rejects a cluster that is too small for one or a timeout that every node would exceed.
+    fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let nodes = job.setup.nodes;
         if self.failover == Failover::ViewServer {
             if nodes < 3 {
@@ -83,7 +84,7 @@ impl Options {
             }
             self.view_server = Some(NodeId(nodes - 1));
         }
-        if self.patience < self.heartbeat {
+        if self.failure_timeout < self.heartbeat_interval {
             let message = "it is shorter than the heartbeat, so every node would be considered down; make it longer";
             return Err(OptionError { field: "patience", message: message.to_string() });
         }

@@ -1,5 +1,5 @@
-//! Recovers a replica from its disk. Without a view server, a primary whose log may be incomplete must also fetch the logs of all
-//! other replicas.
+//! Recovers a replica from its disk after a restart. Without a view server, node 0 is always the primary, so if its log may be
+//! incomplete it must first fetch the logs of all other replicas.
 
 use super::actor::Ctx;
 use super::log::{Entry, Log};
@@ -35,10 +35,11 @@ impl Replica {
                 }
             }
         }
-        self.durable_entries = self.log.len();
+        self.durable_entry_count = self.log.len();
         self.latest_view = self.latest_view.max(self.log.position().view);
         if let Some(damage) = ctx.damage() {
             ctx.fact(Fact::Damaged);
+            // If no readable record follows the damage, it may be a write torn by the crash. Otherwise durable data is lost.
             let (log_status, record) = match damage.readable_after {
                 0 => (LogStatus::Torn, Record::Torn),
                 _ => (LogStatus::Lost, Record::Lost),
@@ -48,7 +49,7 @@ impl Replica {
             self.journal.force(ctx);
         }
         ctx.publish(self.machine().digest());
-        ctx.set_timer(Timer::Heartbeat, options.heartbeat);
+        ctx.set_timer(Timer::Heartbeat, options.heartbeat_interval);
         if options.view_server.is_some() {
             self.send_report(ctx);
         } else if self.id == FIXED_PRIMARY {
@@ -67,7 +68,7 @@ impl Replica {
             if must_collect_logs {
                 self.role = Role::CollectingLogs(BTreeMap::new());
                 ctx.broadcast(Message::FetchLog);
-                ctx.set_timer(Timer::Resend, options.resend);
+                ctx.set_timer(Timer::Resend, options.resend_interval);
             } else {
                 self.start_next_view(ctx, self.latest_view);
             }
@@ -80,8 +81,8 @@ impl Replica {
         self.enter_view(ctx, View::new(latest_view + 1, self.id, backups));
     }
 
-    /// Collects a backup's log. Once all have arrived, the fixed primary continues from the most up-to-date log. In synchronous
-    /// mode, every backup has all acknowledged entries.
+    /// Collects a backup's log. Once all logs have arrived, the fixed primary continues from the most up-to-date one. In
+    /// synchronous mode no acknowledged entry is lost this way, because every backup has them all.
     pub(super) fn handle_fetched_log(
         &mut self,
         ctx: Ctx<'_, '_>,

@@ -1,13 +1,13 @@
-//! State and view changes shared by primaries and backups. See `recovery.rs` for restarts, `leading.rs` for the primary role, and
-//! `following.rs` for the backup role.
+//! The replica state and the view changes that primaries and backups share. A *view* is a numbered configuration of one primary
+//! and its backups. See `recovery.rs` for restarts, `primary.rs` for the primary role, and `backup.rs` for the backup role.
 
 use super::actor::Ctx;
-use super::following::BackupState;
-use super::leading::PrimaryState;
+use super::backup::BackupState;
 use super::log::{Entry, Log};
 use super::message::{Message, Record, ReplicaReport, Timer, View};
 use super::monitor::Fact;
 use super::options::Mistake;
+use super::primary::PrimaryState;
 use crate::replication::disk_watch::DiskWatch;
 use crate::replication::journal::Journal;
 use crate::replication::machine::{Machine, Object, Request};
@@ -20,20 +20,21 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub struct Replica {
     pub(super) id: NodeId,
     pub(super) journal: Journal,
-    disk: DiskWatch,
+    /// Detects a hung disk.
+    disk_watch: DiskWatch,
     pub(super) log: Log,
-    /// (record number, log length after that record) for each entry record that is not durable yet.
+    /// `(record number, log length after that record)` for each entry that is not durable yet.
     unsynced_entries: VecDeque<(u64, u32)>,
     /// Number of durable entries. Invariant: at most the length of the log.
-    pub(super) durable_entries: u32,
+    pub(super) durable_entry_count: u32,
     machine: Machine,
     /// Number of applied entries. Invariant: `applied <= committed <= log.len()`.
     applied: u32,
     /// Number of entries that this replica knows to be committed.
     pub(super) committed: u32,
     pub(super) log_status: LogStatus,
-    /// (record number, view) of a `Joined` record that is not durable yet.
-    joining: Option<(u64, u32)>,
+    /// `(record number, view)` of a `Joined` record that is not durable yet.
+    pending_join: Option<(u64, u32)>,
     /// Record number of the damage marker written during recovery, or 0. The replica sends no reports to the view server until
     /// that record is durable.
     pub(super) damage_record: u64,
@@ -43,12 +44,12 @@ pub struct Replica {
     pub(super) view: Option<View>,
     pub(super) role: Role,
     /// Requests queued until there is an active primary.
-    pub(super) waiting_for_primary: VecDeque<(OpId, Request)>,
+    pub(super) queued_requests: VecDeque<(OpId, Request)>,
     /// Operations that this primary has logged but not yet answered.
     pub(super) waiting_for_commit: BTreeSet<OpId>,
 }
 
-/// Whether a log is complete.
+/// What is known about the completeness of a replica's log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum LogStatus {
     /// The log has never caught up with a primary's, because the disk is new or was replaced.
@@ -65,11 +66,11 @@ pub(super) enum LogStatus {
 pub(super) enum Role {
     /// Waiting for a view that includes this replica.
     Idle,
-    /// The fixed primary has lost its log and is fetching the others'. Maps each replica that has replied to its (latest view,
-    /// entries).
+    /// Without a view server: the primary may have lost entries, and is fetching the other replicas' logs. Maps each replica that
+    /// has replied to `(its latest view, its entries)`.
     CollectingLogs(BTreeMap<NodeId, (u32, SharedContent<Vec<Entry>>)>),
-    Leading(PrimaryState),
-    Following(BackupState),
+    Primary(PrimaryState),
+    Backup(BackupState),
 }
 
 impl Replica {
@@ -77,32 +78,32 @@ impl Replica {
         let role = match self.role {
             Role::Idle => "idle",
             Role::CollectingLogs(_) => "recovers",
-            Role::Leading(_) => "primary",
-            Role::Following(_) => "backup",
+            Role::Primary(_) => "primary",
+            Role::Backup(_) => "backup",
         };
         let values =
             [("view", u64::from(self.latest_view)), ("committed", u64::from(self.committed)), ("log", u64::from(self.log.len()))];
-        StateSummary { role, is_highlighted: matches!(self.role, Role::Leading(_)), values }
+        StateSummary { role, is_highlighted: matches!(self.role, Role::Primary(_)), values }
     }
 
     pub(super) fn new(id: NodeId, object: Object) -> Replica {
         Replica {
             id,
             journal: Journal::recovered(0),
-            disk: DiskWatch::default(),
+            disk_watch: DiskWatch::default(),
             log: Log::default(),
             unsynced_entries: VecDeque::new(),
-            durable_entries: 0,
+            durable_entry_count: 0,
             machine: Machine::new(object),
             applied: 0,
             committed: 0,
             log_status: LogStatus::Fresh,
-            joining: None,
+            pending_join: None,
             damage_record: 0,
             latest_view: 0,
             view: None,
             role: Role::Idle,
-            waiting_for_primary: VecDeque::new(),
+            queued_requests: VecDeque::new(),
             waiting_for_commit: BTreeSet::new(),
         }
     }
@@ -123,10 +124,10 @@ impl Replica {
         }
     }
 
-    /// The current view number if this replica is the active primary.
-    pub fn led_view(&self) -> Option<u32> {
+    /// The current view number if this replica is the active primary, and `None` otherwise.
+    pub fn active_primary_view(&self) -> Option<u32> {
         match &self.role {
-            Role::Leading(primary) if primary.is_active => self.view.as_ref().map(|view| view.number),
+            Role::Primary(primary) if primary.is_active => self.view.as_ref().map(|view| view.number),
             _ => None,
         }
     }
@@ -145,29 +146,29 @@ impl Replica {
         }
         self.journal.append(ctx, Record::Truncated(length));
         self.log.truncate(length);
-        self.durable_entries = self.durable_entries.min(length);
+        self.durable_entry_count = self.durable_entry_count.min(length);
         self.unsynced_entries
             .iter_mut()
             .for_each(|(_, length_after_record)| *length_after_record = length.min(*length_after_record));
         self.committed = self.committed.min(length);
         if self.applied > length {
-            self.rebuild_machine(ctx);
+            self.rebuild_state_machine(ctx);
         }
     }
 
     /// Rebuilds the state machine after applied commands were truncated from the log. This happens to a former primary that
     /// answered clients before its backups had the commands.
-    fn rebuild_machine(&mut self, ctx: Ctx<'_, '_>) {
+    fn rebuild_state_machine(&mut self, ctx: Ctx<'_, '_>) {
         let old_machine = std::mem::replace(&mut self.machine, Machine::new(ctx.options().object));
         self.applied = 0;
         self.log.mark_all_unapplied();
-        self.apply(ctx);
+        self.apply_committed(ctx);
         self.machine.report_replaced(ctx, &old_machine);
         ctx.publish(self.machine.digest());
     }
 
     /// Applies the committed entries and replies to their waiting clients. Returns whether any client was answered.
-    fn apply(&mut self, ctx: Ctx<'_, '_>) -> bool {
+    fn apply_committed(&mut self, ctx: Ctx<'_, '_>) -> bool {
         let (applied_before, mut has_answered) = (self.applied, false);
         while self.applied < self.committed {
             let Entry { primary, command, .. } = self.log.entry(self.applied).clone();
@@ -188,41 +189,42 @@ impl Replica {
     /// Advances the commit index to `entry_count` and applies the entries. Returns whether any client was answered.
     pub(super) fn commit(&mut self, ctx: Ctx<'_, '_>, entry_count: u32) -> bool {
         self.committed = self.committed.max(entry_count.min(self.log.len()));
-        self.apply(ctx)
+        self.apply_committed(ctx)
     }
 
     /// Number of entries that would survive a crash of this node. The planted mistake counts unsynced entries too.
-    pub(super) fn safe_entries(&self, ctx: Ctx<'_, '_>) -> u32 {
-        if ctx.options().mistake == Some(Mistake::AnswerBeforeSync) { self.log.len() } else { self.durable_entries }
+    pub(super) fn safe_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
+        if ctx.options().mistake == Some(Mistake::AnswerBeforeSync) { self.log.len() } else { self.durable_entry_count }
     }
 
-    /// Logs that this replica has caught up with the primary in this view.
+    /// Appends a `Joined` record, which states that this replica has caught up with the primary of `view`. The replica counts as
+    /// joined only once the record is durable.
     pub(super) fn log_joined_view(&mut self, ctx: Ctx<'_, '_>, view: u32) {
-        if self.joined_view() < view && self.joining.is_none_or(|(_, joining)| joining < view) {
+        if self.joined_view() < view && self.pending_join.is_none_or(|(_, pending_view)| pending_view < view) {
             let record = self.journal.append(ctx, Record::Joined(view));
-            self.joining = Some((record, view));
+            self.pending_join = Some((record, view));
         }
     }
 
-    /// Handles a completed forced write of the first `upto` records: finishes joining a view, and acknowledges or commits the
-    /// entries that are now durable.
+    /// Handles a completed fsync of the first `upto` records: finishes joining a view, and acknowledges or commits the entries
+    /// that are now durable.
     pub(super) fn synced(&mut self, ctx: Ctx<'_, '_>, upto: u64) {
         self.journal.synced(upto);
         while let Some((_, length)) = self.unsynced_entries.front().copied().filter(|(record, _)| *record <= upto) {
             self.unsynced_entries.pop_front();
-            self.durable_entries = length;
+            self.durable_entry_count = length;
         }
-        if let Some((_, view)) = self.joining.take_if(|(record, _)| *record <= upto) {
+        if let Some((_, view)) = self.pending_join.take_if(|(record, _)| *record <= upto) {
             self.log_status = LogStatus::Joined(view);
             match self.role {
-                Role::Leading(_) => self.probe_backups(ctx),
+                Role::Primary(_) => self.probe_backups(ctx),
                 _ => ctx.fact(Fact::SyncedUp(view)),
             }
         }
         let has_started_write = self.journal.force(ctx);
         match self.role {
-            Role::Leading(_) => self.handle_durable_entries(ctx, has_started_write),
-            Role::Following(_) => self.acknowledge(ctx),
+            Role::Primary(_) => self.handle_durable_entries(ctx, has_started_write),
+            Role::Backup(_) => self.acknowledge(ctx),
             Role::Idle | Role::CollectingLogs(_) => {}
         }
     }
@@ -232,32 +234,32 @@ impl Replica {
         self.step_down(ctx);
         self.latest_view = self.latest_view.max(view.number);
         if view.primary == self.id {
-            self.role = Role::Leading(PrimaryState::new(&view, self.log.len()));
+            self.role = Role::Primary(PrimaryState::new(&view, self.log.len()));
             self.log_joined_view(ctx, view.number);
             self.journal.force(ctx);
         } else if view.backups.contains(&self.id) {
             ctx.fact(Fact::Backup(view.number));
-            self.role = Role::Following(BackupState::default());
+            self.role = Role::Backup(BackupState::default());
         } else {
             self.role = Role::Idle;
         }
         self.view = Some(view);
-        self.redirect_waiting(ctx);
+        self.redirect_queued_requests(ctx);
     }
 
     /// Redirects queued clients if another node is the primary. Clients whose commands are already logged get no reply, because
     /// those commands may still take effect.
-    fn redirect_waiting(&mut self, ctx: Ctx<'_, '_>) {
+    fn redirect_queued_requests(&mut self, ctx: Ctx<'_, '_>) {
         let Some(primary) = self.view.as_ref().map(|view| view.primary).filter(|primary| *primary != self.id) else { return };
         self.waiting_for_commit.clear();
-        for (operation, _) in self.waiting_for_primary.drain(..) {
+        for (operation, _) in self.queued_requests.drain(..) {
             ctx.redirect(operation, primary);
         }
     }
 
-    /// Replays the requests that were queued while there was no active primary.
+    /// Handles the requests that were queued while there was no active primary.
     pub(super) fn serve_queued_requests(&mut self, ctx: Ctx<'_, '_>) {
-        for (operation, request) in std::mem::take(&mut self.waiting_for_primary) {
+        for (operation, request) in std::mem::take(&mut self.queued_requests) {
             self.request(ctx, operation, request);
         }
     }
@@ -265,11 +267,11 @@ impl Replica {
     pub(super) fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         match &self.view {
             Some(view) if view.primary != self.id => ctx.redirect(operation, view.primary),
-            _ if self.led_view().is_some() => self.handle_request(ctx, operation, request),
+            _ if self.active_primary_view().is_some() => self.handle_request(ctx, operation, request),
             // Queue the request. A retry replaces its queued predecessor.
             _ => {
-                self.waiting_for_primary.retain(|(waiting, _)| *waiting != operation);
-                self.waiting_for_primary.push_back((operation, request));
+                self.queued_requests.retain(|(waiting, _)| *waiting != operation);
+                self.queued_requests.push_back((operation, request));
             }
         }
     }
@@ -278,7 +280,7 @@ impl Replica {
     /// excludes it.
     pub(super) fn send_report(&self, ctx: Ctx<'_, '_>) {
         let Some(server) = ctx.options().view_server else { return };
-        if self.journal.durable() < self.damage_record || self.disk.is_hung(ctx.options().missed_heartbeats_max()) {
+        if self.journal.durable() < self.damage_record || self.disk_watch.is_hung(ctx.options().missed_heartbeats_max()) {
             return;
         }
         let view = self.view.as_ref().map_or(0, |view| view.number);
@@ -291,21 +293,21 @@ impl Replica {
 
     /// Enters a newer view announced by the view server or by another replica.
     pub(super) fn handle_view(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: View) {
-        let is_from_server = ctx.options().view_server == Some(from);
-        let is_later = match &self.view {
+        let is_from_view_server = ctx.options().view_server == Some(from);
+        let is_newer = match &self.view {
             Some(current) => view.number > current.number,
             // After a restart, trust only the view server: another replica's view may be outdated.
-            None => is_from_server && view.number >= self.latest_view,
+            None => is_from_view_server && view.number >= self.latest_view,
         };
-        if !is_later || view.primary == self.id && !(is_from_server && self.may_lead(&view)) {
+        if !is_newer || view.primary == self.id && !(is_from_view_server && self.may_lead(&view)) {
             return;
         }
         self.enter_view(ctx, view);
         self.send_report(ctx);
     }
 
-    /// Whether the log is still at least as complete as when the view server chose this replica, and the replica has not already
-    /// led this view.
+    /// Whether this replica may become the primary of `view`: its log must still be as complete as when the view server chose it,
+    /// and it must not have been in that view before a restart.
     fn may_lead(&self, view: &View) -> bool {
         view.number > self.latest_view && self.joined_view() >= view.previous_active && self.log.position() >= view.min_position
     }
@@ -334,21 +336,21 @@ impl Replica {
         match timer {
             Timer::Heartbeat => {
                 if ctx.options().view_server.is_some() {
-                    self.disk.check(&self.journal);
+                    self.disk_watch.check(&self.journal);
                     self.send_report(ctx);
                 }
-                if let Role::Leading(primary) = &self.role {
+                if let Role::Primary(primary) = &self.role {
                     primary.send_heartbeat(ctx, self.committed);
                 }
-                ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
+                ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
             }
             Timer::Resend => match &self.role {
-                Role::Leading(_) => self.handle_resend_timer(ctx),
+                Role::Primary(_) => self.handle_resend_timer(ctx),
                 Role::CollectingLogs(fetched_logs) => {
                     ctx.multicast(ctx.others().iter().filter(|node| !fetched_logs.contains_key(node)), Message::FetchLog);
-                    ctx.set_timer(Timer::Resend, ctx.options().resend);
+                    ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
                 }
-                Role::Following(_) | Role::Idle => {}
+                Role::Backup(_) | Role::Idle => {}
             },
         }
     }

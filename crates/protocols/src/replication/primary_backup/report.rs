@@ -1,11 +1,11 @@
-//! Runs the history checks, and reports failovers, lost writes and message costs.
+//! Builds the report of a primary-backup run: checks the client history, and reports failovers, lost writes and message costs.
 
-use super::actor::Node;
+use super::actor::PrimaryBackupNode;
 use super::log::Log;
 use super::monitor::Fact;
 use super::options::Mode;
 use super::replica::Replica;
-use super::{FAILOVERS, LOST_WRITES};
+use super::{FAILOVERS_METRIC, LOST_WRITES_METRIC};
 use crate::harness::RunView;
 use crate::registry::{Check, Report};
 use crate::replication::judge;
@@ -16,28 +16,30 @@ use serde_json::{Value, json};
 /// Maximum number of views listed in the evidence.
 const VIEWS_LISTED_MAX: usize = 100;
 
+/// A view whose primary started to serve clients.
 struct ActiveView {
-    at: Time,
+    activated_at: Time,
     view: u32,
     primary: NodeId,
+    /// The length of the primary's log when the view began.
     entry_count: u32,
 }
 
-pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
+pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) {
     let object = run.options.object;
     let to_active_view = |(time, node, fact): &(Time, NodeId, Fact)| match *fact {
-        Fact::Primary { view, entry_count } => Some(ActiveView { at: *time, view, primary: *node, entry_count }),
+        Fact::Primary { view, entry_count } => Some(ActiveView { activated_at: *time, view, primary: *node, entry_count }),
         _ => None,
     };
     let mut active_views: Vec<ActiveView> = run.facts.iter().filter_map(to_active_view).collect();
     active_views.sort_by_key(|active_view| active_view.view);
     let failovers = || active_views.windows(2).filter(|pair| pair[0].primary != pair[1].primary);
     // Asynchronous replication guarantees a total order of operations only until the first failover.
-    let first_failover = failovers().map(|pair| pair[1].at).min().filter(|_| run.options.mode == Mode::Asynchronous);
+    let first_failover = failovers().map(|pair| pair[1].activated_at).min().filter(|_| run.options.mode == Mode::Asynchronous);
     let history = judge::history(object, run, report);
-    let judged_history = first_failover.map_or_else(|| history.clone(), |end| judge::truncate_history(&history, end));
-    let holds = judge::lock_holds(run, report, first_failover.unwrap_or(Time::NEVER));
-    for check in judge::order_checks(object, &judged_history, &holds) {
+    let checked_history = first_failover.map_or_else(|| history.clone(), |end| judge::truncate_history(&history, end));
+    let lock_holds = judge::lock_holds(run, report, first_failover.unwrap_or(Time::NEVER));
+    for check in judge::order_checks(object, &checked_history, &lock_holds) {
         report.checks.push(match (check, first_failover) {
             (Check { name, verdict: Verdict::Ok }, Some(end)) => Check {
                 name,
@@ -65,49 +67,54 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         },
         _ => judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone)),
     });
-    report.metrics.push((FAILOVERS, failovers().count() as f64));
-    report.metrics.extend(lost_count.map(|count| (LOST_WRITES, count as f64)));
-    report.evidence = run.with_evidence(|| evidence(run, report, &active_views, lost_count));
+    report.metrics.push((FAILOVERS_METRIC, failovers().count() as f64));
+    report.metrics.extend(lost_count.map(|count| (LOST_WRITES_METRIC, count as f64)));
+    report.evidence = run.with_evidence(|| build_evidence(run, report, &active_views, lost_count));
 }
 
-/// The authoritative log at the end of the run: the log of the latest view's active primary or, failing that, of a replica that
-/// joined the last active view.
-fn surviving_log<'a>(run: &'a RunView<'_, Node>) -> Result<&'a Log, String> {
+/// The authoritative log at the end of the run: the log of the latest view's active primary or, if that is down, of a replica
+/// that joined the last active view.
+fn surviving_log<'a>(run: &'a RunView<'_, PrimaryBackupNode>) -> Result<&'a Log, String> {
     let replicas = || {
         run.live().filter_map(|(_, node)| match node {
-            Node::Replica(replica) => Some(&**replica),
-            Node::ViewServer(_) => None,
+            PrimaryBackupNode::Replica(replica) => Some(&**replica),
+            PrimaryBackupNode::ViewServer(_) => None,
         })
     };
     let active_view_numbers = run.live().map(|(_, node)| match node {
-        Node::ViewServer(server) => server.active().number,
-        Node::Replica(_) => 0,
+        PrimaryBackupNode::ViewServer(server) => server.active_view().number,
+        PrimaryBackupNode::Replica(_) => 0,
     });
     let latest_view = replicas().map(Replica::joined_view).chain(active_view_numbers).max().unwrap_or(0);
     let primary = replicas()
-        .filter(|replica| replica.led_view().is_some_and(|view| view >= latest_view))
-        .max_by_key(|replica| replica.led_view());
+        .filter(|replica| replica.active_primary_view().is_some_and(|view| view >= latest_view))
+        .max_by_key(|replica| replica.active_primary_view());
     let joined_replica = || replicas().find(|replica| replica.joined_view() == latest_view);
     let surviving = primary.or_else(joined_replica).map(Replica::log);
     surviving.ok_or_else(|| format!("no node that belonged to view {latest_view}, the last active one, is up at the end"))
 }
 
-fn evidence(run: &RunView<'_, Node>, report: &Report, active_views: &[ActiveView], lost_count: Option<usize>) -> Value {
+fn build_evidence(
+    run: &RunView<'_, PrimaryBackupNode>,
+    report: &Report,
+    active_views: &[ActiveView],
+    lost_count: Option<usize>,
+) -> Value {
     let options = run.options;
     let is_synchronous = options.mode == Mode::Synchronous;
     let replica_count = run.job.setup.nodes - u32::from(options.view_server.is_some());
     let backup_count = replica_count - 1;
     let ledger = &report.outcome.ledger;
-    let sent = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);
+    let sent_count = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);
     let answered = run.exchanges.iter().filter(|(_, response)| response.is_some());
     let (writes, reads): (Vec<_>, Vec<_>) = answered.partition(|(request, _)| request.may_change_state());
     let confirms_reads = is_synchronous && options.view_server.is_some();
-    let describe = |ActiveView { at, view, primary, entry_count }: &ActiveView| json!({ "view": view, "primary": primary.to_string(), "active_at": at.seconds(), "entries": entry_count });
+    let describe_view = |ActiveView { activated_at, view, primary, entry_count }: &ActiveView| json!({ "view": view, "primary": primary.to_string(), "active_at": activated_at.seconds(), "entries": entry_count });
     json!({
         "mode": options.mode.name(),
         "copies": replica_count,
         "view_server": options.view_server.map(|node| node.to_string()),
-        "views": active_views.iter().take(VIEWS_LISTED_MAX).map(describe).collect::<Vec<Value>>(),
+        "views": active_views.iter().take(VIEWS_LISTED_MAX).map(describe_view).collect::<Vec<Value>>(),
         "acknowledged_writes": writes.len(),
         "acknowledged_reads": reads.len(),
         "lost_writes": lost_count,
@@ -119,11 +126,11 @@ fn evidence(run: &RunView<'_, Node>, report: &Report, active_views: &[ActiveView
             "delays_before_answer": if is_synchronous && backup_count > 0 { 2 } else { 0 },
         },
         "measured": {
-            "append": sent("append"),
-            "confirm": sent("confirm"),
-            "acked": sent("acked"),
-            "sent_again": sent("append-again"),
-            "transferred": sent("transfer"),
+            "append": sent_count("append"),
+            "confirm": sent_count("confirm"),
+            "acked": sent_count("acked"),
+            "sent_again": sent_count("append-again"),
+            "transferred": sent_count("transfer"),
             "forced_writes": ledger.forced_writes,
         },
     })

@@ -1,7 +1,9 @@
-//! The view server, which stores no data and decides which replica is the primary. It persists each view before announcing it. It
-//! starts a new view when a member of the current view goes silent, when the primary restarts, or when an excluded replica
-//! returns. The next primary must have joined the last *active* view, because only then is it sure to have every acknowledged
-//! command.
+//! The view server, which stores no data and decides which replica is the primary. A *view* is a numbered configuration of one
+//! primary and its backups. The server persists each view before announcing it. It starts a new view when a member of the current
+//! view stops reporting, when the primary restarts, or when an excluded replica returns.
+//!
+//! A view becomes *active* once its backups have caught up with (*joined*) its primary. The next primary must have joined the
+//! last active view, because only then is it certain to have every acknowledged command.
 
 use super::actor::Ctx;
 use super::message::{Message, Record, ReplicaReport, Timer, View};
@@ -15,12 +17,13 @@ pub struct ViewServer {
     journal: Journal,
     /// The latest durable view.
     view: View,
-    /// The latest view that has been activated. Invariant: `active.number <= view.number`.
-    active: View,
-    /// (record number, view) of the next view while its record is being written.
+    /// The latest view that has been activated. Invariant: `active_view.number <= view.number`.
+    active_view: View,
+    /// `(record number, view)` of the next view, while its record is being written.
     pending_view: Option<(u64, View)>,
-    /// (record number, primary) of an activation while its record is being written. The primary is notified afterwards.
-    activating: Option<(u64, NodeId)>,
+    /// `(record number, primary)` of an activation, while its record is being written. The primary is notified afterwards.
+    pending_activation: Option<(u64, NodeId)>,
+    /// Indexed by node.
     replicas: Vec<ReplicaStatus>,
     /// Whether view records were lost. If so, any further decision could be unsafe.
     has_lost_views: bool,
@@ -33,7 +36,7 @@ struct ReplicaStatus {
     missed_heartbeats: u32,
     /// The replica's last report. `None` if it has not reported since the view server started.
     report: Option<ReplicaReport>,
-    /// The latest view that the replica may have been in.
+    /// The latest view that the replica may have entered.
     latest_view: u32,
 }
 
@@ -42,16 +45,16 @@ impl ViewServer {
         ViewServer {
             journal: Journal::recovered(0),
             view: View::none(),
-            active: View::none(),
+            active_view: View::none(),
             pending_view: None,
-            activating: None,
+            pending_activation: None,
             replicas: vec![ReplicaStatus::default(); nodes as usize - 1],
             has_lost_views: false,
         }
     }
 
-    pub fn active(&self) -> &View {
-        &self.active
+    pub fn active_view(&self) -> &View {
+        &self.active_view
     }
 
     pub fn view(&self) -> &View {
@@ -63,7 +66,7 @@ impl ViewServer {
         for record in records {
             match record {
                 Record::View(view) => self.view = view.clone(),
-                Record::Active(number) if *number == self.view.number => self.active = self.view.clone(),
+                Record::Active(number) if *number == self.view.number => self.active_view = self.view.clone(),
                 Record::Active(_) => {}
                 Record::ViewsLost => self.has_lost_views = true,
                 _ => unreachable!("a record of a replica in the log of the view server"),
@@ -75,14 +78,14 @@ impl ViewServer {
         if let Some(damage) = ctx.damage() {
             ctx.fact(Fact::Damaged);
             if damage.readable_after > 0 {
-                self.stop_deciding(ctx);
+                self.halt_view_changes(ctx);
             }
         }
-        ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
+        ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
     }
 
-    /// Permanently stops starting and activating views.
-    fn stop_deciding(&mut self, ctx: Ctx<'_, '_>) {
+    /// Permanently stops starting and activating views, because view records were lost.
+    fn halt_view_changes(&mut self, ctx: Ctx<'_, '_>) {
         if !self.has_lost_views {
             self.has_lost_views = true;
             ctx.fact(Fact::ViewsLost);
@@ -97,9 +100,9 @@ impl ViewServer {
             ctx.fact(Fact::ViewChanged(view.number));
             ctx.broadcast(Message::View(view.clone()));
             self.view = view;
-            self.activating = None;
+            self.pending_activation = None;
         }
-        if let Some((_, primary)) = self.activating.take_if(|(record, _)| *record <= upto) {
+        if let Some((_, primary)) = self.pending_activation.take_if(|(record, _)| *record <= upto) {
             ctx.send(primary, Message::Activated(self.view.number));
         }
         self.journal.force(ctx);
@@ -108,7 +111,7 @@ impl ViewServer {
     pub(super) fn timer(&mut self, ctx: Ctx<'_, '_>) {
         self.replicas.iter_mut().for_each(|replica| replica.missed_heartbeats = replica.missed_heartbeats.saturating_add(1));
         self.start_view_if_needed(ctx);
-        ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
+        ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
     }
 
     pub(super) fn message(&mut self, ctx: Ctx<'_, '_>, from: NodeId, message: Message) {
@@ -123,7 +126,7 @@ impl ViewServer {
     fn handle_ping(&mut self, ctx: Ctx<'_, '_>, from: NodeId, report: ReplicaReport) {
         let latest_known_view = self.pending_view.as_ref().map_or(self.view.number, |(_, next)| next.number);
         if report.view.max(report.joined_view) > latest_known_view {
-            return self.stop_deciding(ctx);
+            return self.halt_view_changes(ctx);
         }
         let replica = &mut self.replicas[from.index()];
         (replica.missed_heartbeats, replica.report) = (0, Some(report));
@@ -146,12 +149,12 @@ impl ViewServer {
         if let Some(report) = &mut replica.report {
             report.joined_view = report.joined_view.max(view); // a primary activates only a view that it has joined
         }
-        if self.active.number < view {
-            self.active = self.view.clone();
+        if self.active_view.number < view {
+            self.active_view = self.view.clone();
             let record = self.journal.append(ctx, Record::Active(view));
-            self.activating = Some((record, from));
+            self.pending_activation = Some((record, from));
             self.journal.force(ctx);
-        } else if self.activating.is_none() {
+        } else if self.pending_activation.is_none() {
             ctx.send(from, Message::Activated(view));
         }
     }
@@ -167,7 +170,9 @@ impl ViewServer {
             return;
         }
         let live_replicas: Vec<NodeId> = self.all_replicas().filter(|node| self.is_up(*node, missed_heartbeats_limit)).collect();
-        let Some((primary, previous_active)) = self.next_primary(&live_replicas, missed_heartbeats_limit) else { return };
+        let Some((primary, previous_active)) = self.primary_for_next_view(&live_replicas, missed_heartbeats_limit) else {
+            return;
+        };
         let backups = live_replicas.into_iter().filter(|node| *node != primary).collect();
         let min_position = self.replicas[primary.index()].report.map_or(self.view.min_position, |report| report.position);
         let next = View { number: self.view.number + 1, primary, backups, previous_active, min_position };
@@ -187,27 +192,27 @@ impl ViewServer {
         replica.report.is_some() && replica.missed_heartbeats < missed_heartbeats_limit
     }
 
-    /// If a new view is needed, returns (its primary, the active view that the primary must have joined). A new view is needed
-    /// when the primary has failed, a backup is down, or a replica outside the active view is up.
-    fn next_primary(&self, live_replicas: &[NodeId], missed_heartbeats_limit: u32) -> Option<(NodeId, u32)> {
+    /// If a new view is needed, returns `(its primary, number of the active view that this primary must have joined)`. A new view
+    /// is needed when the primary has failed, when a backup is down, or when a replica outside the active view is up.
+    fn primary_for_next_view(&self, live_replicas: &[NodeId], missed_heartbeats_limit: u32) -> Option<(NodeId, u32)> {
         let view = &self.view;
         let is_down = |node: &NodeId| self.replicas[node.index()].missed_heartbeats >= missed_heartbeats_limit;
         if view.number == 0 {
             // Delay the first view until every replica has either reported or timed out.
             let are_all_known = self.all_replicas().all(|node| live_replicas.contains(&node) || is_down(&node));
-            return if are_all_known { self.successor(live_replicas) } else { None };
+            return if are_all_known { self.choose_successor(live_replicas) } else { None };
         }
         if is_down(&view.primary) || self.has_restarted(view.primary) {
-            return self.successor(live_replicas);
+            return self.choose_successor(live_replicas);
         }
-        let is_active = view.number == self.active.number;
+        let is_active = view.number == self.active_view.number;
         let can_add_backup = is_active && live_replicas.iter().any(|node| *node != view.primary && !view.backups.contains(node));
         let needs_new_view = can_add_backup || view.backups.iter().any(is_down);
         needs_new_view.then_some((view.primary, if is_active { view.number } else { view.previous_active }))
     }
 
-    /// Whether the primary has restarted, or has lost the log for which it was chosen. It must then not continue in the same
-    /// view, or the view could contain two different orders.
+    /// Whether the primary has restarted, or has lost the log for which it was chosen. Such a primary must not continue in the
+    /// same view, because it could assign different commands to the same log indices.
     fn has_restarted(&self, primary: NodeId) -> bool {
         let replica = &self.replicas[primary.index()];
         replica.report.is_some_and(|report| {
@@ -216,25 +221,26 @@ impl ViewServer {
         })
     }
 
-    /// Picks a replacement for a failed primary. Returns (the replica, the active view that it must have joined). The first
-    /// choice is a replica that has everything acknowledged. If there is none but all members of the active view are up, picks
-    /// the most up-to-date torn log: most likely all replicas crashed together and lost only unacknowledged writes.
-    fn successor(&self, live_replicas: &[NodeId]) -> Option<(NodeId, u32)> {
-        let active = self.active.number;
-        if active == 0 {
+    /// Picks a replacement for a failed primary, and returns `(the replica, number of the active view that it must have joined)`.
+    /// Prefers a replica that has all acknowledged entries. If there is none, but all members of the active view are up, picks
+    /// the member with the most up-to-date torn log: most likely all replicas crashed together and lost only unacknowledged
+    /// writes.
+    fn choose_successor(&self, live_replicas: &[NodeId]) -> Option<(NodeId, u32)> {
+        let active_number = self.active_view.number;
+        if active_number == 0 {
             return live_replicas.first().map(|node| (*node, 0));
         }
-        let members = || self.active.backups.iter().copied().chain([self.active.primary]);
-        let report = |node: NodeId| self.replicas[node.index()].report.filter(|_| live_replicas.contains(&node));
+        let members = || self.active_view.backups.iter().copied().chain([self.active_view.primary]);
+        let report_of = |node: NodeId| self.replicas[node.index()].report.filter(|_| live_replicas.contains(&node));
         // Joining a later view that never became active also counts, because that view's primary had joined the active view.
-        let is_complete = |node: &NodeId| report(*node).is_some_and(|report| report.joined_view >= active);
-        if let Some(complete) = members().chain(self.all_replicas()).find(is_complete) {
-            return Some((complete, active));
+        let has_complete_log = |node: &NodeId| report_of(*node).is_some_and(|report| report.joined_view >= active_number);
+        if let Some(candidate) = members().chain(self.all_replicas()).find(has_complete_log) {
+            return Some((candidate, active_number));
         }
-        if !members().all(|node| report(node).is_some()) {
+        if !members().all(|node| report_of(node).is_some()) {
             return None;
         }
-        let torn = members().filter(|node| report(*node).is_some_and(|report| report.is_torn));
-        torn.max_by_key(|node| report(*node).map(|report| report.position)).map(|node| (node, 0))
+        let members_with_torn_log = members().filter(|node| report_of(*node).is_some_and(|report| report.is_torn));
+        members_with_torn_log.max_by_key(|node| report_of(*node).map(|report| report.position)).map(|node| (node, 0))
     }
 }

@@ -1,4 +1,5 @@
-//! The actor: logs each command, forces it to disk, applies it, and then replies. Other nodes only redirect clients to node 0.
+//! The register node. Node 0 logs each command, forces the log to disk, applies the command, and then replies. All other nodes
+//! only redirect clients to node 0.
 
 use crate::replication::journal::Journal;
 use crate::replication::judge::NOTHING_LOST;
@@ -9,7 +10,7 @@ use quorate_engine::{Actor, Context, Monitor, NoMessage, NoTimer, NodeId, OpId, 
 use std::collections::VecDeque;
 
 /// The node that stores the registers.
-pub const HOME: NodeId = NodeId(0);
+pub const STORAGE_NODE: NodeId = NodeId(0);
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
@@ -31,16 +32,16 @@ pub enum Mistake {
     RecoverWithoutReplay,
 }
 
-type Ctx<'a> = Context<'a, Register>;
+type Ctx<'a> = Context<'a, RegisterNode>;
 
-/// Nodes other than [`HOME`] use only `is_home`.
+/// A node of the protocol. Only [`STORAGE_NODE`] uses the fields other than `is_storage_node`.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Register {
-    is_home: bool,
+pub struct RegisterNode {
+    is_storage_node: bool,
     journal: Journal,
-    machine: Machine,
-    /// The applied operations, in order.
-    log: Vec<OpId>,
+    state_machine: Machine,
+    /// The ids of the applied operations, in order.
+    applied_operations: Vec<OpId>,
     /// (record number, command) for each logged command that is not durable yet, in log order.
     unsynced_commands: VecDeque<(u64, Command)>,
     /// Set if a durable record was unreadable. The node then refuses all requests.
@@ -70,15 +71,15 @@ pub enum Fact {
 /// Property: a restarted node has every command that it acknowledged.
 pub const REMEMBERS: &str = "remembers";
 
-/// The monitor for [`REMEMBERS`]. Holds the highest number of commands acknowledged so far.
+/// Checks [`REMEMBERS`]. The field is the highest number of commands acknowledged so far.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct Acknowledged(u32);
+pub struct DurabilityMonitor(u32);
 
-impl Monitor<Register> for Acknowledged {
+impl Monitor<RegisterNode> for DurabilityMonitor {
     const PROPERTIES: &'static [&'static str] = &[REMEMBERS];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
-        let Acknowledged(acknowledged) = self;
+        let DurabilityMonitor(acknowledged) = self;
         match *fact {
             Fact::Acknowledged { writes } => *acknowledged = writes.max(*acknowledged),
             Fact::Serving { writes } if writes < *acknowledged => {
@@ -91,38 +92,38 @@ impl Monitor<Register> for Acknowledged {
     }
 }
 
-impl Register {
-    /// The applied operations, in order. `None` if the log was damaged.
-    pub fn log(&self) -> Option<&[OpId]> {
-        (!self.is_damaged).then_some(&self.log)
+impl RegisterNode {
+    /// The ids of the applied operations, in order. `None` if the log was damaged.
+    pub fn applied_operations(&self) -> Option<&[OpId]> {
+        (!self.is_damaged).then_some(&self.applied_operations)
     }
 
     fn apply(&mut self, ctx: &mut Ctx<'_>, command: &Command) -> Response {
-        self.log.push(command.operation);
-        self.machine.apply(ctx, command, HOME)
+        self.applied_operations.push(command.operation);
+        self.state_machine.apply(ctx, command, STORAGE_NODE)
     }
 
     /// Applies the commands whose records are durable, and replies to their clients.
     fn apply_durable_commands(&mut self, ctx: &mut Ctx<'_>) {
-        let safe_upto = match ctx.options().mistake {
+        let answerable_upto = match ctx.options().mistake {
             Some(Mistake::AnswerBeforeSync) => self.journal.appended(),
             _ => self.journal.durable(),
         };
-        let commands_before = self.log.len();
-        while self.unsynced_commands.front().is_some_and(|(record, _)| *record <= safe_upto)
+        let applied_before = self.applied_operations.len();
+        while self.unsynced_commands.front().is_some_and(|(record, _)| *record <= answerable_upto)
             && let Some((_, command)) = self.unsynced_commands.pop_front()
         {
             let response = self.apply(ctx, &command);
             ctx.reply(command.operation, response);
         }
-        if self.log.len() > commands_before {
-            ctx.fact(Fact::Acknowledged { writes: self.log.len() as u32 });
-            ctx.publish(self.machine.digest());
+        if self.applied_operations.len() > applied_before {
+            ctx.fact(Fact::Acknowledged { writes: self.applied_operations.len() as u32 });
+            ctx.publish(self.state_machine.digest());
         }
     }
 }
 
-impl Actor for Register {
+impl Actor for RegisterNode {
     type Options = Options;
     type Message = NoMessage;
     type Timer = NoTimer;
@@ -130,30 +131,34 @@ impl Actor for Register {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = Acknowledged;
+    type Monitor = DurabilityMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary { role: "", is_highlighted: false, values: [("applied", self.log.len() as u64), ("", 0), ("", 0)] }
+        StateSummary {
+            role: "",
+            is_highlighted: false,
+            values: [("applied", self.applied_operations.len() as u64), ("", 0), ("", 0)],
+        }
     }
 
-    fn new(node: NodeId, _: u32, _: &Options) -> Register {
-        Register {
-            is_home: node == HOME,
+    fn new(node: NodeId, _: u32, _: &Options) -> RegisterNode {
+        RegisterNode {
+            is_storage_node: node == STORAGE_NODE,
             journal: Journal::recovered(0),
-            machine: Machine::default(),
-            log: Vec::new(),
+            state_machine: Machine::default(),
+            applied_operations: Vec::new(),
             unsynced_commands: VecDeque::new(),
             is_damaged: false,
         }
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
-        if !self.is_home {
+        if !self.is_storage_node {
             return;
         }
         self.journal = Journal::recovered(records.len());
-        // An unreadable tail is treated as a torn write, which loses nothing durable. Readable records after the damage prove
-        // corruption.
+        // An unreadable last record is assumed to be a torn write, which was never acknowledged. If readable records follow the
+        // unreadable one, a durable record is corrupt.
         let has_new_damage = ctx.damage().is_some_and(|damage| damage.readable_after > 0);
         self.is_damaged = has_new_damage || records.contains(&Record::Damaged);
         if has_new_damage {
@@ -170,8 +175,8 @@ impl Actor for Register {
                 }
             }
         }
-        ctx.publish(self.machine.digest());
-        ctx.fact(Fact::Serving { writes: self.log.len() as u32 });
+        ctx.publish(self.state_machine.digest());
+        ctx.fact(Fact::Serving { writes: self.applied_operations.len() as u32 });
     }
 
     fn message(&mut self, _: &mut Ctx<'_>, _: NodeId, message: NoMessage) {
@@ -189,14 +194,14 @@ impl Actor for Register {
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        if !self.is_home {
-            ctx.redirect(operation, HOME);
+        if !self.is_storage_node {
+            ctx.redirect(operation, STORAGE_NODE);
         } else if self.is_damaged {
             ctx.refuse(operation);
-        } else if let Some(answer) = self.machine.answer(operation) {
+        } else if let Some(answer) = self.state_machine.answer(operation) {
             ctx.reply(operation, answer.clone());
         } else if !request.may_change_state() {
-            ctx.reply(operation, self.machine.read(&request));
+            ctx.reply(operation, self.state_machine.read(&request));
         } else if self.unsynced_commands.iter().all(|(_, command)| command.operation != operation) {
             let command = Command { operation, request };
             let record = self.journal.append(ctx, Record::Command(command.clone()));
@@ -207,11 +212,11 @@ impl Actor for Register {
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        (self.is_home && !self.is_damaged).then(|| self.machine.compute_digest())
+        (self.is_storage_node && !self.is_damaged).then(|| self.state_machine.compute_digest())
     }
 
     fn keeps_state(_: &Options, node: NodeId, _: u32) -> bool {
-        node == HOME
+        node == STORAGE_NODE
     }
 
     fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {

@@ -1,7 +1,7 @@
-//! Durable registers on a single node, showing what one copy with a disk can guarantee. Every change is written to a write-ahead
-//! log and forced to disk before the client gets a reply (Gray 1978). Reads return only durable values, which a crash cannot
-//! undo. The log is replayed after a restart. Requests are idempotent: a retry with the same operation id gets the original
-//! reply.
+//! Durable registers on a single node: a baseline for what one copy with a disk can guarantee. The node writes every change to a
+//! write-ahead log and forces the log to disk before replying to the client (Gray 1978). Reads return only durable values, which
+//! a crash cannot undo. After a restart, the node replays the log. Requests are idempotent: a retry with the same operation id
+//! gets the original reply.
 //!
 //! A single copy cannot detect all damage. An unreadable last record may be a torn write that was never acknowledged, or a
 //! corrupted durable record; the node assumes a torn write and discards the record. If readable records follow the unreadable
@@ -13,8 +13,8 @@
 //! |---|---|
 //! | log record, force (Gray 1978) | [`actor::Record`], [`super::journal::Journal::force`] |
 //! | group commit (DeWitt et al. 1984) | the option `group-commit` |
-//! | exactly once by the operation's number (Birrell and Nelson 1984, "call identifier") | `answer` of [`super::machine::Machine`] |
-//! | crash versus corruption (Alagappan et al. 2018) | `recover` of [`actor::Register`] |
+//! | deduplication by operation id (Birrell and Nelson 1984, "call identifier") | `answer` of [`super::machine::Machine`] |
+//! | crash versus corruption (Alagappan et al. 2018) | `recover` of [`actor::RegisterNode`] |
 //!
 //! Node 0 holds the registers; all other nodes redirect clients to it.
 
@@ -24,23 +24,23 @@ mod report;
 use super::judge::{LINEARIZABLE, NOTHING_LOST, WRITTEN};
 use crate::harness::RunView;
 use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
-use actor::{REMEMBERS, Register};
+use actor::{REMEMBERS, RegisterNode};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Register>();
+pub const PROTOCOL: Protocol = Protocol::of::<RegisterNode>();
 
-const WRITES_PER_FORCE: &str = "replication.per_force";
+const RECORDS_PER_FSYNC_METRIC: &str = "replication.per_force";
 
-impl Declaration for Register {
-    type Actor = Register;
+impl Declaration for RegisterNode {
+    type Actor = RegisterNode;
     type Object = KeyValue;
 
     const NAME: &'static str = "register";
     const FAMILY: &'static str = "replication";
     const SUMMARY: &'static str = "durable registers on one node: a write-ahead log that is forced to disk before each answer";
     const SOURCE: &'static str = "Gray 1978, §5.8 (write-ahead log); DeWitt et al. 1984 (group commit)";
-    /// Empty because `report` builds the history and runs the checks itself; `written` and `nothing-lost` need the history too.
+    /// Empty because `report` runs the linearizability check itself, on a history that it also needs for other checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
@@ -50,10 +50,10 @@ impl Declaration for Register {
         NOTHING_LOST,
     ];
     const METRICS: &'static [MetricInfo] =
-        &[MetricInfo::count(WRITES_PER_FORCE, "Records per forced write: the effect of group commit")];
+        &[MetricInfo::count(RECORDS_PER_FSYNC_METRIC, "Records per forced write: the effect of group commit")];
     const SCENARIOS: &'static [&'static str] = &["replication/register.toml", "world/disk.toml"];
 
-    fn report(run: &RunView<'_, Register>, report: &mut Report) {
+    fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
         report::report(run, report);
     }
 }

@@ -1,27 +1,29 @@
-//! Runs the history checks, and reports the effect of group commit.
+//! Builds the report of a single-node register run: checks the client history, and measures the effect of group commit.
 
-use super::WRITES_PER_FORCE;
-use super::actor::{REMEMBERS, Register};
+use super::RECORDS_PER_FSYNC_METRIC;
+use super::actor::{REMEMBERS, RegisterNode};
 use crate::harness::{RunView, is_refuted};
 use crate::registry::Report;
 use crate::replication::judge;
 use crate::replication::machine::Object;
 use serde_json::json;
 
-pub(super) fn report(run: &RunView<'_, Register>, report: &mut Report) {
-    let home = run.replicas[0].as_ref();
+pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
+    let storage_node = run.replicas[0].as_ref();
     let history = judge::history(Object::Kv, run, report);
     let writes = judge::possible_writes(run, report);
-    let log = home.ok_or("n0 is down at the end, so its log cannot be read").and_then(|home| {
-        home.log().ok_or("n0 found its log damaged, reported it, and refuses to serve: a single copy cannot restore it")
+    let applied_operations = storage_node.ok_or("n0 is down at the end, so its log cannot be read").and_then(|storage_node| {
+        storage_node
+            .applied_operations()
+            .ok_or("n0 found its log damaged, reported it, and refuses to serve: a single copy cannot restore it")
     });
     report.checks.push(judge::check_linearizable(&history));
     report.checks.push(judge::check_written(Object::Kv, &history));
-    report.checks.push(judge::check_nothing_lost(&writes, log.map_err(str::to_string)));
+    report.checks.push(judge::check_nothing_lost(&writes, applied_operations.map_err(str::to_string)));
     let ledger = &report.outcome.ledger;
-    let logged_count = log.map_or(0, <[_]>::len);
-    if ledger.forced_writes > 0 && log.is_ok() {
-        report.metrics.push((WRITES_PER_FORCE, logged_count as f64 / ledger.forced_writes as f64));
+    let logged_count = applied_operations.map_or(0, <[_]>::len);
+    if ledger.forced_writes > 0 && applied_operations.is_ok() {
+        report.metrics.push((RECORDS_PER_FSYNC_METRIC, logged_count as f64 / ledger.forced_writes as f64));
     }
     report.evidence = run.with_evidence(|| {
         json!({

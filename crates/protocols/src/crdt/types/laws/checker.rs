@@ -1,10 +1,11 @@
-//! Checks the CRDT laws against a single history.
+//! Checks the CRDT laws against one generated history of operations.
 
 use super::history::{AppliedOperation, History, set_bits};
-use super::orders::{linear_extensions, random_extension};
+use super::orders::{random_topological_order, topological_orders};
 use super::{
-    APPLY_IDEMPOTENT, Choose, DELTA, DIGEST, Law, MERGE_ASSOCIATIVE, MERGE_COMMUTATIVE, MERGE_IDEMPOTENT, MERGE_IS_UNION,
-    MERGE_MONOTONE, MINIMAL_DELTA, OPERATIONS_COMMUTE, OPERATIONS_NEED_NO_ORDER, PIECES,
+    APPLY_IDEMPOTENT, ChoiceSource, DELTA_EQUALS_APPLY, DIGEST_IDENTIFIES_STATE, Law, MERGE_ASSOCIATIVE, MERGE_COMMUTATIVE,
+    MERGE_IDEMPOTENT, MERGE_IS_UNION, MERGE_MONOTONE, MINIMAL_DELTA_SUFFICES, OPERATIONS_COMMUTE, OPERATIONS_IN_ANY_ORDER,
+    PIECEWISE_MERGE,
 };
 use crate::crdt::types::{Crdt, Request};
 use std::collections::BTreeSet;
@@ -12,7 +13,7 @@ use std::fmt::Debug;
 
 /// The maximum number of operation orders tested per short history.
 const ORDERS_MAX: usize = 24;
-/// How many random samples to draw per history: operation orders (for long histories), and pairs and triples of states.
+/// How many random samples to draw per history, both of operation orders (for long histories) and of states to merge.
 const SAMPLE_COUNT: usize = 6;
 
 /// Checks one history and accumulates the results in `laws`.
@@ -24,131 +25,144 @@ pub(super) struct LawChecker<'a, T: Crdt> {
 
 impl<T: Crdt> LawChecker<'_, T> {
     /// Checks the per-operation laws on every operation, and the merge laws on randomly sampled states.
-    pub(super) fn test_all_laws(&mut self, choose: &mut Choose<'_>) {
-        let tried_before: Vec<u64> = self.laws.iter().map(|law| law.tried).collect();
-        let History { rule, operations, states } = self.history;
+    pub(super) fn test_all_laws(&mut self, choose: &mut ChoiceSource<'_>) {
+        let trials_before: Vec<u64> = self.laws.iter().map(|law| law.tried).collect();
+        let History { config, operations, states } = self.history;
         let causal_pasts: Vec<u64> = operations.iter().map(|applied| applied.causal_past).collect();
         self.check_orders(OPERATIONS_COMMUTE, &causal_pasts, choose);
-        self.check_orders(OPERATIONS_NEED_NO_ORDER, &vec![0; operations.len()], choose);
+        // With empty causal pasts, every permutation is allowed.
+        self.check_orders(OPERATIONS_IN_ANY_ORDER, &vec![0; operations.len()], choose);
         (0..operations.len()).for_each(|index| self.check_operation(index));
         // Deltas are elements of the lattice too, although no sequence of operations produces them.
-        let deltas = operations.iter().map(|applied| applied.source_state.delta(rule, applied.dot, &applied.operation));
+        let deltas = operations.iter().map(|applied| applied.source_state.delta(config, applied.dot, &applied.operation));
         let states_and_deltas: Vec<T> = states.iter().map(|(state, _)| state.clone()).chain(deltas).collect();
         for _ in 0..SAMPLE_COUNT {
-            let mut draw = || &states_and_deltas[choose(states_and_deltas.len() as u64) as usize];
-            let (x, y, z) = (draw(), draw(), draw());
+            let mut draw_state = || &states_and_deltas[choose(states_and_deltas.len() as u64) as usize];
+            let (x, y, z) = (draw_state(), draw_state(), draw_state());
             self.check_lattice_laws(x, y, z);
-            let mut draw = || &states[choose(states.len() as u64) as usize];
-            let (x, y) = (draw(), draw());
+            let mut draw_state = || &states[choose(states.len() as u64) as usize];
+            let (x, y) = (draw_state(), draw_state());
             self.check_replica_merge(x, y);
         }
-        for (law, tried_before) in self.laws.iter_mut().zip(tried_before) {
-            law.histories += u64::from(law.tried > tried_before);
+        for (law, trials_before) in self.laws.iter_mut().zip(trials_before) {
+            law.histories += u64::from(law.tried > trials_before);
         }
     }
 
-    /// Checks that all causally consistent orders of the operations lead to the same state. Long histories are only sampled.
-    fn check_orders(&mut self, law: usize, causal_pasts: &[u64], choose: &mut Choose<'_>) {
+    /// Checks that every order that respects `causal_pasts` leads to the same state. For long histories, only a random sample of
+    /// the orders is checked. `causal_pasts[k]` is the bitmask of the operations that must precede operation `k`.
+    fn check_orders(&mut self, law_index: usize, causal_pasts: &[u64], choose: &mut ChoiceSource<'_>) {
         let history = self.history;
         let expected = history.state_after(0..causal_pasts.len());
         let orders = match causal_pasts.len() {
-            0..=4 => linear_extensions(causal_pasts, ORDERS_MAX),
-            _ => (0..SAMPLE_COUNT).map(|_| random_extension(causal_pasts, choose)).collect(),
+            0..=4 => topological_orders(causal_pasts, ORDERS_MAX),
+            _ => (0..SAMPLE_COUNT).map(|_| random_topological_order(causal_pasts, choose)).collect(),
         };
         for order in orders {
             let state = history.state_after(order.iter().copied());
-            self.expect_same_state(law, &state, &expected, || format!("the order {}", history.format_dots(order.into_iter())));
+            self.expect_same_state(law_index, &state, &expected, || {
+                format!("the order {}", history.format_dots(order.into_iter()))
+            });
         }
     }
 
-    /// Checks the laws for one operation in every state that has the operation's causal past but not the operation itself.
+    /// Checks the laws for the operation `index`, in every recorded state to which the operation could be delivered: the state
+    /// includes the operation's causal past, but not the operation itself.
     fn check_operation(&mut self, index: usize) {
         let history = self.history;
-        let rule = history.rule;
+        let config = history.config;
         let AppliedOperation { dot, operation, causal_past, source_state, .. } = &history.operations[index];
-        let delta = source_state.delta(rule, *dot, operation);
-        let can_receive = |applied: u64| causal_past & !applied == 0 && applied >> index & 1 == 0;
-        for (state, _) in history.states.iter().filter(|(_, applied)| can_receive(*applied)) {
+        let delta = source_state.delta(config, *dot, operation);
+        let can_receive = |applied_mask: u64| causal_past & !applied_mask == 0 && applied_mask >> index & 1 == 0;
+        for (state, _) in history.states.iter().filter(|(_, applied_mask)| can_receive(*applied_mask)) {
             let mut applied_once = state.clone();
             history.apply(&mut applied_once, index);
             let mut applied_twice = applied_once.clone();
             history.apply(&mut applied_twice, index);
-            let in_state = || format!("at {}", state.value(rule));
-            self.expect_same_state(APPLY_IDEMPOTENT, &applied_twice, &applied_once, || format!("{dot} twice {}", in_state()));
-            self.expect_same_state(DELTA, &state.merged(rule, &delta), &applied_once, || {
-                format!("the delta of {dot} {}", in_state())
+            let describe_state = || format!("at {}", state.value(config));
+            self.expect_same_state(APPLY_IDEMPOTENT, &applied_twice, &applied_once, || {
+                format!("{dot} twice {}", describe_state())
+            });
+            self.expect_same_state(DELTA_EQUALS_APPLY, &state.merged(config, &delta), &applied_once, || {
+                format!("the delta of {dot} {}", describe_state())
             });
             // A delta computed from this state must have the same effect as the delta computed at the source replica.
-            let local_delta = state.delta(rule, *dot, operation);
-            let merged = state.merged(rule, &local_delta);
-            self.expect_same_state(DELTA, &merged, &applied_once, || {
-                format!("the delta of {dot}, made from the state {}", in_state())
+            let local_delta = state.delta(config, *dot, operation);
+            let merged = state.merged(config, &local_delta);
+            self.expect_same_state(DELTA_EQUALS_APPLY, &merged, &applied_once, || {
+                format!("the delta of {dot}, made from the state {}", describe_state())
             });
-            let merged = state.merged(rule, &applied_once);
+            let merged = state.merged(config, &applied_once);
             self.expect_same_state(MERGE_MONOTONE, &merged, &applied_once, || {
-                format!("{} merged with its result after {dot}", state.value(rule))
+                format!("{} merged with its result after {dot}", state.value(config))
             });
-            let merged = applied_once.merged(rule, state);
+            let merged = applied_once.merged(config, state);
             self.expect_same_state(MERGE_MONOTONE, &merged, &applied_once, || {
-                format!("{} merged into its result after {dot}", state.value(rule))
+                format!("{} merged into its result after {dot}", state.value(config))
             });
         }
     }
 
     /// Checks the semilattice laws and the digest on three arbitrary states or deltas.
     fn check_lattice_laws(&mut self, x: &T, y: &T, z: &T) {
-        let rule = self.history.rule;
-        let value_of = |state: &T| state.value(rule);
-        let (xy, yx) = (x.merged(rule, y), y.merged(rule, x));
+        let config = self.history.config;
+        let value_of = |state: &T| state.value(config);
+        let (xy, yx) = (x.merged(config, y), y.merged(config, x));
         let describe_merge = || format!("{} merged with {}", value_of(x), value_of(y));
         self.expect_same_state(MERGE_COMMUTATIVE, &xy, &yx, describe_merge);
-        self.expect_same_state(MERGE_IDEMPOTENT, &x.merged(rule, x), x, || format!("{} merged with itself", value_of(x)));
-        self.expect_same_state(MERGE_MONOTONE, &x.merged(rule, &xy), &xy, || {
+        self.expect_same_state(MERGE_IDEMPOTENT, &x.merged(config, x), x, || format!("{} merged with itself", value_of(x)));
+        self.expect_same_state(MERGE_MONOTONE, &x.merged(config, &xy), &xy, || {
             format!("{} merged with the result of ({})", value_of(x), describe_merge())
         });
-        let (left, right) = (xy.merged(rule, z), x.merged(rule, &y.merged(rule, z)));
-        self.expect_same_state(MERGE_ASSOCIATIVE, &left, &right, || {
+        let (left_associated, right_associated) = (xy.merged(config, z), x.merged(config, &y.merged(config, z)));
+        self.expect_same_state(MERGE_ASSOCIATIVE, &left_associated, &right_associated, || {
             format!("({}) merged with {}", describe_merge(), value_of(z))
         });
-        self.expect_equal(DIGEST, &xy.digest(), &xy.recompute_digest(), || format!("the digest of {}", value_of(&xy)));
-        self.expect_equal(DIGEST, &(x.digest() == y.digest()), &(x == y), || {
+        self.expect_equal(DIGEST_IDENTIFIES_STATE, &xy.digest(), &xy.recompute_digest(), || {
+            format!("the digest of {}", value_of(&xy))
+        });
+        self.expect_equal(DIGEST_IDENTIFIES_STATE, &(x.digest() == y.digest()), &(x == y), || {
             format!("the equality of the digests of {} and {}", value_of(x), value_of(y))
         });
     }
 
-    /// Checks two replica states, each given with the bitmask of its operations. Merging the full state, the minimal delta or
-    /// only the differing pieces must each give the same result as applying the operations of both replicas.
+    /// Checks the merge of two replica states, each paired with the bitmask of its operations. Merging the full state, the
+    /// minimal delta, or only the differing Merkle tree pieces must each equal applying the operations of both replicas.
     fn check_replica_merge(&mut self, (x, x_operations): &(T, u64), (y, y_operations): &(T, u64)) {
-        let rule = self.history.rule;
-        let merged = y.merged(rule, x);
-        let describe_merge = || format!("{} merged with {}", y.value(rule), x.value(rule));
+        let config = self.history.config;
+        let merged = y.merged(config, x);
+        let describe_merge = || format!("{} merged with {}", y.value(config), x.value(config));
         self.expect_same_state(
             MERGE_IS_UNION,
             &merged,
             &self.history.state_after(set_bits(x_operations | y_operations)),
             describe_merge,
         );
-        let delta = x.minimal_delta(rule, y);
-        let with_delta = delta.as_ref().map_or_else(|| y.clone(), |delta| y.merged(rule, delta));
-        self.expect_same_state(MINIMAL_DELTA, &with_delta, &merged, || format!("{} by a minimal delta", describe_merge()));
-        self.expect_equal(MINIMAL_DELTA, &delta.is_none(), &(merged == *y), || {
+        let delta = x.minimal_delta(config, y);
+        let with_delta = delta.as_ref().map_or_else(|| y.clone(), |delta| y.merged(config, delta));
+        self.expect_same_state(MINIMAL_DELTA_SUFFICES, &with_delta, &merged, || {
+            format!("{} by a minimal delta", describe_merge())
+        });
+        self.expect_equal(MINIMAL_DELTA_SUFFICES, &delta.is_none(), &(merged == *y), || {
             format!("the absence of a minimal delta for {}", describe_merge())
         });
         let differing = differing_pieces(x, y);
-        let wanted = |piece_id: u64| differing.contains(&piece_id);
+        let is_wanted = |piece_id: u64| differing.contains(&piece_id);
         let mut with_pieces = y.clone();
-        with_pieces.merge_pieces(rule, &x.extract_pieces(&wanted), &wanted);
-        self.expect_same_state(PIECES, &with_pieces, &merged, || format!("{} by the pieces {differing:x?}", describe_merge()));
-        self.expect_equal(PIECES, &differing.is_empty(), &(x == y), || {
+        with_pieces.merge_pieces(config, &x.extract_pieces(&is_wanted), &is_wanted);
+        self.expect_same_state(PIECEWISE_MERGE, &with_pieces, &merged, || {
+            format!("{} by the pieces {differing:x?}", describe_merge())
+        });
+        self.expect_equal(PIECEWISE_MERGE, &differing.is_empty(), &(x == y), || {
             format!("the equality of all pieces in {}", describe_merge())
         });
     }
 
     /// Records whether two states are equal, as `law` requires. A counterexample prints the client-visible values, or the
     /// internal states if only those differ.
-    fn expect_same_state(&mut self, law: usize, actual: &T, expected: &T, description: impl FnOnce() -> String) {
-        let rule = self.history.rule;
-        self.record(law, actual == expected, || match (actual.value(rule), expected.value(rule)) {
+    fn expect_same_state(&mut self, law_index: usize, actual: &T, expected: &T, description: impl FnOnce() -> String) {
+        let config = self.history.config;
+        self.record_trial(law_index, actual == expected, || match (actual.value(config), expected.value(config)) {
             (actual_value, expected_value) if actual_value == expected_value => {
                 format!("{} gives {actual:?}, not {expected:?}", description())
             }
@@ -157,29 +171,35 @@ impl<T: Crdt> LawChecker<'_, T> {
     }
 
     /// Records whether two values are equal, as a law requires.
-    fn expect_equal<V: PartialEq + Debug>(&mut self, law: usize, actual: &V, expected: &V, description: impl FnOnce() -> String) {
-        self.record(law, actual == expected, || format!("{} gives {actual:?}, not {expected:?}", description()));
+    fn expect_equal<V: PartialEq + Debug>(
+        &mut self,
+        law_index: usize,
+        actual: &V,
+        expected: &V,
+        description: impl FnOnce() -> String,
+    ) {
+        self.record_trial(law_index, actual == expected, || format!("{} gives {actual:?}, not {expected:?}", description()));
     }
 
     /// Counts one trial of a law, and keeps the first failure as the law's counterexample.
-    fn record(&mut self, law: usize, holds: bool, failure: impl FnOnce() -> String) {
-        let law = &mut self.laws[law];
+    fn record_trial(&mut self, law_index: usize, holds: bool, describe_failure: impl FnOnce() -> String) {
+        let law = &mut self.laws[law_index];
         law.tried += 1;
         if !holds && law.holds {
             law.holds = false;
-            law.counterexample = Some(format!("{}: {}", self.history.describe(self.describe_operation), failure()));
+            law.counterexample = Some(format!("{}: {}", self.history.describe(self.describe_operation), describe_failure()));
         }
     }
 }
 
-/// The ids of the pieces in which two states differ, in ascending order.
+/// The ids of the Merkle tree pieces in which two states differ, in ascending order.
 pub(in crate::crdt::types) fn differing_pieces<T: Crdt>(x: &T, y: &T) -> Vec<u64> {
-    let pieces = |state: &T| {
+    let pieces_of = |state: &T| {
         let mut pieces = BTreeSet::new();
-        state.pieces(&mut |piece_id, hash| pieces.extend([(piece_id, hash)]));
+        state.for_each_piece(&mut |piece_id, hash| pieces.extend([(piece_id, hash)]));
         pieces
     };
-    let mut piece_ids: Vec<u64> = pieces(x).symmetric_difference(&pieces(y)).map(|(piece_id, _)| *piece_id).collect();
+    let mut piece_ids: Vec<u64> = pieces_of(x).symmetric_difference(&pieces_of(y)).map(|(piece_id, _)| *piece_id).collect();
     piece_ids.dedup();
     piece_ids
 }

@@ -1,10 +1,11 @@
-//! Generates requests for the law tests from a source of choices, which is either random or exhaustive.
+//! Generates client requests for the law tests. Every decision comes from a source of choices, so the same generator serves both
+//! random sampling and exhaustive enumeration.
 
 use crate::crdt::types::{Request, TextEdit};
 use quorate_engine::random::{Draw, StreamKey};
 
 /// A source of choices: given `bound`, returns a number in `0..bound`.
-pub type Choose<'a> = dyn FnMut(u64) -> u64 + 'a;
+pub type ChoiceSource<'a> = dyn FnMut(u64) -> u64 + 'a;
 
 /// A kind of request. Each data type supports only some kinds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,33 +23,35 @@ pub enum RequestKind {
 ///
 /// # Panics
 /// If `kinds` is empty.
-pub fn choose_request(kinds: &[RequestKind], choose: &mut Choose<'_>) -> Request {
+pub fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_>) -> Request {
     let kind = kinds[choose(kinds.len() as u64) as usize];
     let key = match kind {
         RequestKind::Share | RequestKind::Edit | RequestKind::Move => 0,
         _ => choose(2) as u32,
     };
-    let mut amount = || 1 + choose(2) as i64;
+    let mut choose_amount = || 1 + choose(2) as i64;
     match kind {
         RequestKind::Add => {
-            let amount = amount();
+            let amount = choose_amount();
             Request::Add { key, amount, value: amount as u64 }
         }
-        RequestKind::Remove => Request::Remove { key, amount: amount() },
+        RequestKind::Remove => Request::Remove { key, amount: choose_amount() },
         RequestKind::Clear => Request::Clear { key },
         RequestKind::Write => {
-            let value = amount() as u64;
+            let value = choose_amount() as u64;
             // Pretend that the client has read up to two of the possible values.
             let replaced = (0..choose(3)).map(|_| 1 + choose(2)).collect();
             Request::Write { key, value, replaced }
         }
         RequestKind::Share => Request::Share,
         RequestKind::Edit => {
+            // An insertion, a deletion or a replacement, as (characters to delete, text to insert).
             let (deleted, inserted) = [(0, "a"), (1, ""), (1, "bc")][choose(3) as usize];
             Request::Edit(vec![TextEdit { place: None, deleted, inserted: inserted.to_string() }])
         }
         RequestKind::Move => {
             let (node, parent) = (1 + choose(3) as u32, choose(5) as u32);
+            // Nodes 0 (the root) to 3 are explicit parents. The fifth choice lets the replica pick one.
             Request::Move { node, parent: (parent < 4).then_some(parent) }
         }
     }
@@ -67,28 +70,28 @@ pub(in crate::crdt::types) fn random_choices(seed: u64, stream_number: u64) -> i
 /// Enumerates all sequences of choices like an odometer: each step increments the last choice that is not at its maximum, and
 /// resets all later choices.
 #[derive(Default)]
-pub(super) struct ChoiceSequences {
-    /// Each choice of the current sequence, with its bound.
-    chosen: Vec<(u64, u64)>,
-    /// The index of the next choice.
-    next: usize,
+pub(super) struct ChoiceEnumerator {
+    /// The current sequence, as `(choice, bound)` pairs.
+    choices: Vec<(u64, u64)>,
+    /// The position in `choices` of the next choice to return.
+    position: usize,
 }
 
-impl ChoiceSequences {
+impl ChoiceEnumerator {
     pub(super) fn choose(&mut self, bound: u64) -> u64 {
-        if self.next == self.chosen.len() {
-            self.chosen.push((0, bound));
+        if self.position == self.choices.len() {
+            self.choices.push((0, bound));
         }
-        self.next += 1;
-        self.chosen[self.next - 1].0
+        self.position += 1;
+        self.choices[self.position - 1].0
     }
 
     /// Advances to the next sequence. Returns false after the last one.
     pub(super) fn advance(&mut self) -> bool {
-        self.next = 0;
-        while let Some((choice, bound)) = self.chosen.pop() {
+        self.position = 0;
+        while let Some((choice, bound)) = self.choices.pop() {
             if choice + 1 < bound {
-                self.chosen.push((choice + 1, bound));
+                self.choices.push((choice + 1, bound));
                 return true;
             }
         }

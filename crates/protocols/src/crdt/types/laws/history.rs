@@ -1,15 +1,15 @@
 //! Generates the operation histories on which the laws are checked.
 
-use super::Choose;
+use super::ChoiceSource;
 use crate::crdt::types::dot::{Dot, Origin};
-use crate::crdt::types::{Crdt, PrepareContext, Request, Rule};
+use crate::crdt::types::{Crdt, CrdtConfig, PrepareContext, Request};
 use quorate_engine::NodeId;
 
 /// Operations in a causal order, and the intermediate states that the replicas passed through.
 pub(super) struct History<'a, T: Crdt> {
-    pub(super) rule: &'a Rule,
+    pub(super) config: &'a CrdtConfig,
     pub(super) operations: Vec<AppliedOperation<T>>,
-    /// Each state, with the bitmask of the operations applied to it. `states[0]` is the initial state.
+    /// `(state, bitmask of the operations applied to the state)`. `states[0]` is the initial state.
     pub(super) states: Vec<(T, u64)>,
 }
 
@@ -23,7 +23,6 @@ pub(super) struct AppliedOperation<T: Crdt> {
     pub(super) source_state: T,
 }
 
-/// Parameters for generating a history.
 #[derive(Clone, Copy)]
 pub(super) struct HistoryParameters {
     pub(super) replica_count: u64,
@@ -33,60 +32,62 @@ pub(super) struct HistoryParameters {
 }
 
 impl<'a, T: Crdt> History<'a, T> {
-    /// Generates a history. Before each operation, the source replica receives all operations of a peer picked by `choose`.
+    /// Generates a history. Each step picks a replica and a peer. The replica first receives all of the peer's operations, and
+    /// then executes a generated request.
     pub(super) fn generate(
         initial_state: &T,
-        rule: &'a Rule,
+        config: &'a CrdtConfig,
         parameters: HistoryParameters,
-        choose: &mut Choose<'_>,
-        generate_request: &dyn Fn(&mut Choose<'_>) -> Request,
+        choose: &mut ChoiceSource<'_>,
+        generate_request: &dyn Fn(&mut ChoiceSource<'_>) -> Request,
     ) -> History<'a, T> {
-        let mut history = History { rule, operations: Vec::new(), states: vec![(initial_state.clone(), 0)] };
-        // Per replica: its state, the bitmask of applied operations, and the number of operations that it has issued.
+        let mut history = History { config, operations: Vec::new(), states: vec![(initial_state.clone(), 0)] };
+        // Per replica: (state, bitmask of applied operations, number of operations issued).
         let mut replicas: Vec<(T, u64, u32)> = (0..parameters.replica_count).map(|_| (initial_state.clone(), 0, 0)).collect();
         for _ in 0..parameters.operation_count {
             let (replica, peer) = (choose(parameters.replica_count) as usize, choose(parameters.replica_count) as usize);
-            let received = replicas[peer].1;
-            let (state, applied, issued_count) = &mut replicas[replica];
-            history.deliver(state, applied, received);
+            let received_mask = replicas[peer].1;
+            let (state, applied_mask, issued_count) = &mut replicas[replica];
+            history.deliver(state, applied_mask, received_mask);
             let request = generate_request(choose);
-            let dot = dot(replica as u32, *issued_count + 1);
+            let dot = replica_dot(replica as u32, *issued_count + 1);
             let wall_clock = if parameters.has_skewed_clocks { choose(5) as i64 } else { i64::from(dot.number) };
-            let Ok(operation) = state.prepare(rule, &request, &mut PrepareContext { dot, wall_clock, draw_below: choose }) else {
+            let Ok(operation) = state.prepare(config, &request, &mut PrepareContext { dot, wall_clock, draw_below: choose })
+            else {
                 continue;
             };
             let source_state = state.clone();
-            history.operations.push(AppliedOperation { dot, request, operation, causal_past: *applied, source_state });
+            history.operations.push(AppliedOperation { dot, request, operation, causal_past: *applied_mask, source_state });
             *issued_count = dot.number;
-            history.deliver(state, applied, *applied | 1 << (history.operations.len() - 1));
-            // `deliver` has already recorded this state. The duplicate doubles its weight in random sampling.
-            history.states.push((state.clone(), *applied));
+            history.deliver(state, applied_mask, *applied_mask | 1 << (history.operations.len() - 1));
+            // `deliver` has already recorded this state. Recording it again makes it twice as likely to be sampled.
+            history.states.push((state.clone(), *applied_mask));
         }
         history
     }
 
-    /// Applies the operations that are in the bitmask `received` but not yet in the bitmask `applied`, and records the new state.
-    fn deliver(&mut self, state: &mut T, applied: &mut u64, received: u64) {
-        if received & !*applied == 0 {
+    /// Applies the operations that are in `received_mask` but not in `applied_mask`, and records the resulting state.
+    fn deliver(&mut self, state: &mut T, applied_mask: &mut u64, received_mask: u64) {
+        if received_mask & !*applied_mask == 0 {
             return;
         }
-        set_bits(received & !*applied).for_each(|index| self.apply(state, index));
-        *applied |= received;
-        self.states.push((state.clone(), *applied));
+        set_bits(received_mask & !*applied_mask).for_each(|index| self.apply(state, index));
+        *applied_mask |= received_mask;
+        self.states.push((state.clone(), *applied_mask));
     }
 
     pub(super) fn apply(&self, state: &mut T, index: usize) {
-        state.apply(self.rule, self.operations[index].dot, &self.operations[index].operation);
+        state.apply(self.config, self.operations[index].dot, &self.operations[index].operation);
     }
 
-    /// The state after applying operations to the initial state.
+    /// The state that results from applying the operations with these indices to the initial state, in the given order.
     pub(super) fn state_after(&self, operations: impl IntoIterator<Item = usize>) -> T {
         let mut state = self.states[0].0.clone();
         operations.into_iter().for_each(|index| self.apply(&mut state, index));
         state
     }
 
-    /// Describes each operation and its causal past.
+    /// Formats the history for a counterexample: each operation, followed by its causal past.
     pub(super) fn describe(&self, describe_operation: &dyn Fn(&Request, &T::Operation) -> String) -> String {
         let describe_applied = |applied: &AppliedOperation<T>| {
             let past = self.format_dots(set_bits(applied.causal_past));
@@ -101,7 +102,8 @@ impl<'a, T: Crdt> History<'a, T> {
     }
 }
 
-pub(super) fn dot(replica: u32, number: u32) -> Dot {
+/// The id of a replica's operation, for replicas that never lose their disk.
+pub(super) fn replica_dot(replica: u32, number: u32) -> Dot {
     Origin { node: NodeId(replica), generation: 0 }.dot(number)
 }
 

@@ -10,11 +10,11 @@ mod orders;
 #[cfg(test)]
 pub(super) mod tests;
 
-use super::{Crdt, Request, Rule};
+use super::{Crdt, CrdtConfig, Request};
 use crate::registry::{Law, Way};
 use checker::LawChecker;
-use choices::{ChoiceSequences, random_choices};
-pub use choices::{Choose, RequestKind, choose_request};
+use choices::{ChoiceEnumerator, random_choices};
+pub use choices::{ChoiceSource, RequestKind, choose_request};
 use history::{History, HistoryParameters};
 pub use orders::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
 
@@ -34,56 +34,57 @@ const LAWS: [(&str, &str); 12] = [
     ("digest", "states have equal digests if and only if they are equal"),
 ];
 
-// The indices of the laws in `LAWS`.
+// Indices into `LAWS`.
 const OPERATIONS_COMMUTE: usize = 0;
-const OPERATIONS_NEED_NO_ORDER: usize = 1;
+const OPERATIONS_IN_ANY_ORDER: usize = 1;
 const APPLY_IDEMPOTENT: usize = 2;
 const MERGE_COMMUTATIVE: usize = 3;
 const MERGE_ASSOCIATIVE: usize = 4;
 const MERGE_IDEMPOTENT: usize = 5;
 const MERGE_MONOTONE: usize = 6;
 const MERGE_IS_UNION: usize = 7;
-const DELTA: usize = 8;
-const MINIMAL_DELTA: usize = 9;
-const PIECES: usize = 10;
-const DIGEST: usize = 11;
+const DELTA_EQUALS_APPLY: usize = 8;
+const MINIMAL_DELTA_SUFFICES: usize = 9;
+const PIECEWISE_MERGE: usize = 10;
+const DIGEST_IDENTIFIES_STATE: usize = 11;
 
 /// The maximum number of operations in a short history. Short histories have two replicas.
-pub const SHORT_LENGTH_MAX: u32 = 3;
-/// The maximum number of short histories enumerated per length. If the enumeration is cut off, the same number of random
-/// histories is tested in addition.
+pub const SHORT_HISTORY_LENGTH_MAX: u32 = 3;
+/// The maximum number of short histories enumerated for each length. If a length has more, the same number of random histories is
+/// tested as well.
 pub const SHORT_HISTORIES_MAX: u64 = 2_000;
 /// The number of long histories. They are random and have three replicas.
-pub const LONG_HISTORIES: u64 = 1_000;
+pub const LONG_HISTORY_COUNT: u64 = 1_000;
 /// The maximum number of operations in a long history. Must not exceed 64, because sets of operations are `u64` bitmasks.
-pub const LONG_LENGTH_MAX: u32 = 9;
+pub const LONG_HISTORY_LENGTH_MAX: u32 = 9;
 const SEED: u64 = 1;
 
 /// Tests all laws. `generate_request` should make few choices, so that short histories can be enumerated exhaustively.
 /// `describe_operation` formats an operation for counterexamples.
 pub fn test_laws<T: Crdt>(
     initial_state: &T,
-    rule: &Rule,
-    generate_request: &dyn Fn(&mut Choose<'_>) -> Request,
+    config: &CrdtConfig,
+    generate_request: &dyn Fn(&mut ChoiceSource<'_>) -> Request,
     describe_operation: &dyn Fn(&Request, &T::Operation) -> String,
 ) -> Vec<Law> {
     let untested_law = |(index, (name, summary))| {
         // These two laws are optional: only some types tolerate duplicated or causally reordered operations.
-        let required = ![OPERATIONS_NEED_NO_ORDER, APPLY_IDEMPOTENT].contains(&index);
+        let required = ![OPERATIONS_IN_ANY_ORDER, APPLY_IDEMPOTENT].contains(&index);
         Law { name, summary, required, holds: true, tried: 0, histories: 0, counterexample: None }
     };
     let mut laws: Vec<Law> = LAWS.into_iter().enumerate().map(untested_law).collect();
-    let generate =
-        |parameters, choose: &mut Choose<'_>| History::generate(initial_state, rule, parameters, choose, generate_request);
-    let mut test = |history: &History<'_, T>, choose: &mut Choose<'_>| {
+    let generate = |parameters, choose: &mut ChoiceSource<'_>| {
+        History::generate(initial_state, config, parameters, choose, generate_request)
+    };
+    let mut check_history = |history: &History<'_, T>, choose: &mut ChoiceSource<'_>| {
         LawChecker { history, describe_operation, laws: &mut laws }.test_all_laws(choose);
     };
-    'lengths: for operation_count in 1..=SHORT_LENGTH_MAX {
+    'lengths: for operation_count in 1..=SHORT_HISTORY_LENGTH_MAX {
         let parameters = HistoryParameters { replica_count: 2, operation_count, has_skewed_clocks: false };
-        let mut sequences = ChoiceSequences::default();
+        let mut sequences = ChoiceEnumerator::default();
         for history_number in 0..SHORT_HISTORIES_MAX {
             let history = generate(parameters, &mut |bound| sequences.choose(bound));
-            test(&history, &mut random_choices(SEED, history_number));
+            check_history(&history, &mut random_choices(SEED, history_number));
             if !sequences.advance() {
                 continue 'lengths;
             }
@@ -91,25 +92,25 @@ pub fn test_laws<T: Crdt>(
         for history_number in 0..SHORT_HISTORIES_MAX {
             let mut choose = random_choices(SEED ^ u64::from(operation_count) << 32, history_number);
             let history = generate(parameters, &mut choose);
-            test(&history, &mut choose);
+            check_history(&history, &mut choose);
         }
     }
-    for history_number in 0..LONG_HISTORIES {
+    for history_number in 0..LONG_HISTORY_COUNT {
         // Complement the seed, so that long histories do not repeat the random choices of the short ones.
         let mut choose = random_choices(!SEED, history_number);
-        let operation_count = 2 + choose(u64::from(LONG_LENGTH_MAX) - 1) as u32;
+        let operation_count = 2 + choose(u64::from(LONG_HISTORY_LENGTH_MAX) - 1) as u32;
         let history = generate(HistoryParameters { replica_count: 3, operation_count, has_skewed_clocks: true }, &mut choose);
-        test(&history, &mut choose);
+        check_history(&history, &mut choose);
     }
     laws
 }
 
 /// Derives which replication styles (states, deltas, operations) converge without coordination, and which delivery guarantees
 /// each style needs from the network.
-pub fn replication_ways(laws: &[Law]) -> Vec<Way> {
+pub fn replication_styles(laws: &[Law]) -> Vec<Way> {
     let all_hold = |indices: &[usize]| indices.iter().all(|index| laws[*index].holds);
     let broken: Vec<&str> = laws.iter().filter(|law| law.required && !law.holds).map(|law| law.name).collect();
-    let way = |sends, works, network: &str| {
+    let replication_style = |sends, works, network: &str| {
         let network = if works {
             network.to_string()
         } else {
@@ -118,20 +119,24 @@ pub fn replication_ways(laws: &[Law]) -> Vec<Way> {
         Way { sends, works, network }
     };
     let states_work = all_hold(&[MERGE_COMMUTATIVE, MERGE_ASSOCIATIVE, MERGE_IDEMPOTENT, MERGE_MONOTONE, MERGE_IS_UNION]);
-    let deltas_work = states_work && all_hold(&[DELTA, MINIMAL_DELTA]);
+    let deltas_work = states_work && all_hold(&[DELTA_EQUALS_APPLY, MINIMAL_DELTA_SUFFICES]);
     let delivery_guarantee = if all_hold(&[APPLY_IDEMPOTENT]) { "at least once" } else { "exactly once" };
-    let order = if all_hold(&[OPERATIONS_COMMUTE, OPERATIONS_NEED_NO_ORDER]) {
+    let delivery_order = if all_hold(&[OPERATIONS_COMMUTE, OPERATIONS_IN_ANY_ORDER]) {
         "in any order"
     } else {
         "after all that its source had seen"
     };
     vec![
-        way("states", states_work, "a network that keeps delivering some states; it may lose, repeat and reorder them"),
-        way("deltas", deltas_work, "a network that may repeat and reorder deltas; lost ones must be sent again"),
-        way(
+        replication_style(
+            "states",
+            states_work,
+            "a network that keeps delivering some states; it may lose, repeat and reorder them",
+        ),
+        replication_style("deltas", deltas_work, "a network that may repeat and reorder deltas; lost ones must be sent again"),
+        replication_style(
             "operations",
             all_hold(&[OPERATIONS_COMMUTE]),
-            &format!("a network that delivers each {delivery_guarantee}, {order}"),
+            &format!("a network that delivers each {delivery_guarantee}, {delivery_order}"),
         ),
     ]
 }

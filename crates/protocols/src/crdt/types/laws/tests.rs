@@ -3,40 +3,44 @@
 use super::super::{Mistake, PnCounter, Text, TextOrder};
 pub(in super::super) use super::checker::differing_pieces;
 pub(in super::super) use super::choices::random_choices;
-use super::orders::linear_extensions;
+use super::orders::topological_orders;
 use super::*;
 
 pub(in super::super) const ADD_REMOVE: [RequestKind; 2] = [RequestKind::Add, RequestKind::Remove];
 
-fn broken_laws<T: Crdt + Default>(rule: &Rule, kinds: &[RequestKind]) -> Vec<Law> {
+/// Tests all laws on requests of the given kinds, and returns the laws that do not hold.
+fn broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind]) -> Vec<Law> {
     let describe_operation: &dyn Fn(&Request, &T::Operation) -> String = &|request, _| format!("{request:?}");
-    let mut laws = test_laws(&T::default(), rule, &|choose| choose_request(kinds, choose), describe_operation);
+    let mut laws = test_laws(&T::default(), config, &|choose| choose_request(kinds, choose), describe_operation);
     assert!(laws.iter().all(|law| law.tried > 1_000 || !law.holds), "{laws:?}");
     laws.retain(|law| !law.holds);
     laws
 }
 
+/// Asserts that all required laws hold.
 #[track_caller]
-pub(in super::super) fn assert_crdt_laws<T: Crdt + Default>(rule: &Rule, kinds: &[RequestKind]) {
-    assert_broken_laws::<T>(rule, kinds, &[]);
+pub(in super::super) fn assert_crdt_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind]) {
+    assert_broken_laws::<T>(config, kinds, &[]);
 }
 
-/// Asserts that, of the required laws, `mistake` breaks exactly those named in `expected`.
+/// Asserts that the required laws that `mistake` breaks are exactly those named in `expected`.
 #[track_caller]
 pub(in super::super) fn assert_mistake_breaks<T: Crdt + Default>(mistake: Mistake, kinds: &[RequestKind], expected: &[&str]) {
-    assert_broken_laws::<T>(&Rule { mistake: Some(mistake), ..Rule::default() }, kinds, expected);
+    assert_broken_laws::<T>(&CrdtConfig { mistake: Some(mistake), ..CrdtConfig::default() }, kinds, expected);
 }
 
 #[track_caller]
-fn assert_broken_laws<T: Crdt + Default>(rule: &Rule, kinds: &[RequestKind], expected: &[&str]) {
-    let broken = broken_laws::<T>(rule, kinds);
+fn assert_broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind], expected: &[&str]) {
+    let broken = broken_laws::<T>(config, kinds);
     let names: Vec<&str> = broken.iter().filter(|law| law.required).map(|law| law.name).collect();
     assert_eq!(names, expected, "{broken:#?}");
 }
 
 #[test]
 fn the_counter_obeys_the_crdt_laws_but_its_operations_are_not_idempotent() {
-    let [broken] = &broken_laws::<PnCounter>(&Rule::default(), &ADD_REMOVE)[..] else { panic!("not exactly one law is broken") };
+    let [broken] = &broken_laws::<PnCounter>(&CrdtConfig::default(), &ADD_REMOVE)[..] else {
+        panic!("not exactly one law is broken")
+    };
     assert_eq!((broken.name, broken.required), (LAWS[APPLY_IDEMPOTENT].0, false));
     let counterexample = broken.counterexample.as_deref().expect("a broken law without a counterexample");
     assert!(
@@ -48,21 +52,22 @@ fn the_counter_obeys_the_crdt_laws_but_its_operations_are_not_idempotent() {
 #[test]
 fn rga_and_fugue_obey_the_crdt_laws() {
     for order in [TextOrder::Rga, TextOrder::Fugue] {
-        assert_crdt_laws::<Text>(&Rule { order, ..Rule::default() }, &[RequestKind::Edit]);
+        assert_crdt_laws::<Text>(&CrdtConfig { text_order: order, ..CrdtConfig::default() }, &[RequestKind::Edit]);
     }
 }
 
 #[test]
 fn a_merge_that_adds_tallies_breaks_the_laws_of_merging() {
-    let broken_laws = [MERGE_IDEMPOTENT, MERGE_MONOTONE, MERGE_IS_UNION, DELTA, MINIMAL_DELTA].map(|law| LAWS[law].0);
+    let broken_laws =
+        [MERGE_IDEMPOTENT, MERGE_MONOTONE, MERGE_IS_UNION, DELTA_EQUALS_APPLY, MINIMAL_DELTA_SUFFICES].map(|law| LAWS[law].0);
     assert_mistake_breaks::<PnCounter>(Mistake::SumMerge, &ADD_REMOVE, &broken_laws);
 }
 
 #[test]
-fn linear_extensions_and_choice_sequences_are_enumerated_completely() {
-    assert_eq!(linear_extensions(&[0, 0, 0], usize::MAX).len(), 6);
-    assert_eq!(linear_extensions(&[0, 0, 1], usize::MAX), [[0, 1, 2], [0, 2, 1], [1, 0, 2]]);
-    let mut choices = ChoiceSequences::default();
+fn topological_orders_and_choice_sequences_are_enumerated_completely() {
+    assert_eq!(topological_orders(&[0, 0, 0], usize::MAX).len(), 6);
+    assert_eq!(topological_orders(&[0, 0, 1], usize::MAX), [[0, 1, 2], [0, 2, 1], [1, 0, 2]]);
+    let mut choices = ChoiceEnumerator::default();
     let mut sequences = Vec::new();
     loop {
         sequences.push((choices.choose(2), choices.choose(3)));

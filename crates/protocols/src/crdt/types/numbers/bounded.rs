@@ -1,23 +1,23 @@
-//! The bounded counter (Balegas et al. 2015, §3, algorithm 1; escrow after O'Neil 1986). It never goes below zero, although
-//! replicas decrement it without coordination. Each replica holds *rights*, the amount that it may still subtract. Increments
-//! create rights, and replicas can transfer rights to each other. A replica with too few rights refuses a decrement even if the
-//! counter's value is high enough.
+//! The bounded counter (Balegas et al. 2015, §3, algorithm 1), which applies the escrow method (O'Neil 1986). The counter never
+//! goes below zero, although replicas decrement it without coordination. Each replica holds *rights*: the amount that the replica
+//! may still subtract. Increments create rights, and replicas can transfer rights to each other. A replica with too few rights
+//! refuses a decrement even if the counter's value is high enough.
 
 use super::super::dot::{Dot, Origin};
-use super::super::{Crdt, PrepareContext, Prepared, Request, Rule, Value};
-use super::{entries_unknown_to, join_maps, saturate_to_i64};
+use super::super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use super::{entries_missing_from, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 
-/// The state: the paper's matrix `R` and vector `U`.
+/// The counter's state, keyed by origin. An origin is a replica's id, which changes when the replica loses its disk.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct BoundedCounter {
-    /// The total rights transferred, keyed by `(from, to)`. The entry `(o, o)` counts the rights that `o` created by increments.
-    /// Only `from` increases an entry.
+    /// The paper's matrix `R`: the total rights transferred, keyed by `(from, to)`. The entry `(o, o)` counts the rights that `o`
+    /// created by increments. Only `from` increases an entry.
     given: Sorted<(Origin, Origin), u64>,
-    /// The rights that each origin has used. Only the origin itself increases its entry.
+    /// The paper's vector `U`: the rights that each origin has consumed. Only the origin itself increases its entry.
     used: Sorted<Origin, u64>,
 }
 
@@ -33,37 +33,37 @@ pub enum Operation {
 
 impl BoundedCounter {
     /// The rights that `from` has transferred to `to`, or has created if `from == to`.
-    fn transferred(&self, from: Origin, to: Origin) -> u64 {
+    fn rights_transferred(&self, from: Origin, to: Origin) -> u64 {
         self.given.get((from, to)).copied().unwrap_or(0)
     }
 
-    fn used(&self, origin: Origin) -> u64 {
+    fn rights_used(&self, origin: Origin) -> u64 {
         self.used.get(origin).copied().unwrap_or(0)
     }
 
-    /// The rights that an origin has left (the paper's `localRights`). The result for a remote origin may be stale.
-    pub fn rights(&self, rule: &Rule, origin: Origin) -> u64 {
+    /// The rights that `origin` has left (the paper's `localRights`). For a remote origin, the result may be stale.
+    pub fn available_rights(&self, config: &CrdtConfig, origin: Origin) -> u64 {
         // Only a node's first generation gets initial rights: after losing its disk, the node cannot know how many it had used.
-        let has_initial_rights = origin.generation == 0 && origin.node.0 < rule.replicas;
-        let mut rights = if has_initial_rights { i128::from(rule.rights) } else { 0 };
+        let has_initial_rights = origin.generation == 0 && origin.node.0 < config.replica_count;
+        let mut rights = if has_initial_rights { i128::from(config.initial_rights) } else { 0 };
         for ((from, to), amount) in self.given.iter() {
             rights += if to == origin { i128::from(*amount) } else { 0 };
             rights -= if from == origin && to != origin { i128::from(*amount) } else { 0 };
         }
-        u64::try_from(rights - i128::from(self.used(origin))).unwrap_or(0)
+        u64::try_from(rights - i128::from(self.rights_used(origin))).unwrap_or(0)
     }
 
     /// The counter's value: initial rights plus created rights minus used rights.
-    fn sum(&self, rule: &Rule) -> i64 {
+    fn current_value(&self, config: &CrdtConfig) -> i64 {
         let created: i128 = self.given.iter().filter(|((from, to), _)| from == to).map(|(_, amount)| i128::from(*amount)).sum();
         let used: i128 = self.used.iter().map(|(_, amount)| i128::from(*amount)).sum();
-        saturate_to_i64(rule.initial_sum() + created - used)
+        saturate_to_i64(config.initial_sum() + created - used)
     }
 
     /// The possible recipients of rights: every other replica, in its latest known generation.
-    fn recipients(&self, rule: &Rule, own_origin: Origin) -> Vec<Origin> {
+    fn recipients(&self, config: &CrdtConfig, own_origin: Origin) -> Vec<Origin> {
         let known_origins = self.given.keys().flat_map(|(from, to)| [from, to]).chain(self.used.keys());
-        let mut generations: BTreeMap<NodeId, u8> = (0..rule.replicas).map(|node| (NodeId(node), 0)).collect();
+        let mut generations: BTreeMap<NodeId, u8> = (0..config.replica_count).map(|node| (NodeId(node), 0)).collect();
         for origin in known_origins {
             let latest = generations.entry(origin.node).or_default();
             *latest = origin.generation.max(*latest);
@@ -73,14 +73,17 @@ impl BoundedCounter {
     }
 
     /// Prepares a transfer of half of this replica's rights to the replica that appears to have the fewest. Breaks ties randomly.
-    fn transfer_to_poorest(&self, rule: &Rule, context: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn transfer_to_poorest(&self, config: &CrdtConfig, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         let own_origin = context.dot.origin;
-        let half_of_own_rights = self.rights(rule, own_origin) / 2;
+        let half_of_own_rights = self.available_rights(config, own_origin) / 2;
         if half_of_own_rights == 0 {
             return Err("this replica has no rights to give away");
         }
-        let candidates: Vec<(u64, Origin)> =
-            self.recipients(rule, own_origin).into_iter().map(|origin| (self.rights(rule, origin), origin)).collect();
+        let candidates: Vec<(u64, Origin)> = self
+            .recipients(config, own_origin)
+            .into_iter()
+            .map(|origin| (self.available_rights(config, origin), origin))
+            .collect();
         let Some(fewest_rights) = candidates.iter().map(|(rights, _)| *rights).min() else {
             return Err("there is no other replica");
         };
@@ -96,48 +99,49 @@ impl BoundedCounter {
 impl Crdt for BoundedCounter {
     type Operation = Operation;
 
-    fn prepare(&self, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         match *request {
             Request::Add { amount, .. } => {
                 u64::try_from(amount).map(Operation::Add).map_err(|_| "an addition must not be negative")
             }
             Request::Remove { amount, .. } => match u64::try_from(amount) {
-                Ok(amount) if amount <= self.rights(rule, context.dot.origin) => Ok(Operation::Take(amount)),
+                Ok(amount) if amount <= self.available_rights(config, context.dot.origin) => Ok(Operation::Take(amount)),
                 _ => Err("this replica has too few rights"),
             },
-            Request::Share => self.transfer_to_poorest(rule, context),
+            Request::Share => self.transfer_to_poorest(config, context),
             _ => Err("a bounded counter supports only additions, subtractions and transfers of rights"),
         }
     }
 
-    fn delta(&self, _: &Rule, dot: Dot, operation: &Operation) -> BoundedCounter {
+    fn delta(&self, _: &CrdtConfig, dot: Dot, operation: &Operation) -> BoundedCounter {
         let own_origin = dot.origin;
         let mut delta = BoundedCounter::default();
         match *operation {
             Operation::Add(amount) => {
-                delta.given.insert((own_origin, own_origin), self.transferred(own_origin, own_origin).saturating_add(amount))
+                let created = self.rights_transferred(own_origin, own_origin).saturating_add(amount);
+                delta.given.insert((own_origin, own_origin), created);
             }
-            Operation::Take(amount) => delta.used.insert(own_origin, self.used(own_origin).saturating_add(amount)),
+            Operation::Take(amount) => delta.used.insert(own_origin, self.rights_used(own_origin).saturating_add(amount)),
             Operation::Give(to, amount) => {
-                delta.given.insert((own_origin, to), self.transferred(own_origin, to).saturating_add(amount))
+                delta.given.insert((own_origin, to), self.rights_transferred(own_origin, to).saturating_add(amount))
             }
         }
         delta
     }
 
-    fn merge(&mut self, _: &Rule, other: &BoundedCounter) {
-        join_maps(&mut self.given, &other.given, join_by_max);
-        join_maps(&mut self.used, &other.used, join_by_max);
+    fn merge(&mut self, _: &CrdtConfig, other: &BoundedCounter) {
+        self.given.merge_in_place(&other.given, join_by_max);
+        self.used.merge_in_place(&other.used, join_by_max);
     }
 
-    fn minimal_delta(&self, _: &Rule, known: &BoundedCounter) -> Option<BoundedCounter> {
-        let given = entries_unknown_to(&known.given, &self.given, join_by_max);
-        let used = entries_unknown_to(&known.used, &self.used, join_by_max);
+    fn minimal_delta(&self, _: &CrdtConfig, known: &BoundedCounter) -> Option<BoundedCounter> {
+        let given = entries_missing_from(&known.given, &self.given, join_by_max);
+        let used = entries_missing_from(&known.used, &self.used, join_by_max);
         (!given.is_empty() || !used.is_empty()).then_some(BoundedCounter { given, used })
     }
 
-    fn value(&self, rule: &Rule) -> Value {
-        Value::Number(self.sum(rule))
+    fn value(&self, config: &CrdtConfig) -> Value {
+        Value::Number(self.current_value(config))
     }
 }
 

@@ -1,13 +1,13 @@
-//! The G-Counter and the PN-Counter (Shapiro et al. 2011, specifications 6 and 7). The state holds the sum of increments and the
-//! sum of decrements for each origin (one generation of a replica). A G-Counter is a PN-Counter without decrements.
+//! The G-Counter and the PN-Counter (Shapiro et al. 2011, specifications 6 and 7). For each origin, the state holds a *tally*:
+//! the sum of the origin's increments and the sum of its decrements. An origin is a replica's id, which changes when the replica
+//! loses its disk. A G-Counter is a PN-Counter without decrements.
 
 use super::super::dot::{Dot, Origin};
-use super::super::{Crdt, Mistake, PrepareContext, Prepared, Request, Rule, Value};
-use super::{entries_unknown_to, join_maps, prepare_subtraction, saturate_to_i64};
+use super::super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
+use super::{entries_missing_from, prepare_subtraction, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 
-/// A counter with one tally per origin.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct PnCounter {
     tallies: Sorted<Origin, Tally>,
@@ -48,6 +48,7 @@ impl Tally {
         Tally { added: self.added.max(other.added), removed: self.removed.max(other.removed) }
     }
 
+    /// The component-wise sum. Only [`Mistake::SumMerge`] merges this way, which is not idempotent.
     fn sum_with(&self, other: &Tally) -> Tally {
         Tally { added: self.added.saturating_add(other.added), removed: self.removed.saturating_add(other.removed) }
     }
@@ -74,33 +75,33 @@ impl Crdt for PnCounter {
     /// The amount to add, negative for a subtraction.
     type Operation = i64;
 
-    fn prepare(&self, rule: &Rule, request: &Request, _: &mut PrepareContext<'_>) -> Prepared<i64> {
+    fn prepare(&self, config: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<i64> {
         match *request {
             Request::Add { amount, .. } => Ok(amount),
-            Request::Remove { amount, .. } => prepare_subtraction(rule, amount, || self.sum()),
+            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.sum()),
             _ => Err("a counter supports only additions and subtractions"),
         }
     }
 
-    fn apply(&mut self, _: &Rule, dot: Dot, amount: &i64) {
+    fn apply(&mut self, _: &CrdtConfig, dot: Dot, amount: &i64) {
         self.tallies.insert(dot.origin, self.tally(dot.origin).after_adding(*amount));
     }
 
-    fn delta(&self, _: &Rule, dot: Dot, amount: &i64) -> PnCounter {
+    fn delta(&self, _: &CrdtConfig, dot: Dot, amount: &i64) -> PnCounter {
         PnCounter { tallies: Sorted::default().with(dot.origin, self.tally(dot.origin).after_adding(*amount)) }
     }
 
-    fn merge(&mut self, rule: &Rule, other: &PnCounter) {
-        let join = if rule.mistake == Some(Mistake::SumMerge) { Tally::sum_with } else { Tally::join };
-        join_maps(&mut self.tallies, &other.tallies, join);
+    fn merge(&mut self, config: &CrdtConfig, other: &PnCounter) {
+        let join = if config.mistake == Some(Mistake::SumMerge) { Tally::sum_with } else { Tally::join };
+        self.tallies.merge_in_place(&other.tallies, join);
     }
 
-    fn minimal_delta(&self, _: &Rule, known: &PnCounter) -> Option<PnCounter> {
-        let tallies = entries_unknown_to(&known.tallies, &self.tallies, Tally::join);
+    fn minimal_delta(&self, _: &CrdtConfig, known: &PnCounter) -> Option<PnCounter> {
+        let tallies = entries_missing_from(&known.tallies, &self.tallies, Tally::join);
         (!tallies.is_empty()).then_some(PnCounter { tallies })
     }
 
-    fn value(&self, _: &Rule) -> Value {
+    fn value(&self, _: &CrdtConfig) -> Value {
         Value::Number(self.sum())
     }
 }

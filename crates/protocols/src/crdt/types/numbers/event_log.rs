@@ -1,54 +1,53 @@
 //! An account stored as a grow-only set of events with unique ids; the balance is the sum of their amounts. Merging is
 //! idempotent, but the log grows without bound and the balance can go negative.
 
-use super::super::cells::{CellType, Cells};
 use super::super::dot::Dot;
-use super::super::{PrepareContext, Prepared, Request, Rule, Value};
+use super::super::lattice_map::{LatticeMap, MapSemantics};
+use super::super::{CrdtConfig, PrepareContext, PrepareResult, Request, Value};
 use super::{prepare_subtraction, saturate_to_i64};
 
-pub type EventLog = Cells<EventCell>;
+pub type EventLog = LatticeMap<EventLogSemantics>;
 
-/// Marker type for [`EventLog`]. Each cell is one event, and holds the amount by which the event changes the balance.
+/// Marker type for [`EventLog`]. Each map entry is one event: its dot (unique id) and the amount that it adds to the balance.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct EventCell;
+pub struct EventLogSemantics;
 
 fn balance(log: &EventLog) -> i64 {
-    saturate_to_i64(log.contents.iter().map(|(_, amount)| i128::from(*amount)).sum())
+    saturate_to_i64(log.entries.iter().map(|(_, amount)| i128::from(*amount)).sum())
 }
 
-impl CellType for EventCell {
+impl MapSemantics for EventLogSemantics {
     type Key = Dot;
-    type Content = i64;
-    /// The change of the balance.
+    type Payload = i64;
+    /// The amount to add to the balance; negative for a withdrawal.
     type Operation = i64;
 
-    fn prepare(log: &EventLog, rule: &Rule, request: &Request, _: &mut PrepareContext<'_>) -> Prepared<i64> {
+    fn prepare(log: &EventLog, config: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<i64> {
         match *request {
             Request::Add { amount, .. } => Ok(amount),
-            Request::Remove { amount, .. } => prepare_subtraction(rule, amount, || balance(log)),
+            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || balance(log)),
             _ => Err("an account supports only additions and subtractions"),
         }
     }
 
-    fn changes(_: &EventLog, _: &Rule, dot: Dot, amount: &i64) -> Vec<(Dot, i64)> {
+    fn updated_entries(_: &EventLog, _: &CrdtConfig, dot: Dot, amount: &i64) -> Vec<(Dot, i64)> {
         vec![(dot, *amount)]
     }
 
-    /// Events are immutable, so both versions are equal.
-    fn join(_: &Rule, ours: &i64, _: &i64) -> i64 {
+    /// Events are immutable, so two versions of the same event are always equal.
+    fn join(_: &CrdtConfig, ours: &i64, _: &i64) -> i64 {
         *ours
     }
 
     fn piece_number(dot: Dot) -> u64 {
-        // Pack the dot into 64 bits. As on the wire, generation and sequence number share the lower half.
-        u64::from(dot.origin.node.0) << 32 | u64::from(dot.update().number)
+        dot.to_u64()
     }
 
-    fn value(log: &EventLog, _: &Rule) -> Value {
+    fn value(log: &EventLog, _: &CrdtConfig) -> Value {
         Value::Number(balance(log))
     }
 
-    fn read(log: &EventLog, rule: &Rule, _: u32) -> Value {
-        EventCell::value(log, rule)
+    fn read(log: &EventLog, config: &CrdtConfig, _: u32) -> Value {
+        EventLogSemantics::value(log, config)
     }
 }

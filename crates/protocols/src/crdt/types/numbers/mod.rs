@@ -1,4 +1,4 @@
-//! Numbers: counters, some with a reset or a lower bound, an event log, and a read-modify-write number.
+//! Numeric data types: plain, resettable and bounded counters, an event log, and a read-modify-write number.
 
 mod bounded;
 mod counter;
@@ -6,11 +6,11 @@ mod event_log;
 mod read_add_write;
 mod resettable;
 
-use super::{Prepared, Rule};
-use crate::sorted::{Merged, Sorted};
+use super::{CrdtConfig, PrepareResult};
+use crate::sorted::Sorted;
 pub use bounded::{BoundedCounter, Operation as BoundedOperation};
 pub use counter::{PnCounter, Tally};
-pub use event_log::{EventCell, EventLog};
+pub use event_log::{EventLog, EventLogSemantics};
 pub use read_add_write::{Operation as ReadAddWriteOperation, ReadAddWrite};
 pub use resettable::{Operation as ResettableOperation, ResettableCounter};
 
@@ -18,25 +18,16 @@ pub(super) fn saturate_to_i64(sum: i128) -> i64 {
     sum.clamp(i128::from(i64::MIN), i128::from(i64::MAX)) as i64
 }
 
-/// Returns the negated `amount`, or refuses if [`Rule::floor`] is set and the local sum would become negative. The check is
-/// local, so concurrent subtractions at several replicas can still overdraw the total.
-fn prepare_subtraction(rule: &Rule, amount: i64, sum: impl FnOnce() -> i64) -> Prepared<i64> {
-    // `sum` is lazy because it can be slow, and is needed only if there is a floor.
-    let is_refused = rule.floor && sum().saturating_sub(amount) < 0;
-    if is_refused { Err("the sum would go below 0") } else { Ok(-amount) }
+/// Returns `-amount`. If [`CrdtConfig::refuses_overdraft`] is set, refuses a subtraction that would make the local sum negative.
+/// The check is local, so concurrent subtractions at several replicas can still overdraw the total.
+fn prepare_subtraction(config: &CrdtConfig, amount: i64, local_sum: impl FnOnce() -> i64) -> PrepareResult<i64> {
+    // `local_sum` is a closure because computing the sum can be slow, and only the overdraft check needs it.
+    let would_overdraw = config.refuses_overdraft && local_sum().saturating_sub(amount) < 0;
+    if would_overdraw { Err("the sum would go below 0") } else { Ok(-amount) }
 }
 
-/// Merges `theirs` into `ours`, combining the values of common keys with `join`.
-fn join_maps<K: Ord + Copy, V: PartialEq + Clone>(ours: &mut Sorted<K, V>, theirs: &Sorted<K, V>, join: impl Fn(&V, &V) -> V) {
-    match ours.merge(theirs, join) {
-        Merged::Ours => {}
-        Merged::Theirs => *ours = theirs.clone(),
-        Merged::New(merged) => *ours = merged,
-    }
-}
-
-/// The minimal delta: the entries of `ours` that `known` does not already subsume.
-fn entries_unknown_to<K: Ord + Copy, V: PartialEq + Clone>(
+/// The minimal delta: returns the entries of `ours` that `known` lacks, or that would change its version of the entry.
+fn entries_missing_from<K: Ord + Copy, V: PartialEq + Clone>(
     known: &Sorted<K, V>,
     ours: &Sorted<K, V>,
     join: impl Fn(&V, &V) -> V,
@@ -58,8 +49,8 @@ mod tests {
 
     #[test]
     fn numbers_obey_the_crdt_laws_with_non_default_options() {
-        assert_crdt_laws::<EventLog>(&Rule { floor: true, ..Rule::default() }, &ADD_REMOVE);
-        assert_crdt_laws::<ReadAddWrite>(&Rule { clock: Clock::Wall, ..Rule::default() }, &ADD_REMOVE);
+        assert_crdt_laws::<EventLog>(&CrdtConfig { refuses_overdraft: true, ..CrdtConfig::default() }, &ADD_REMOVE);
+        assert_crdt_laws::<ReadAddWrite>(&CrdtConfig { clock: Clock::Wall, ..CrdtConfig::default() }, &ADD_REMOVE);
     }
 
     #[test]
@@ -71,67 +62,67 @@ mod tests {
 
     #[test]
     fn an_addition_of_zero_is_part_of_minimal_deltas() {
-        let rule = Rule::default();
-        let [mut first, second] = two_replicas::<PnCounter>(&rule);
+        let config = CrdtConfig::default();
+        let [mut first, second] = two_replicas::<PnCounter>(&config);
         first.execute(add(0, 0));
-        assert_eq!(first.state.minimal_delta(&rule, &second.state), Some(first.state));
+        assert_eq!(first.state.minimal_delta(&config, &second.state), Some(first.state));
     }
 
     #[test]
     fn a_reset_removes_the_additions_that_it_has_seen() {
         let reset = |replica| OnReplica(replica, Request::Clear { key: 0 });
-        let check = |mistake, steps: Vec<Step>, expected| {
+        let assert_final_value = |mistake, steps: Vec<Step>, expected| {
             let steps = [OnReplica(0, add(0, 5)), Exchange].into_iter().chain(steps);
-            let [_, replica] = replicas_after::<ResettableCounter>(&Rule { mistake, ..Rule::default() }, steps);
+            let [_, replica] = replicas_after::<ResettableCounter>(&CrdtConfig { mistake, ..CrdtConfig::default() }, steps);
             assert_eq!(replica.value(), Value::Number(expected), "{mistake:?}");
         };
-        // With the mistake, merging by maximum restores the 5: max(0, 5 + 1) = 6 and max(2, 5) = 5.
+        // With the mistake, merging by maximum restores the initial addition of 5: max(0, 5 + 1) = 6 and max(2, 5) = 5.
         for (mistake, after_concurrent_addition, after_later_addition) in [(None, 1, 2), (Some(Mistake::ResetToZero), 6, 5)] {
-            check(mistake, vec![reset(1)], 0);
-            check(mistake, vec![reset(1), OnReplica(0, add(0, 1)), Exchange], after_concurrent_addition);
-            check(mistake, vec![reset(0), OnReplica(0, add(0, 2)), Exchange], after_later_addition);
+            assert_final_value(mistake, vec![reset(1)], 0);
+            assert_final_value(mistake, vec![reset(1), OnReplica(0, add(0, 1)), Exchange], after_concurrent_addition);
+            assert_final_value(mistake, vec![reset(0), OnReplica(0, add(0, 2)), Exchange], after_later_addition);
         }
-        // Concurrent resets remove the additions once.
-        check(None, vec![reset(0), reset(1), OnReplica(1, remove(0, 3)), Exchange], -3);
+        // Two concurrent resets undo the initial addition only once.
+        assert_final_value(None, vec![reset(0), reset(1), OnReplica(1, remove(0, 3)), Exchange], -3);
     }
 
-    /// Two replicas concurrently subtract 8 from 10.
-    fn check_overdraft<T: Crdt + Default>(rule: &Rule, expected: i64) {
+    /// Starts from 10, lets two replicas concurrently subtract 8 each, and asserts the value after they merge.
+    fn assert_value_after_overdraft<T: Crdt + Default>(config: &CrdtConfig, expected: i64) {
         let subtractions = [OnReplica(0, add(0, 10)), Exchange, OnReplica(0, remove(0, 8)), OnReplica(1, remove(0, 8))];
-        let mut replicas = replicas_after::<T>(rule, subtractions);
+        let mut replicas = replicas_after::<T>(config, subtractions);
         assert_eq!(replicas[0].try_execute(remove(0, 8)).err(), Some("the sum would go below 0"));
         exchange_states(&mut replicas);
         assert_eq!(replicas[0].value(), Value::Number(expected));
     }
 
     #[test]
-    fn concurrent_subtractions_can_break_a_local_floor() {
-        let rule = Rule { floor: true, ..Rule::default() };
-        check_overdraft::<PnCounter>(&rule, -6);
-        check_overdraft::<EventLog>(&rule, -6);
-        check_overdraft::<ResettableCounter>(&rule, -6);
+    fn concurrent_subtractions_can_overdraw_despite_a_local_check() {
+        let config = CrdtConfig { refuses_overdraft: true, ..CrdtConfig::default() };
+        assert_value_after_overdraft::<PnCounter>(&config, -6);
+        assert_value_after_overdraft::<EventLog>(&config, -6);
+        assert_value_after_overdraft::<ResettableCounter>(&config, -6);
         // One of the subtractions is lost, so the balance is too high.
-        check_overdraft::<ReadAddWrite>(&rule, 2);
+        assert_value_after_overdraft::<ReadAddWrite>(&config, 2);
     }
 
     #[test]
     fn only_read_add_write_loses_concurrent_additions() {
-        fn check<T: Crdt + Default>(expected: i64) {
+        fn assert_merged_value<T: Crdt + Default>(expected: i64) {
             let [replica, _] =
-                replicas_after::<T>(&Rule::default(), [OnReplica(0, add(0, 3)), OnReplica(1, add(0, 3)), Exchange]);
+                replicas_after::<T>(&CrdtConfig::default(), [OnReplica(0, add(0, 3)), OnReplica(1, add(0, 3)), Exchange]);
             assert_eq!(replica.value(), Value::Number(expected));
         }
-        check::<EventLog>(6);
-        check::<PnCounter>(6);
-        check::<ReadAddWrite>(3);
+        assert_merged_value::<EventLog>(6);
+        assert_merged_value::<PnCounter>(6);
+        assert_merged_value::<ReadAddWrite>(3);
     }
 
     #[test]
     fn rights_are_used_and_transferred() {
-        let rule = Rule { rights: 10, replicas: 2, ..Rule::default() };
-        let mut replicas = two_replicas::<BoundedCounter>(&rule);
+        let config = CrdtConfig { initial_rights: 10, replica_count: 2, ..CrdtConfig::default() };
+        let mut replicas = two_replicas::<BoundedCounter>(&config);
         let rights = |replicas: &[TestReplica<BoundedCounter>; 2]| {
-            [0, 1].map(|node| replicas[0].state.rights(&rule, Origin { node: NodeId(node), generation: 0 }))
+            [0, 1].map(|node| replicas[0].state.available_rights(&config, Origin { node: NodeId(node), generation: 0 }))
         };
         assert_eq!(replicas[0].value(), Value::Number(20));
         replicas[0].execute(remove(0, 8));

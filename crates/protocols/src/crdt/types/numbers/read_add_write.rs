@@ -3,7 +3,7 @@
 
 use super::super::dot::Dot;
 use super::super::registers::Write;
-use super::super::{Crdt, PrepareContext, Prepared, Request, Rule, Value};
+use super::super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
 use super::prepare_subtraction;
 use quorate_derive::Wire;
 
@@ -13,6 +13,7 @@ pub struct ReadAddWrite {
     latest: Option<Write<i64>>,
 }
 
+/// Overwrites the number with `sum`, unless a write with a later timestamp (`stamp`) is known.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Operation {
     pub stamp: i64,
@@ -20,7 +21,7 @@ pub struct Operation {
 }
 
 impl ReadAddWrite {
-    fn sum(&self) -> i64 {
+    fn current_value(&self) -> i64 {
         self.latest.map_or(0, |write| write.value)
     }
 }
@@ -28,30 +29,30 @@ impl ReadAddWrite {
 impl Crdt for ReadAddWrite {
     type Operation = Operation;
 
-    fn prepare(&self, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         let amount = match *request {
             Request::Add { amount, .. } => amount,
-            Request::Remove { amount, .. } => prepare_subtraction(rule, amount, || self.sum())?,
+            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.current_value())?,
             _ => return Err("a number supports only additions and subtractions"),
         };
         let latest_stamp = self.latest.map_or(0, |write| write.stamp);
-        let stamp = rule.clock.next_timestamp(context.wall_clock, latest_stamp);
-        Ok(Operation { stamp, sum: self.sum().saturating_add(amount) })
+        let stamp = config.clock.next_timestamp(context.wall_clock, latest_stamp);
+        Ok(Operation { stamp, sum: self.current_value().saturating_add(amount) })
     }
 
-    fn delta(&self, _: &Rule, dot: Dot, operation: &Operation) -> ReadAddWrite {
+    fn delta(&self, _: &CrdtConfig, dot: Dot, operation: &Operation) -> ReadAddWrite {
         ReadAddWrite { latest: Some(Write { stamp: operation.stamp, dot, value: operation.sum }) }
     }
 
-    fn merge(&mut self, _: &Rule, other: &ReadAddWrite) {
+    fn merge(&mut self, _: &CrdtConfig, other: &ReadAddWrite) {
         self.latest = self.latest.max(other.latest);
     }
 
-    fn minimal_delta(&self, _: &Rule, known: &ReadAddWrite) -> Option<ReadAddWrite> {
+    fn minimal_delta(&self, _: &CrdtConfig, known: &ReadAddWrite) -> Option<ReadAddWrite> {
         (self.latest > known.latest).then(|| self.clone())
     }
 
-    fn value(&self, _: &Rule) -> Value {
-        Value::Number(self.sum())
+    fn value(&self, _: &CrdtConfig) -> Value {
+        Value::Number(self.current_value())
     }
 }

@@ -1,14 +1,14 @@
 //! A counter with observed reset (Baquero, Almeida and Lerche 2016): a reset undoes the additions that it has observed, and
 //! concurrent additions survive.
 //!
-//! The paper tags additions with dots and drops the dots that a reset has observed. This implementation instead keeps two
-//! grow-only tallies per origin: everything counted, and the part of that which was reset. Concurrent resets merge by maximum, so
-//! nothing is subtracted twice. The state's size does not depend on the number of resets; the paper needs one tally per origin
-//! plus a causal context.
+//! The paper tags each addition with a unique id, and a reset drops the ids that it has observed. This implementation instead
+//! keeps two grow-only tallies (running totals) for each origin, that is, for each replica id: the total counted, and the part of
+//! the total that resets have undone. Concurrent resets merge by maximum, so no addition is undone twice. The size of the state
+//! does not depend on the number of resets. For comparison, the paper needs one tally per origin plus a causal context.
 
 use super::super::dot::{Dot, Origin};
-use super::super::{Crdt, Mistake, PrepareContext, Prepared, Request, Rule, Value};
-use super::{Tally, entries_unknown_to, join_maps, prepare_subtraction, saturate_to_i64};
+use super::super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
+use super::{Tally, entries_missing_from, prepare_subtraction, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 
@@ -39,53 +39,55 @@ impl ResettableCounter {
 impl Crdt for ResettableCounter {
     type Operation = Operation;
 
-    fn prepare(&self, rule: &Rule, request: &Request, _: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn prepare(&self, config: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         match *request {
             Request::Add { amount, .. } => Ok(Operation::Add(amount)),
-            Request::Remove { amount, .. } => prepare_subtraction(rule, amount, || self.sum()).map(Operation::Add),
+            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.sum()).map(Operation::Add),
             Request::Clear { .. } => Ok(Operation::Reset(self.counted.iter().map(|(origin, tally)| (origin, *tally)).collect())),
             _ => Err("a counter supports only additions, subtractions and resets"),
         }
     }
 
-    fn apply(&mut self, rule: &Rule, dot: Dot, operation: &Operation) {
+    fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &Operation) {
         match operation {
-            Operation::Reset(seen) if rule.mistake == Some(Mistake::ResetToZero) => {
-                seen.iter().for_each(|(origin, _)| self.counted.insert(*origin, Tally::default()));
+            Operation::Reset(observed_tallies) if config.mistake == Some(Mistake::ResetToZero) => {
+                observed_tallies.iter().for_each(|(origin, _)| self.counted.insert(*origin, Tally::default()));
             }
-            _ => self.merge(rule, &self.delta(rule, dot, operation)),
+            _ => self.merge(config, &self.delta(config, dot, operation)),
         }
     }
 
-    fn delta(&self, rule: &Rule, dot: Dot, operation: &Operation) -> ResettableCounter {
+    fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &Operation) -> ResettableCounter {
         let mut delta = ResettableCounter::default();
         match operation {
-            // An origin's additions are applied in order, so the local tally is up to date (unless the planted mistake zeroed
-            // it).
+            // Each origin's additions are applied in order, so our copy of its tally is up to date, unless the planted mistake
+            // has zeroed the tally.
             Operation::Add(amount) => {
                 let tally = self.counted.get(dot.origin).copied().unwrap_or_default();
                 delta.counted.insert(dot.origin, tally.after_adding(*amount));
             }
-            Operation::Reset(seen) if rule.mistake == Some(Mistake::ResetToZero) => {
-                seen.iter().for_each(|(origin, _)| delta.counted.insert(*origin, Tally::default()));
+            Operation::Reset(observed_tallies) if config.mistake == Some(Mistake::ResetToZero) => {
+                observed_tallies.iter().for_each(|(origin, _)| delta.counted.insert(*origin, Tally::default()));
             }
-            Operation::Reset(seen) => seen.iter().for_each(|(origin, tally)| delta.reset.insert(*origin, *tally)),
+            Operation::Reset(observed_tallies) => {
+                observed_tallies.iter().for_each(|(origin, tally)| delta.reset.insert(*origin, *tally))
+            }
         }
         delta
     }
 
-    fn merge(&mut self, _: &Rule, other: &ResettableCounter) {
-        join_maps(&mut self.counted, &other.counted, Tally::join);
-        join_maps(&mut self.reset, &other.reset, Tally::join);
+    fn merge(&mut self, _: &CrdtConfig, other: &ResettableCounter) {
+        self.counted.merge_in_place(&other.counted, Tally::join);
+        self.reset.merge_in_place(&other.reset, Tally::join);
     }
 
-    fn minimal_delta(&self, _: &Rule, known: &ResettableCounter) -> Option<ResettableCounter> {
-        let counted = entries_unknown_to(&known.counted, &self.counted, Tally::join);
-        let reset = entries_unknown_to(&known.reset, &self.reset, Tally::join);
+    fn minimal_delta(&self, _: &CrdtConfig, known: &ResettableCounter) -> Option<ResettableCounter> {
+        let counted = entries_missing_from(&known.counted, &self.counted, Tally::join);
+        let reset = entries_missing_from(&known.reset, &self.reset, Tally::join);
         (!counted.is_empty() || !reset.is_empty()).then_some(ResettableCounter { counted, reset })
     }
 
-    fn value(&self, _: &Rule) -> Value {
+    fn value(&self, _: &CrdtConfig) -> Value {
         Value::Number(self.sum())
     }
 }

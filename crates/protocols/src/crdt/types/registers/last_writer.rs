@@ -2,58 +2,65 @@
 //! highest timestamp wins. With wall clocks, a write from a node whose clock is behind can lose to an earlier write (Jepsen:
 //! Cassandra, 2013). With [`Winner::First`], the lowest timestamp wins instead.
 
-use super::super::cells::{CellType, Cells};
 use super::super::dot::Dot;
-use super::super::{Mistake, PrepareContext, Prepared, Request, Rule, Value, Winner};
+use super::super::lattice_map::{LatticeMap, MapSemantics};
+use super::super::{CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value, Winner};
 use quorate_derive::Wire;
 
-/// Registers in which the write with the latest timestamp wins.
-pub type LastWriter = Cells<LastWriterCell>;
+/// One last-writer-wins register per key.
+pub type LwwRegisters = LatticeMap<LwwSemantics>;
 
-/// Marker type for [`LastWriter`]. Each cell holds the winning write of one register.
+/// Marker type for [`LwwRegisters`]. Each map entry holds the winning write of one register.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct LastWriterCell;
+pub struct LwwSemantics;
 
-/// A write, ordered by timestamp and then by dot. The derived `Ord` depends on the order of the fields.
+/// A write. Writes are ordered by timestamp, with the dot (operation id) as tie-breaker; the derived `Ord` relies on the order of
+/// the fields.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Write<V = u64> {
-    /// The timestamp, from the clock of the writer.
+    /// The timestamp, read from the writer's clock.
     pub stamp: i64,
     pub dot: Dot,
     pub value: V,
 }
 
+/// Writes `value` to the register `key`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Operation {
     pub key: u32,
-    /// The timestamp, from the clock of the writer.
+    /// The timestamp, read from the writer's clock.
     pub stamp: i64,
     pub value: u64,
 }
 
-impl CellType for LastWriterCell {
+impl MapSemantics for LwwSemantics {
     type Key = u32;
-    type Content = Write;
+    type Payload = Write;
     type Operation = Operation;
 
-    fn prepare(map: &LastWriter, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn prepare(
+        map: &LwwRegisters,
+        config: &CrdtConfig,
+        request: &Request,
+        context: &mut PrepareContext<'_>,
+    ) -> PrepareResult<Operation> {
         // Registers treat `Add` as a write.
         let Request::Add { key, value, .. } = *request else { return Err("a register supports only writes") };
-        let latest_stamp = map.contents.get(key).map_or(0, |write| write.stamp);
-        Ok(Operation { key, stamp: rule.clock.next_timestamp(context.wall_clock, latest_stamp), value })
+        let latest_stamp = map.entries.get(key).map_or(0, |write| write.stamp);
+        Ok(Operation { key, stamp: config.clock.next_timestamp(context.wall_clock, latest_stamp), value })
     }
 
-    fn changes(_: &LastWriter, _: &Rule, dot: Dot, write: &Operation) -> Vec<(u32, Write)> {
+    fn updated_entries(_: &LwwRegisters, _: &CrdtConfig, dot: Dot, write: &Operation) -> Vec<(u32, Write)> {
         vec![(write.key, Write { stamp: write.stamp, dot, value: write.value })]
     }
 
-    fn join(rule: &Rule, ours: &Write, theirs: &Write) -> Write {
-        let order = match rule.mistake {
+    fn join(config: &CrdtConfig, ours: &Write, theirs: &Write) -> Write {
+        let order = match config.mistake {
             // The planted mistake has no tie-breaker, so on equal timestamps each replica keeps the write that arrived first.
             Some(Mistake::NoTieBreak) => theirs.stamp.cmp(&ours.stamp),
             _ => theirs.cmp(ours),
         };
-        let theirs_wins = if rule.wins == Winner::First { order.is_lt() } else { order.is_gt() };
+        let theirs_wins = if config.winner == Winner::First { order.is_lt() } else { order.is_gt() };
         if theirs_wins { *theirs } else { *ours }
     }
 
@@ -61,12 +68,12 @@ impl CellType for LastWriterCell {
         u64::from(key)
     }
 
-    fn value(map: &LastWriter, _: &Rule) -> Value {
-        let written = map.contents.iter().map(|(key, write)| (key, Value::Written(Some(write.value))));
+    fn value(map: &LwwRegisters, _: &CrdtConfig) -> Value {
+        let written = map.entries.iter().map(|(key, write)| (key, Value::Written(Some(write.value))));
         Value::Entries(written.collect())
     }
 
-    fn read(map: &LastWriter, _: &Rule, key: u32) -> Value {
-        Value::Written(map.contents.get(key).map(|write| write.value))
+    fn read(map: &LwwRegisters, _: &CrdtConfig, key: u32) -> Value {
+        Value::Written(map.entries.get(key).map(|write| write.value))
     }
 }

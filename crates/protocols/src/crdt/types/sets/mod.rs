@@ -8,13 +8,13 @@
 //! | [`AddWinsSet`] | present | only a dot in the causal context |
 //! | [`RemoveWinsSet`] | removed until it is added again | one dot |
 
-mod observed;
+mod observed_remove;
 mod tombstones;
 mod two_phase;
 
-pub use observed::{AddWinsSet, AddWinsStore, ElementUpdate, RemoveWinsSet, RemoveWinsStore};
-pub use tombstones::{Operation as TombstoneOperation, TombstoneCell, TombstoneSet, all_tags};
-pub use two_phase::{GrowCell, GrowSet, Operation as TwoPhaseOperation, TwoPhaseCell, TwoPhaseSet};
+pub use observed_remove::{AddWinsSemantics, AddWinsSet, ElementUpdate, RemoveWinsSemantics, RemoveWinsSet};
+pub use tombstones::{Operation as TombstoneOperation, TombstoneSet, TombstoneSetSemantics, all_tags};
+pub use two_phase::{GrowSet, GrowSetSemantics, Operation as TwoPhaseOperation, TwoPhaseSet, TwoPhaseSetSemantics};
 
 #[cfg(test)]
 mod tests {
@@ -22,7 +22,7 @@ mod tests {
     use super::super::laws::{execute_in_all_orders, results_converge};
     use super::super::tests::Step::{Exchange, OnReplica};
     use super::super::tests::{TestReplica, add, remove, replicas_after, two_replicas};
-    use super::super::{Crdt, Mistake, Rule, Value};
+    use super::super::{Crdt, CrdtConfig, Mistake, Value};
     use super::*;
     use quorate_engine::Wire;
 
@@ -31,7 +31,7 @@ mod tests {
 
     #[test]
     fn a_set_with_tombstones_obeys_the_crdt_laws() {
-        assert_crdt_laws::<TombstoneSet>(&Rule::default(), &ADD_REMOVE);
+        assert_crdt_laws::<TombstoneSet>(&CrdtConfig::default(), &ADD_REMOVE);
     }
 
     #[test]
@@ -44,29 +44,31 @@ mod tests {
 
     /// Both replicas add Alice. Replica 0 adds Bob, and replica 1 removes Bob after observing the addition. Returns the final
     /// value.
-    fn alice_and_bob<T: Crdt + Default>(mistake: Option<Mistake>) -> Value {
+    fn value_after_removing_bob<T: Crdt + Default>(mistake: Option<Mistake>) -> Value {
         let additions = [OnReplica(0, add(ALICE, 1)), OnReplica(1, add(ALICE, 1)), OnReplica(0, add(BOB, 1)), Exchange];
         let steps = additions.into_iter().chain([OnReplica(1, remove(BOB, 1)), Exchange]);
-        replicas_after::<T>(&Rule { mistake, ..Rule::default() }, steps)[0].value()
+        replicas_after::<T>(&CrdtConfig { mistake, ..CrdtConfig::default() }, steps)[0].value()
     }
 
     #[test]
     fn a_removed_element_returns_without_tombstones() {
         let only_alice = Value::Elements(vec![ALICE]);
-        assert_eq!(alice_and_bob::<TombstoneSet>(None), only_alice);
-        assert_eq!(alice_and_bob::<AddWinsSet>(None), only_alice);
-        assert_eq!(alice_and_bob::<RemoveWinsSet>(None), only_alice);
-        assert_eq!(alice_and_bob::<TwoPhaseSet>(None), only_alice);
+        assert_eq!(value_after_removing_bob::<TombstoneSet>(None), only_alice);
+        assert_eq!(value_after_removing_bob::<AddWinsSet>(None), only_alice);
+        assert_eq!(value_after_removing_bob::<RemoveWinsSet>(None), only_alice);
+        assert_eq!(value_after_removing_bob::<TwoPhaseSet>(None), only_alice);
         let both = Value::Elements(vec![ALICE, BOB]);
-        assert_eq!(alice_and_bob::<TombstoneSet>(Some(Mistake::MissingTombstone)), both);
+        assert_eq!(value_after_removing_bob::<TombstoneSet>(Some(Mistake::MissingTombstone)), both);
     }
 
-    /// Returns whether a re-added element ends up present if the addition is `[concurrent with, later than]` its removal.
+    /// Adds an element, removes it and adds it again. Returns whether the element is present if the second addition is
+    /// `[concurrent with the removal, after the removal]`.
     fn is_present_after_adding_again<T: Crdt + Default>() -> [bool; 2] {
         let concurrently =
             vec![OnReplica(0, add(ALICE, 1)), Exchange, OnReplica(0, add(ALICE, 1)), OnReplica(1, remove(ALICE, 1)), Exchange];
         let later = vec![OnReplica(0, add(ALICE, 1)), OnReplica(0, remove(ALICE, 1)), OnReplica(0, add(ALICE, 1))];
-        [concurrently, later].map(|steps| replicas_after::<T>(&Rule::default(), steps)[0].read(ALICE) == Value::Present(true))
+        [concurrently, later]
+            .map(|steps| replicas_after::<T>(&CrdtConfig::default(), steps)[0].read(ALICE) == Value::Present(true))
     }
 
     #[test]
@@ -79,20 +81,20 @@ mod tests {
 
     #[test]
     fn early_tombstone_removal_brings_an_element_back() {
-        for (mistake, returns) in [(None, false), (Some(Mistake::EarlyTombstoneRemoval), true)] {
-            let [mut first, mut outdated] = two_replicas::<TombstoneSet>(&Rule { mistake, ..Rule::default() });
+        for (mistake, should_reappear) in [(None, false), (Some(Mistake::EarlyTombstoneRemoval), true)] {
+            let [mut first, mut outdated] = two_replicas::<TombstoneSet>(&CrdtConfig { mistake, ..CrdtConfig::default() });
             first.execute(add(ALICE, 1));
             outdated.merge(&first);
             first.execute(remove(ALICE, 1));
             (10..14).for_each(|element| first.execute(add(element, 1)));
             first.merge(&outdated);
-            assert_eq!(first.read(ALICE), Value::Present(returns), "{mistake:?}");
+            assert_eq!(first.read(ALICE), Value::Present(should_reappear), "{mistake:?}");
         }
     }
 
     #[test]
     fn removed_elements_leave_only_a_small_context() {
-        let mut replica = TestReplica::<AddWinsSet>::new(0, &Rule::default());
+        let mut replica = TestReplica::<AddWinsSet>::new(0, &CrdtConfig::default());
         for element in 0..100 {
             replica.execute(add(element, 1));
             replica.execute(remove(element, 1));
@@ -103,7 +105,7 @@ mod tests {
     #[test]
     fn a_removal_depends_on_the_order_of_execution() {
         let requests = [(0, add(ALICE, 1)), (1, add(BOB, 1)), (0, remove(ALICE, 1))];
-        let results = execute_in_all_orders(&AddWinsSet::default(), &Rule::default(), &requests);
+        let results = execute_in_all_orders(&AddWinsSet::default(), &CrdtConfig::default(), &requests);
         assert_eq!(results.len(), 6);
         // A removal that executes before the addition has no effect.
         assert!(!results_converge(&results));
@@ -112,17 +114,17 @@ mod tests {
 
     #[test]
     fn a_minimal_delta_between_large_sets_is_small() {
-        let rule = Rule::default();
-        let [mut first, mut second] = two_replicas::<AddWinsSet>(&rule);
+        let config = CrdtConfig::default();
+        let [mut first, mut second] = two_replicas::<AddWinsSet>(&config);
         (0..20_000).for_each(|element| first.execute(add(element, 1)));
         second.merge(&first);
         second.execute(remove(7, 1));
         second.execute(add(20_000, 1));
-        let delta = second.state.minimal_delta(&rule, &first.state).expect("the second set lacks nothing");
+        let delta = second.state.minimal_delta(&config, &first.state).expect("the second set lacks nothing");
         assert!(delta.wire_len() < 200, "{delta:?}");
-        first.state.merge(&rule, &delta);
+        first.state.merge(&config, &delta);
         assert_eq!(first.state, second.state);
         assert_eq!(first.state.digest(), first.state.recompute_digest());
-        assert_eq!(second.state.minimal_delta(&rule, &first.state), None);
+        assert_eq!(second.state.minimal_delta(&config, &first.state), None);
     }
 }

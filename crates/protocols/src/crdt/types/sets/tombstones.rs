@@ -1,23 +1,23 @@
 //! The observed-remove set with tombstones (Shapiro et al. 2011, specification 15). Every addition creates a unique tag, and a
 //! removal turns the tags that it observes into tombstones. A tombstone keeps its tag removed when an old state is merged again.
 
-use super::super::cells::{CellType, Cells};
 use super::super::dot::Dot;
-use super::super::{Mistake, PrepareContext, Prepared, Request, Rule, Value};
+use super::super::lattice_map::{LatticeMap, MapSemantics};
+use super::super::{CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 
 /// A set in which an addition wins over concurrent removals.
-pub type TombstoneSet = Cells<TombstoneCell>;
+pub type TombstoneSet = LatticeMap<TombstoneSetSemantics>;
 
-/// Marker type for [`TombstoneSet`]. There is one cell per `(element, tag)`, which records whether the tag was removed.
+/// Marker type for [`TombstoneSet`]. There is one map entry per `(element, tag)`, which records whether the tag was removed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct TombstoneCell;
+pub struct TombstoneSetSemantics;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Operation {
-    /// Adds the element with a new tag, the operation's dot.
+    /// Adds the element. The operation's dot (unique id) becomes the new tag.
     Add(u32),
-    /// Turns these tags of the element into tombstones.
+    /// Removes the element by turning the listed tags into tombstones.
     Remove(u32, Vec<Dot>),
 }
 
@@ -26,21 +26,23 @@ const TOMBSTONE_LIFETIME: u32 = 4;
 
 /// The tags of an element that were not removed.
 fn live_tags(set: &TombstoneSet, element: u32) -> impl Iterator<Item = Dot> {
-    set.contents.entries_of(element).filter(|(_, removal)| removal.is_none()).map(|(tag, _)| tag)
+    set.entries.entries_of(element).filter(|(_, removal)| removal.is_none()).map(|(tag, _)| tag)
 }
 
 /// Yields `(element, tag, removal)` for every tag, sorted by element. `removal` is the dot of the removing operation, if any.
 pub fn all_tags(set: &TombstoneSet) -> impl Iterator<Item = (u32, Dot, Option<Dot>)> {
-    set.contents.iter().map(|((element, tag), removal)| (element, tag, *removal))
+    set.entries.iter().map(|((element, tag), removal)| (element, tag, *removal))
 }
 
-impl CellType for TombstoneCell {
+impl MapSemantics for TombstoneSetSemantics {
+    /// `(element, tag)`.
     type Key = (u32, Dot);
-    /// The dot of the operation that removed the tag. Concurrent removals resolve to the greatest dot, so that replicas converge.
-    type Content = Option<Dot>;
+    /// `None` for a live tag; for a tombstone, the dot of the removal. Concurrent removals resolve to the greatest dot, so that
+    /// replicas converge.
+    type Payload = Option<Dot>;
     type Operation = Operation;
 
-    fn prepare(set: &TombstoneSet, _: &Rule, request: &Request, _: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn prepare(set: &TombstoneSet, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         match *request {
             Request::Add { key, .. } => Ok(Operation::Add(key)),
             Request::Remove { key, .. } => Ok(Operation::Remove(key, live_tags(set, key).collect())),
@@ -48,23 +50,23 @@ impl CellType for TombstoneCell {
         }
     }
 
-    fn changes(_: &TombstoneSet, rule: &Rule, dot: Dot, operation: &Operation) -> Vec<((u32, Dot), Option<Dot>)> {
+    fn updated_entries(_: &TombstoneSet, config: &CrdtConfig, dot: Dot, operation: &Operation) -> Vec<((u32, Dot), Option<Dot>)> {
         match operation {
             Operation::Add(element) => vec![((*element, dot), None)],
-            Operation::Remove(..) if rule.mistake == Some(Mistake::MissingTombstone) => Vec::new(),
+            Operation::Remove(..) if config.mistake == Some(Mistake::MissingTombstone) => Vec::new(),
             Operation::Remove(element, tags) => tags.iter().map(|tag| ((*element, *tag), Some(dot))).collect(),
         }
     }
 
-    fn join(_: &Rule, ours: &Option<Dot>, theirs: &Option<Dot>) -> Option<Dot> {
+    fn join(_: &CrdtConfig, ours: &Option<Dot>, theirs: &Option<Dot>) -> Option<Dot> {
         *ours.max(theirs)
     }
 
-    fn after_apply(set: &mut TombstoneSet, rule: &Rule, dot: Dot, operation: &Operation) {
-        match (rule.mistake, operation) {
+    fn after_apply(set: &mut TombstoneSet, config: &CrdtConfig, dot: Dot, operation: &Operation) {
+        match (config.mistake, operation) {
             // The planted mistake deletes the tags and leaves no tombstones.
             (Some(Mistake::MissingTombstone), Operation::Remove(element, tags)) => {
-                set.contents.remove_all(tags.iter().map(|tag| (*element, *tag)));
+                set.entries.remove_all(tags.iter().map(|tag| (*element, *tag)));
             }
             (Some(Mistake::EarlyTombstoneRemoval), _) => discard_old_tombstones(set, dot),
             _ => {}
@@ -75,22 +77,23 @@ impl CellType for TombstoneCell {
         u64::from(element)
     }
 
-    fn value(set: &TombstoneSet, _: &Rule) -> Value {
+    fn value(set: &TombstoneSet, _: &CrdtConfig) -> Value {
         let mut elements: Vec<u32> =
-            set.contents.iter().filter(|(_, removal)| removal.is_none()).map(|((element, _), _)| element).collect();
+            set.entries.iter().filter(|(_, removal)| removal.is_none()).map(|((element, _), _)| element).collect();
         elements.dedup();
         Value::Elements(elements)
     }
 
-    fn read(set: &TombstoneSet, _: &Rule, element: u32) -> Value {
+    fn read(set: &TombstoneSet, _: &CrdtConfig, element: u32) -> Value {
         Value::Present(live_tags(set, element).next().is_some())
     }
 }
 
-/// Garbage-collects the old tombstones of `latest`'s origin without checking that other replicas have seen them.
-fn discard_old_tombstones(set: &mut TombstoneSet, latest: Dot) {
-    let is_old = |removal: &Dot| removal.origin == latest.origin && removal.number + TOMBSTONE_LIFETIME <= latest.number;
+/// Garbage-collects the old tombstones created by the replica that issued `latest_dot`. This is the planted mistake: other
+/// replicas may not have seen the tombstones yet.
+fn discard_old_tombstones(set: &mut TombstoneSet, latest_dot: Dot) {
+    let is_old = |removal: &Dot| removal.origin == latest_dot.origin && removal.number + TOMBSTONE_LIFETIME <= latest_dot.number;
     let old_tombstones: Vec<(u32, Dot)> =
-        set.contents.iter().filter(|(_, removal)| removal.as_ref().is_some_and(is_old)).map(|(key, _)| key).collect();
-    set.contents.remove_all(old_tombstones);
+        set.entries.iter().filter(|(_, removal)| removal.as_ref().is_some_and(is_old)).map(|(key, _)| key).collect();
+    set.entries.remove_all(old_tombstones);
 }

@@ -1,24 +1,24 @@
 //! The grow-only set and the two-phase set (Shapiro et al. 2011, specifications 11 and 12).
 
-use super::super::cells::{CellType, Cells};
 use super::super::dot::Dot;
-use super::super::{PrepareContext, Prepared, Request, Rule, Value};
+use super::super::lattice_map::{LatticeMap, MapSemantics};
+use super::super::{CrdtConfig, PrepareContext, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 
 /// A set to which elements are only added.
-pub type GrowSet = Cells<GrowCell>;
+pub type GrowSet = LatticeMap<GrowSetSemantics>;
 
-/// Marker type for [`GrowSet`]. An element is present if it has a cell; the cell itself is empty.
+/// Marker type for [`GrowSet`]. An element is present if the map has an entry for it; entries carry no payload.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct GrowCell;
+pub struct GrowSetSemantics;
 
-impl CellType for GrowCell {
+impl MapSemantics for GrowSetSemantics {
     type Key = u32;
-    type Content = ();
+    type Payload = ();
     /// The element to add.
     type Operation = u32;
 
-    fn prepare(_: &GrowSet, _: &Rule, request: &Request, _: &mut PrepareContext<'_>) -> Prepared<u32> {
+    fn prepare(_: &GrowSet, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<u32> {
         match *request {
             Request::Add { key, .. } => Ok(key),
             Request::Remove { .. } => Err("a grow-only set does not support removals"),
@@ -26,31 +26,31 @@ impl CellType for GrowCell {
         }
     }
 
-    fn changes(_: &GrowSet, _: &Rule, _: Dot, element: &u32) -> Vec<(u32, ())> {
+    fn updated_entries(_: &GrowSet, _: &CrdtConfig, _: Dot, element: &u32) -> Vec<(u32, ())> {
         vec![(*element, ())]
     }
 
-    fn join(_: &Rule, (): &(), (): &()) {}
+    fn join(_: &CrdtConfig, (): &(), (): &()) {}
 
     fn piece_number(element: u32) -> u64 {
         u64::from(element)
     }
 
-    fn value(set: &GrowSet, _: &Rule) -> Value {
-        Value::Elements(set.contents.iter().map(|(element, ())| element).collect())
+    fn value(set: &GrowSet, _: &CrdtConfig) -> Value {
+        Value::Elements(set.entries.iter().map(|(element, ())| element).collect())
     }
 
-    fn read(set: &GrowSet, _: &Rule, element: u32) -> Value {
-        Value::Present(set.contents.contains(element))
+    fn read(set: &GrowSet, _: &CrdtConfig, element: u32) -> Value {
+        Value::Present(set.entries.contains(element))
     }
 }
 
 /// A set in which a removed element can never be added again.
-pub type TwoPhaseSet = Cells<TwoPhaseCell>;
+pub type TwoPhaseSet = LatticeMap<TwoPhaseSetSemantics>;
 
-/// Marker type for [`TwoPhaseSet`]. Every element ever added has a cell, which is `true` once the element is removed.
+/// Marker type for [`TwoPhaseSet`]. Every element that was ever added has a map entry.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct TwoPhaseCell;
+pub struct TwoPhaseSetSemantics;
 
 /// Adds or removes an element.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -59,17 +59,18 @@ pub struct Operation {
     pub is_removal: bool,
 }
 
-impl CellType for TwoPhaseCell {
+impl MapSemantics for TwoPhaseSetSemantics {
     type Key = u32;
-    type Content = bool;
+    /// Whether the element has been removed.
+    type Payload = bool;
     type Operation = Operation;
 
-    fn prepare(set: &TwoPhaseSet, _: &Rule, request: &Request, _: &mut PrepareContext<'_>) -> Prepared<Operation> {
+    fn prepare(set: &TwoPhaseSet, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         match *request {
             Request::Add { key, .. } => Ok(Operation { element: key, is_removal: false }),
             // The paper's precondition: only present elements can be removed. Removing an element that was never added would
             // prevent every later addition.
-            Request::Remove { key, .. } if set.contents.get(key) == Some(&false) => {
+            Request::Remove { key, .. } if set.entries.get(key) == Some(&false) => {
                 Ok(Operation { element: key, is_removal: true })
             }
             Request::Remove { .. } => Err("the element is not in the set"),
@@ -77,11 +78,11 @@ impl CellType for TwoPhaseCell {
         }
     }
 
-    fn changes(_: &TwoPhaseSet, _: &Rule, _: Dot, operation: &Operation) -> Vec<(u32, bool)> {
+    fn updated_entries(_: &TwoPhaseSet, _: &CrdtConfig, _: Dot, operation: &Operation) -> Vec<(u32, bool)> {
         vec![(operation.element, operation.is_removal)]
     }
 
-    fn join(_: &Rule, ours: &bool, theirs: &bool) -> bool {
+    fn join(_: &CrdtConfig, ours: &bool, theirs: &bool) -> bool {
         *ours || *theirs
     }
 
@@ -89,11 +90,11 @@ impl CellType for TwoPhaseCell {
         u64::from(element)
     }
 
-    fn value(set: &TwoPhaseSet, _: &Rule) -> Value {
-        Value::Elements(set.contents.iter().filter(|(_, removed)| !**removed).map(|(element, _)| element).collect())
+    fn value(set: &TwoPhaseSet, _: &CrdtConfig) -> Value {
+        Value::Elements(set.entries.iter().filter(|(_, removed)| !**removed).map(|(element, _)| element).collect())
     }
 
-    fn read(set: &TwoPhaseSet, _: &Rule, element: u32) -> Value {
-        Value::Present(set.contents.get(element) == Some(&false))
+    fn read(set: &TwoPhaseSet, _: &CrdtConfig, element: u32) -> Value {
+        Value::Present(set.entries.get(element) == Some(&false))
     }
 }

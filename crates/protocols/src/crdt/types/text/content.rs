@@ -1,5 +1,5 @@
-//! The replicated state of a text: inserted runs and deleted spans. It does not depend on the order in which operations arrive.
-//! The order of the characters is derived from this state and stored separately.
+//! The replicated state of a text: the inserted runs of characters and the deleted spans. This state is independent of the order
+//! in which operations arrive. The document order of the characters is derived from it in `order.rs`.
 
 use crate::crdt::types::dot::Dot;
 use quorate_derive::Wire;
@@ -12,14 +12,13 @@ use std::rc::Rc;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct CharacterId {
     pub dot: Dot,
-    /// Counts from 0.
     pub offset: u32,
 }
 
-/// The side of its parent on which a run is placed.
+/// Whether a run is a left or a right child of its parent character, in the tree that determines the document order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Side {
-    /// Before the parent; only Fugue uses it.
+    /// Before the parent. Only the Fugue algorithm creates left children.
     Left,
     /// After the parent.
     Right,
@@ -28,10 +27,10 @@ pub enum Side {
 /// Consecutive characters that one edit inserted. Each character is the right child of its predecessor.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Run {
-    /// The parent of the first character; `None` is the beginning of the text.
+    /// The parent of the run's first character. `None` stands for the beginning of the text.
     pub parent: Option<CharacterId>,
     pub side: Side,
-    /// At least one character.
+    /// Never empty.
     pub text: Rc<str>,
 }
 
@@ -52,6 +51,7 @@ pub struct Span {
     pub length: u32,
 }
 
+/// All insertions, by operation id, and all deletions.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Content {
     pub(super) inserted: BTreeMap<Dot, Insertion>,
@@ -61,9 +61,9 @@ pub(super) struct Content {
 
 impl CharacterId {
     /// Less than or equal to every id.
-    pub(super) const FIRST: CharacterId = CharacterId { dot: Dot::FIRST, offset: 0 };
+    pub(super) const MIN: CharacterId = CharacterId { dot: Dot::MIN, offset: 0 };
     /// Greater than or equal to every id.
-    pub(super) const LAST: CharacterId = CharacterId { dot: Dot::LAST, offset: u32::MAX };
+    pub(super) const MAX: CharacterId = CharacterId { dot: Dot::MAX, offset: u32::MAX };
 
     /// The id of the character `count` positions after this one in the same operation.
     #[must_use]
@@ -78,7 +78,7 @@ impl CharacterId {
 
 /// A uniformly distributed hash of an operation's id.
 pub(super) fn dot_hash(dot: Dot) -> u64 {
-    let update = dot.update();
+    let update = dot.to_update_id();
     mix(u64::from(update.origin.0), u64::from(update.number))
 }
 
@@ -92,7 +92,7 @@ impl Insertion {
         })
     }
 
-    /// A hash of the insertion, from its timestamp, ids, parents and characters.
+    /// Hashes the insertion's timestamp, and the ids, parents and characters of its runs.
     pub(super) fn hash(&self, dot: Dot) -> u64 {
         self.runs_with_ids(dot).fold(mix(dot_hash(dot), self.stamp), |sum, (first, run)| {
             let parent = run.parent.map_or(0, CharacterId::hash);
@@ -104,6 +104,7 @@ impl Insertion {
 }
 
 impl Span {
+    /// The sum of the characters' hashes, so that the total does not depend on how deletions are split into spans.
     pub(super) fn hash(self) -> u64 {
         (0..self.length).fold(0, |sum, step| sum.wrapping_add(mix(1, self.first.offset_by(step).hash())))
     }
@@ -115,26 +116,26 @@ impl Content {
     }
 
     /// The greatest timestamp of all insertions.
-    pub(super) fn stamp_max(&self) -> u64 {
+    pub(super) fn latest_stamp(&self) -> u64 {
         self.inserted.values().map(|inserted| inserted.stamp).max().unwrap_or(0)
     }
 
     /// All deleted characters, as maximal spans.
-    pub(super) fn deleted(&self) -> impl Iterator<Item = Span> {
+    pub(super) fn deleted_spans(&self) -> impl Iterator<Item = Span> {
         self.deleted.iter().map(|(first, length)| Span { first: *first, length: *length })
     }
 
     /// The deleted spans among the characters that the operation `dot` inserted.
-    pub(super) fn deleted_of(&self, dot: Dot) -> impl Iterator<Item = Span> {
+    pub(super) fn deleted_spans_of(&self, dot: Dot) -> impl Iterator<Item = Span> {
         let deleted = self.deleted.range(CharacterId { dot, offset: 0 }..=CharacterId { dot, offset: u32::MAX });
         deleted.map(|(first, length)| Span { first: *first, length: *length })
     }
 
-    /// The parts of a span that are not deleted.
+    /// The sub-spans of `span` whose characters have not been deleted.
     pub(super) fn undeleted_parts(&self, span: Span) -> Vec<Span> {
         let (mut first, end) = (span.first, span.first.offset_by(span.length));
         let mut parts = Vec::new();
-        for deleted in self.deleted_of(first.dot) {
+        for deleted in self.deleted_spans_of(first.dot) {
             if first < deleted.first.min(end) {
                 parts.push(Span { first, length: deleted.first.min(end).offset - first.offset });
             }
@@ -149,25 +150,25 @@ impl Content {
     pub(super) fn delete(&mut self, span: Span) {
         let (mut first, mut end) = (span.first, span.first.offset_by(span.length));
         // Coalesce the span with all deleted spans that overlap or touch it.
-        while let Some((&other, &length)) = self.deleted.range(CharacterId { offset: 0, ..first }..=end).next_back()
-            && other.offset_by(length) >= first
+        while let Some((&other_first, &other_length)) = self.deleted.range(CharacterId { offset: 0, ..first }..=end).next_back()
+            && other_first.offset_by(other_length) >= first
         {
-            self.deleted.remove(&other);
-            (first, end) = (first.min(other), end.max(other.offset_by(length)));
+            self.deleted.remove(&other_first);
+            (first, end) = (first.min(other_first), end.max(other_first.offset_by(other_length)));
         }
         self.deleted.insert(first, end.offset - first.offset);
     }
 
-    /// The insertions and deletions that `known` lacks.
+    /// The insertions and deletions that this text has and `known` lacks.
     pub(super) fn difference(&self, known: &Content) -> Content {
         let inserted = self.inserted.iter().filter(|(dot, _)| !known.inserted.contains_key(dot));
         let inserted = inserted.map(|(dot, inserted)| (*dot, inserted.clone())).collect();
         let mut missing = Content { inserted, deleted: BTreeMap::new() };
-        self.deleted().flat_map(|span| known.undeleted_parts(span)).for_each(|span| missing.delete(span));
+        self.deleted_spans().flat_map(|span| known.undeleted_parts(span)).for_each(|span| missing.delete(span));
         missing
     }
 
-    /// The insertions by the wanted operations, and the deletions of characters that these operations inserted.
+    /// Keeps only the characters inserted by operations that `is_wanted` accepts, and the deletions of those characters.
     pub(super) fn restricted_to(&self, is_wanted: &dyn Fn(Dot) -> bool) -> Content {
         let mut restricted = self.clone();
         restricted.inserted.retain(|dot, _| is_wanted(*dot));
@@ -177,13 +178,13 @@ impl Content {
 
     /// The sum of the hashes of all operations.
     pub(super) fn hash_sum(&self) -> u64 {
-        self.hashes().values().fold(0, |sum, hash| sum.wrapping_add(*hash))
+        self.hashes_by_operation().values().fold(0, |sum, hash| sum.wrapping_add(*hash))
     }
 
-    /// For each operation, a hash of its insertions and of the deletions of its characters.
-    pub(super) fn hashes(&self) -> BTreeMap<Dot, u64> {
+    /// For each operation, a combined hash of the characters that it inserted and of the later deletions of those characters.
+    pub(super) fn hashes_by_operation(&self) -> BTreeMap<Dot, u64> {
         let mut hashes: BTreeMap<Dot, u64> = self.inserted.iter().map(|(dot, inserted)| (*dot, inserted.hash(*dot))).collect();
-        for span in self.deleted() {
+        for span in self.deleted_spans() {
             let hash = hashes.entry(span.first.dot).or_default();
             *hash = hash.wrapping_add(span.hash());
         }

@@ -1,7 +1,8 @@
-//! A replicated text (Attiya, Burckhardt, Gotsman, Morrison, Yang and Zawirski 2016). Every character has an id and a parent,
-//! which together determine the order of all characters. Two ordering algorithms are available: RGA, the replicated growable
-//! array (Roh et al. 2011), which interleaves text that two users type backwards at the same position, and Fugue (Weidner and
-//! Kleppmann 2023), which does not. Deleted characters remain as tombstones, because they may be parents of other characters.
+//! A replicated text (Attiya, Burckhardt, Gotsman, Morrison, Yang and Zawirski 2016). Every character has an id and a parent
+//! character, which together determine the document order. Two ordering algorithms are available: RGA, the replicated growable
+//! array (Roh et al. 2011), and Fugue (Weidner and Kleppmann 2023). If two users type backwards at the same position, RGA
+//! interleaves their text and Fugue does not. Deleted characters remain as tombstones, because other characters may have them as
+//! parents.
 //!
 //! A text, and in particular a delta, may contain characters whose parents have not arrived. Such characters stay invisible until
 //! their parents arrive.
@@ -14,7 +15,7 @@ mod sequence;
 mod tests;
 
 use super::dot::Dot;
-use super::{Crdt, PrepareContext, Prepared, Request, Rule, Value};
+use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
 use content::Content;
 pub use content::{CharacterId, Insertion, Run, Side, Span};
 use order::CharacterOrder;
@@ -29,12 +30,13 @@ pub struct Text {
     content: Content,
     #[wire(skip)]
     order: CharacterOrder,
-    /// Insertions that are waiting for a parent and are not in `order` yet. Sorting by timestamp puts parents before children.
+    /// `(timestamp, id)` of each insertion that is not in `order` yet because a parent is missing. Sorting by timestamp puts
+    /// parents before children.
     #[wire(skip)]
     unplaced: BTreeSet<(u64, Dot)>,
     /// The greatest timestamp of all insertions.
     #[wire(skip)]
-    stamp_max: u64,
+    latest_stamp: u64,
     /// The sum of the hashes of all insertions and deletions.
     #[wire(skip)]
     content_digest: u64,
@@ -58,34 +60,34 @@ impl Text {
         self.order.characters()
     }
 
-    /// Whether all effects of `change` are present in this text. A deletion also counts if another operation performed it.
+    /// Whether all effects of `change` are present in this text. It does not matter which operation deleted a character.
     pub fn includes(&self, dot: Dot, change: &Change) -> bool {
         let is_inserted = change.inserted.is_none() || self.content.inserted.contains_key(&dot);
         is_inserted && change.deleted.iter().all(|span| self.content.undeleted_parts(*span).is_empty())
     }
 
-    /// Stores an insertion without placing its runs in the order.
-    fn store_insertion(&mut self, dot: Dot, inserted: &Insertion) {
+    /// Stores an insertion unless it is already known. Its characters stay invisible until `place_insertions` runs.
+    fn store_insertion(&mut self, dot: Dot, insertion: &Insertion) {
         if self.content.inserted.contains_key(&dot) {
             return;
         }
-        self.stamp_max = self.stamp_max.max(inserted.stamp);
-        self.content_digest = self.content_digest.wrapping_add(inserted.hash(dot));
-        self.unplaced.insert((inserted.stamp, dot));
-        self.content.inserted.insert(dot, inserted.clone());
+        self.latest_stamp = self.latest_stamp.max(insertion.stamp);
+        self.content_digest = self.content_digest.wrapping_add(insertion.hash(dot));
+        self.unplaced.insert((insertion.stamp, dot));
+        self.content.inserted.insert(dot, insertion.clone());
     }
 
-    /// Places all unplaced insertions whose parents have arrived.
-    fn place_insertions(&mut self, rule: &Rule) {
+    /// Adds each unplaced insertion whose parents have all arrived to the document order.
+    fn place_insertions(&mut self, config: &CrdtConfig) {
         for (stamp, dot) in std::mem::take(&mut self.unplaced) {
-            let inserted = &self.content.inserted[&dot];
-            let mut parents = inserted.runs.iter().filter_map(|run| run.parent);
+            let insertion = &self.content.inserted[&dot];
+            let mut parents = insertion.runs.iter().filter_map(|run| run.parent);
             if !parents.all(|parent| parent.dot == dot || self.order.contains(parent)) {
                 self.unplaced.insert((stamp, dot));
                 continue;
             }
-            inserted.runs_with_ids(dot).for_each(|(first, run)| self.order.insert(rule, stamp, first, run));
-            self.content.deleted_of(dot).for_each(|span| self.order.hide(span));
+            insertion.runs_with_ids(dot).for_each(|(first, run)| self.order.insert(config, stamp, first, run));
+            self.content.deleted_spans_of(dot).for_each(|span| self.order.mark_deleted(span));
         }
     }
 
@@ -94,51 +96,51 @@ impl Text {
         for span in self.content.undeleted_parts(span) {
             self.content_digest = self.content_digest.wrapping_add(span.hash());
             self.content.delete(span);
-            self.order.hide(span);
+            self.order.mark_deleted(span);
         }
     }
 
     /// Adds the insertions and deletions of another text.
-    fn merge_content(&mut self, rule: &Rule, other: &Content) {
+    fn merge_content(&mut self, config: &CrdtConfig, other: &Content) {
         other.inserted.iter().for_each(|(dot, inserted)| self.store_insertion(*dot, inserted));
-        self.place_insertions(rule);
-        other.deleted().for_each(|span| self.delete(span));
+        self.place_insertions(config);
+        other.deleted_spans().for_each(|span| self.delete(span));
     }
 }
 
 impl Crdt for Text {
     type Operation = Change;
 
-    fn prepare(&self, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Prepared<Change> {
-        prepare::prepare_change(self, rule, request, context)
+    fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Change> {
+        prepare::prepare_change(self, config, request, context)
     }
 
-    fn apply(&mut self, rule: &Rule, dot: Dot, change: &Change) {
+    fn apply(&mut self, config: &CrdtConfig, dot: Dot, change: &Change) {
         if let Some(inserted) = &change.inserted {
             self.store_insertion(dot, inserted);
-            self.place_insertions(rule);
+            self.place_insertions(config);
         }
         change.deleted.iter().for_each(|span| self.delete(*span));
     }
 
-    fn delta(&self, rule: &Rule, dot: Dot, change: &Change) -> Text {
+    fn delta(&self, config: &CrdtConfig, dot: Dot, change: &Change) -> Text {
         let mut delta = Text::default();
-        delta.apply(rule, dot, change);
+        delta.apply(config, dot, change);
         delta
     }
 
-    fn merge(&mut self, rule: &Rule, other: &Text) {
-        self.merge_content(rule, &other.content);
+    fn merge(&mut self, config: &CrdtConfig, other: &Text) {
+        self.merge_content(config, &other.content);
     }
 
-    fn minimal_delta(&self, rule: &Rule, known: &Text) -> Option<Text> {
+    fn minimal_delta(&self, config: &CrdtConfig, known: &Text) -> Option<Text> {
         let missing = self.content.difference(&known.content);
         let mut delta = Text::default();
-        delta.merge_content(rule, &missing);
+        delta.merge_content(config, &missing);
         (!missing.is_empty()).then_some(delta)
     }
 
-    fn value(&self, _: &Rule) -> Value {
+    fn value(&self, _: &CrdtConfig) -> Value {
         Value::Text(self.characters().map(|(_, character)| character).collect())
     }
 
@@ -151,16 +153,17 @@ impl Crdt for Text {
     }
 
     /// There is one piece per operation.
-    fn pieces(&self, visit: &mut dyn FnMut(u64, u64)) {
-        self.content.hashes().into_iter().for_each(|(dot, hash)| visit(content::dot_hash(dot), hash));
+    fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
+        self.content.hashes_by_operation().into_iter().for_each(|(dot, hash)| visit(content::dot_hash(dot), hash));
     }
 
     fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> Text {
         let content = self.content.restricted_to(&|dot| is_wanted(content::dot_hash(dot)));
-        // Placing the runs needs a [`Rule`], which is not available here, so they stay unplaced until the next merge.
+        // Computing the document order needs a `CrdtConfig`, which is not available here. The insertions stay unplaced until the
+        // next merge.
         Text {
             unplaced: content.inserted.iter().map(|(dot, inserted)| (inserted.stamp, *dot)).collect(),
-            stamp_max: content.stamp_max(),
+            latest_stamp: content.latest_stamp(),
             content_digest: content.hash_sum(),
             content,
             order: CharacterOrder::default(),

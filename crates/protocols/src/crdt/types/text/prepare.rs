@@ -1,43 +1,54 @@
-//! Turns edit requests into operations by translating visible positions into character ids.
+//! Turns text requests into operations. Requests refer to visible positions, which concurrent edits shift, so operations refer to
+//! stable character ids instead.
 
 use super::content::{CharacterId, Insertion, Run, Span};
 use super::{Change, Text};
-use crate::crdt::types::{PrepareContext, Prepared, Request, Rule, TextEdit};
+use crate::crdt::types::{CrdtConfig, PrepareContext, PrepareResult, Request, TextEdit};
 use std::borrow::Cow;
 
 /// Turns a request into an operation. `Add` inserts a letter at a random position, `Remove` deletes a random character, and
 /// `Clear` deletes the whole text.
-pub(super) fn prepare_change(text: &Text, rule: &Rule, request: &Request, context: &mut PrepareContext<'_>) -> Prepared<Change> {
+pub(super) fn prepare_change(
+    text: &Text,
+    config: &CrdtConfig,
+    request: &Request,
+    context: &mut PrepareContext<'_>,
+) -> PrepareResult<Change> {
     let mut edit_anywhere =
-        |deleted, inserted| prepare_edits(text, rule, &[TextEdit { place: None, deleted, inserted }], context);
+        |deleted, inserted| prepare_edits(text, config, &[TextEdit { place: None, deleted, inserted }], context);
     match request {
-        Request::Edit(edits) => prepare_edits(text, rule, edits, context),
+        Request::Edit(edits) => prepare_edits(text, config, edits, context),
         Request::Add { value, .. } => edit_anywhere(0, char::from(b'a' + (value % 26) as u8).to_string()),
         Request::Remove { .. } if text.length() == 0 => Err("the text is empty"),
         Request::Remove { .. } => edit_anywhere(1, String::new()),
-        Request::Clear { .. } => Ok(Change { inserted: None, deleted: text.order.spans(0, text.length()) }),
+        Request::Clear { .. } => Ok(Change { inserted: None, deleted: text.order.visible_spans(0, text.length()) }),
         Request::Move { .. } | Request::Write { .. } | Request::Share | Request::Read { .. } => Err("a text supports only edits"),
     }
 }
 
 /// Prepares several edits, each of which applies to the result of the previous one.
-fn prepare_edits(text: &Text, rule: &Rule, edits: &[TextEdit], context: &mut PrepareContext<'_>) -> Prepared<Change> {
-    let stamp = text.stamp_max + 1;
+fn prepare_edits(
+    text: &Text,
+    config: &CrdtConfig,
+    edits: &[TextEdit],
+    context: &mut PrepareContext<'_>,
+) -> PrepareResult<Change> {
+    let stamp = text.latest_stamp + 1;
     let mut order = Cow::Borrowed(&text.order);
     let mut next_id = CharacterId { dot: context.dot, offset: 0 };
     let (mut runs, mut deleted): (Vec<Run>, Vec<Span>) = Default::default();
     for (edit_index, edit) in edits.iter().enumerate() {
         let (position, deleted_count) = resolve_edit_range(order.visible_count(), edit, context)?;
-        let deleted_spans = order.spans(position, deleted_count);
+        let deleted_spans = order.visible_spans(position, deleted_count);
         let run = (!edit.inserted.is_empty()).then(|| {
-            let (parent, side) = order.parent_at(rule, position);
+            let (parent, side) = order.parent_at(config, position);
             Run { parent, side, text: edit.inserted.as_str().into() }
         });
         // Later edits must see the effect of this edit. Skipping the update after the last edit avoids cloning the order.
         if edit_index + 1 < edits.len() {
             let order = order.to_mut();
-            deleted_spans.iter().for_each(|span| order.hide(*span));
-            run.iter().for_each(|run| order.insert(rule, stamp, next_id, run));
+            deleted_spans.iter().for_each(|span| order.mark_deleted(*span));
+            run.iter().for_each(|run| order.insert(config, stamp, next_id, run));
         }
         next_id = next_id.offset_by(edit.inserted.chars().count() as u32);
         deleted.extend(deleted_spans);
@@ -49,7 +60,7 @@ fn prepare_edits(text: &Text, rule: &Rule, edits: &[TextEdit], context: &mut Pre
 
 /// Validates an edit against a text of `length` characters, and returns its position and the number of characters to delete. An
 /// edit without a position gets a random one, and its deletion is clamped to the length of the text.
-fn resolve_edit_range(length: u32, edit: &TextEdit, context: &mut PrepareContext<'_>) -> Prepared<(u32, u32)> {
+fn resolve_edit_range(length: u32, edit: &TextEdit, context: &mut PrepareContext<'_>) -> PrepareResult<(u32, u32)> {
     match edit.place {
         Some(position) if position > length => Err("the position is beyond the end of the text"),
         Some(position) if edit.deleted > length - position => Err("fewer characters follow the position than are to be deleted"),

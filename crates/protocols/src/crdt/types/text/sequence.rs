@@ -1,22 +1,23 @@
-//! Stores a text's characters in document order, including deleted characters. Contiguous characters form a piece, and the pieces
-//! form a balanced tree, so lookups by position and neighbour queries take logarithmic time. The caller decides where pieces go.
+//! Stores a text's characters in document order, including deleted characters. Adjacent characters from the same inserted string
+//! (run) form a *fragment*. The fragments form a balanced tree, so finding a position or a neighbour takes logarithmic time. The
+//! caller decides where new fragments go.
 //!
-//! The tree is a treap (Seidel and Aragon 1996). Its priorities are hashes of the pieces' indices, so it needs no random numbers.
-//! Pieces are never removed: they are split, and hidden when their characters are deleted.
+//! The tree is a treap (Seidel and Aragon 1996). Its priorities are hashes of the fragments' indices, so it needs no random
+//! numbers. Fragments are never removed: they are split, and marked invisible when deleted.
 
 use super::content::CharacterId;
 use quorate_engine::random::mix;
 
-/// The null link in the tree of pieces.
-const NONE: u32 = u32::MAX;
+/// The null link in the tree of fragments.
+const NO_FRAGMENT: u32 = u32::MAX;
 
-// Indices into `Piece::children`. `1 - side` is the opposite side.
+// Indices into `Fragment::children`. `1 - side` is the opposite side.
 const LEFT: usize = 0;
 const RIGHT: usize = 1;
 
 /// Adjacent characters of one run, either all visible or all deleted.
 #[derive(Clone, Debug)]
-pub(super) struct Piece {
+pub(super) struct Fragment {
     /// The id of the first character. The remaining characters have consecutive offsets.
     pub(super) first: CharacterId,
     /// The Lamport timestamp of the insertion.
@@ -25,18 +26,18 @@ pub(super) struct Piece {
     pub(super) length: u32,
     /// False once the characters are deleted.
     pub(super) is_visible: bool,
-    /// Whether the piece contains the last character of its run.
+    /// Whether the fragment contains the last character of its run.
     pub(super) ends_run: bool,
     /// The index of the first character in [`Sequence::characters`].
     start: u32,
-    // The links of the tree: indices of pieces, or `NONE`.
+    // The links of the tree: indices of fragments, or `NO_FRAGMENT`.
     children: [u32; 2],
     parent: u32,
-    /// The number of visible characters in this piece and its descendants.
+    /// The number of visible characters in this fragment and its descendants.
     subtree_visible_count: u32,
 }
 
-impl Piece {
+impl Fragment {
     /// The id of the last character.
     pub(super) fn last(&self) -> CharacterId {
         self.first.offset_by(self.length - 1)
@@ -50,7 +51,7 @@ impl Piece {
 #[derive(Clone, Debug)]
 pub(super) struct Sequence {
     /// The arena of tree nodes, in order of creation. An in-order traversal from `root` gives the document order.
-    pieces: Vec<Piece>,
+    fragments: Vec<Fragment>,
     /// All characters in the order of their insertion.
     characters: Vec<char>,
     root: u32,
@@ -58,7 +59,7 @@ pub(super) struct Sequence {
 
 impl Default for Sequence {
     fn default() -> Sequence {
-        Sequence { pieces: Vec::new(), characters: Vec::new(), root: NONE }
+        Sequence { fragments: Vec::new(), characters: Vec::new(), root: NO_FRAGMENT }
     }
 }
 
@@ -67,16 +68,16 @@ impl Sequence {
         self.visible_count_of(self.root)
     }
 
-    pub(super) fn piece(&self, index: u32) -> &Piece {
-        &self.pieces[index as usize]
+    pub(super) fn fragment(&self, index: u32) -> &Fragment {
+        &self.fragments[index as usize]
     }
 
     pub(super) fn characters_of(&self, index: u32) -> &[char] {
-        let Piece { start, length, .. } = self.pieces[index as usize];
+        let Fragment { start, length, .. } = self.fragments[index as usize];
         &self.characters[start as usize..][..length as usize]
     }
 
-    /// The piece that contains the visible character at a position, and the character's offset in the piece.
+    /// The fragment that contains the visible character at a position, and the character's offset in the fragment.
     ///
     /// # Panics
     /// If the position is beyond the last visible character.
@@ -84,24 +85,24 @@ impl Sequence {
         assert!(position < self.visible_count(), "position {position} in a text of {} visible characters", self.visible_count());
         let (mut index, mut remaining) = (self.root, position);
         loop {
-            let piece = self.piece(index);
-            let left_count = self.visible_count_of(piece.children[LEFT]);
+            let fragment = self.fragment(index);
+            let left_count = self.visible_count_of(fragment.children[LEFT]);
             if remaining < left_count {
-                index = piece.children[LEFT];
-            } else if remaining < left_count + piece.visible_length() {
+                index = fragment.children[LEFT];
+            } else if remaining < left_count + fragment.visible_length() {
                 return (index, remaining - left_count);
             } else {
-                remaining -= left_count + piece.visible_length();
-                index = piece.children[RIGHT];
+                remaining -= left_count + fragment.visible_length();
+                index = fragment.children[RIGHT];
             }
         }
     }
 
-    /// The piece after `index`, or the first piece for `None`.
+    /// The fragment after `index`, or the first fragment if `index` is `None`.
     pub(super) fn after(&self, index: Option<u32>) -> Option<u32> {
         match index {
             Some(index) => self.neighbour(index, RIGHT),
-            None => (self.root != NONE).then(|| self.outermost(self.root, LEFT)),
+            None => (self.root != NO_FRAGMENT).then(|| self.outermost(self.root, LEFT)),
         }
     }
 
@@ -109,150 +110,151 @@ impl Sequence {
         self.neighbour(index, LEFT)
     }
 
-    /// The adjacent piece on one side.
+    /// The in-order predecessor (`LEFT`) or successor (`RIGHT`) of a fragment.
     fn neighbour(&self, mut index: u32, side: usize) -> Option<u32> {
-        let child = self.piece(index).children[side];
-        if child != NONE {
+        let child = self.fragment(index).children[side];
+        if child != NO_FRAGMENT {
             return Some(self.outermost(child, 1 - side));
         }
         loop {
-            let parent = self.piece(index).parent;
-            if parent == NONE {
+            let parent = self.fragment(index).parent;
+            if parent == NO_FRAGMENT {
                 return None;
             }
-            if self.piece(parent).children[1 - side] == index {
+            if self.fragment(parent).children[1 - side] == index {
                 return Some(parent);
             }
             index = parent;
         }
     }
 
-    /// The pieces in the order of the text.
+    /// The indices of all fragments, in document order.
     pub(super) fn iter(&self) -> impl Iterator<Item = u32> {
         std::iter::successors(self.after(None), |index| self.after(Some(*index)))
     }
 
-    /// Inserts new visible characters after a piece, or at the beginning. Returns the index of their piece.
-    pub(super) fn insert(&mut self, previous_piece: Option<u32>, first: CharacterId, stamp: u64, text: &str) -> u32 {
+    /// Inserts visible characters after `previous_fragment`, or at the beginning if that is `None`. Returns the new fragment's
+    /// index.
+    pub(super) fn insert(&mut self, previous_fragment: Option<u32>, first: CharacterId, stamp: u64, text: &str) -> u32 {
         let start = self.characters.len() as u32;
         self.characters.extend(text.chars());
         let length = self.characters.len() as u32 - start;
-        let piece = Piece {
+        let fragment = Fragment {
             first,
             stamp,
             length,
             is_visible: true,
             ends_run: true,
             start,
-            children: [NONE; 2],
-            parent: NONE,
+            children: [NO_FRAGMENT; 2],
+            parent: NO_FRAGMENT,
             subtree_visible_count: length,
         };
-        self.insert_piece(previous_piece, piece)
+        self.insert_fragment(previous_fragment, fragment)
     }
 
-    /// Splits a piece after its first `length` characters. Returns the index of the new piece that holds the rest.
+    /// Splits a fragment after its first `length` characters. Returns the index of the new fragment that holds the rest.
     pub(super) fn split(&mut self, index: u32, length: u32) -> u32 {
-        let piece = self.piece(index).clone();
-        assert!(0 < length && length < piece.length, "{length} characters cannot be split off {piece:?}");
-        let second_part = Piece {
-            first: piece.first.offset_by(length),
-            length: piece.length - length,
-            start: piece.start + length,
-            children: [NONE; 2],
-            parent: NONE,
-            ..piece
+        let fragment = self.fragment(index).clone();
+        assert!(0 < length && length < fragment.length, "{length} characters cannot be split off {fragment:?}");
+        let tail = Fragment {
+            first: fragment.first.offset_by(length),
+            length: fragment.length - length,
+            start: fragment.start + length,
+            children: [NO_FRAGMENT; 2],
+            parent: NO_FRAGMENT,
+            ..fragment
         };
-        self.pieces[index as usize].length = length;
-        self.pieces[index as usize].ends_run = false;
+        self.fragments[index as usize].length = length;
+        self.fragments[index as usize].ends_run = false;
         self.update_visible_counts(index);
-        self.insert_piece(Some(index), second_part)
+        self.insert_fragment(Some(index), tail)
     }
 
-    /// Marks all characters of a piece as deleted.
-    pub(super) fn hide(&mut self, index: u32) {
-        self.pieces[index as usize].is_visible = false;
+    /// Marks all characters of a fragment as deleted.
+    pub(super) fn mark_deleted(&mut self, index: u32) {
+        self.fragments[index as usize].is_visible = false;
         self.update_visible_counts(index);
     }
 
-    /// Inserts a piece after another one, or at the beginning.
-    fn insert_piece(&mut self, previous_piece: Option<u32>, piece: Piece) -> u32 {
-        let index = self.pieces.len() as u32;
-        self.pieces.push(piece);
-        match previous_piece {
-            Some(previous) if self.piece(previous).children[RIGHT] == NONE => self.link(previous, RIGHT, index),
-            _ => match self.after(previous_piece) {
-                // The next piece has no left child, because that child would lie between the previous piece and the next.
+    /// Links `fragment` into the tree as a leaf after `previous_fragment`, then rotates it up to restore the heap order.
+    fn insert_fragment(&mut self, previous_fragment: Option<u32>, fragment: Fragment) -> u32 {
+        let index = self.fragments.len() as u32;
+        self.fragments.push(fragment);
+        match previous_fragment {
+            Some(previous) if self.fragment(previous).children[RIGHT] == NO_FRAGMENT => self.link(previous, RIGHT, index),
+            _ => match self.after(previous_fragment) {
+                // The next fragment has no left child, because that child would lie between the previous fragment and the next.
                 Some(next) => self.link(next, LEFT, index),
                 None => self.root = index,
             },
         }
         self.update_visible_counts(index);
-        while self.piece(index).parent != NONE && priority(index) < priority(self.piece(index).parent) {
+        while self.fragment(index).parent != NO_FRAGMENT && priority(index) < priority(self.fragment(index).parent) {
             self.rotate_up(index);
         }
         index
     }
 
-    /// Rotates a piece above its parent in the tree. The order of the pieces does not change.
+    /// Rotates a fragment above its parent in the tree. The order of the fragments does not change.
     fn rotate_up(&mut self, index: u32) {
-        let parent = self.piece(index).parent;
-        let grandparent = self.piece(parent).parent;
+        let parent = self.fragment(index).parent;
+        let grandparent = self.fragment(parent).parent;
         let side = self.side_of(index, parent);
-        if grandparent == NONE {
+        if grandparent == NO_FRAGMENT {
             self.root = index;
-            self.pieces[index as usize].parent = NONE;
+            self.fragments[index as usize].parent = NO_FRAGMENT;
         } else {
             self.link(grandparent, self.side_of(parent, grandparent), index);
         }
-        self.link(parent, side, self.piece(index).children[1 - side]);
+        self.link(parent, side, self.fragment(index).children[1 - side]);
         self.link(index, 1 - side, parent);
-        self.pieces[index as usize].subtree_visible_count = self.piece(parent).subtree_visible_count;
-        self.pieces[parent as usize].subtree_visible_count = self.recount_visible(parent);
+        self.fragments[index as usize].subtree_visible_count = self.fragment(parent).subtree_visible_count;
+        self.fragments[parent as usize].subtree_visible_count = self.recount_visible(parent);
     }
 
-    /// Whether the piece is the `LEFT` or the `RIGHT` child of `parent`.
+    /// Whether the fragment is the `LEFT` or the `RIGHT` child of `parent`.
     fn side_of(&self, index: u32, parent: u32) -> usize {
-        usize::from(self.piece(parent).children[RIGHT] == index)
+        usize::from(self.fragment(parent).children[RIGHT] == index)
     }
 
-    /// Makes `child`, which may be `NONE`, the child of a piece on one side.
+    /// Sets the left or right child of `parent`. `child` may be `NO_FRAGMENT`.
     fn link(&mut self, parent: u32, side: usize, child: u32) {
-        self.pieces[parent as usize].children[side] = child;
-        if child != NONE {
-            self.pieces[child as usize].parent = parent;
+        self.fragments[parent as usize].children[side] = child;
+        if child != NO_FRAGMENT {
+            self.fragments[child as usize].parent = parent;
         }
     }
 
-    /// Recomputes `subtree_visible_count` for a piece and all of its ancestors.
+    /// Recomputes `subtree_visible_count` for a fragment and all of its ancestors.
     fn update_visible_counts(&mut self, mut index: u32) {
-        while index != NONE {
-            self.pieces[index as usize].subtree_visible_count = self.recount_visible(index);
-            index = self.piece(index).parent;
+        while index != NO_FRAGMENT {
+            self.fragments[index as usize].subtree_visible_count = self.recount_visible(index);
+            index = self.fragment(index).parent;
         }
     }
 
-    /// The number of visible characters in a piece and its descendants, from the sums of its children.
+    /// Computes a fragment's `subtree_visible_count` from the cached counts of its children.
     fn recount_visible(&self, index: u32) -> u32 {
-        let piece = self.piece(index);
-        piece.visible_length() + piece.children.iter().map(|child| self.visible_count_of(*child)).sum::<u32>()
+        let fragment = self.fragment(index);
+        fragment.visible_length() + fragment.children.iter().map(|child| self.visible_count_of(*child)).sum::<u32>()
     }
 
-    /// The stored number of visible characters in a piece and its descendants.
+    /// A fragment's cached `subtree_visible_count`, or 0 for `NO_FRAGMENT`.
     fn visible_count_of(&self, index: u32) -> u32 {
-        if index == NONE { 0 } else { self.piece(index).subtree_visible_count }
+        if index == NO_FRAGMENT { 0 } else { self.fragment(index).subtree_visible_count }
     }
 
-    /// The leftmost or rightmost piece in the subtree rooted at `index`.
+    /// The leftmost or rightmost fragment in the subtree rooted at `index`.
     fn outermost(&self, mut index: u32, side: usize) -> u32 {
-        while self.piece(index).children[side] != NONE {
-            index = self.piece(index).children[side];
+        while self.fragment(index).children[side] != NO_FRAGMENT {
+            index = self.fragment(index).children[side];
         }
         index
     }
 }
 
-/// The treap priority of a piece. The treap is a min-heap: a parent's priority never exceeds a child's.
+/// The treap priority of a fragment. The treap is a min-heap: a parent's priority never exceeds a child's.
 fn priority(index: u32) -> u64 {
     mix(0, u64::from(index))
 }

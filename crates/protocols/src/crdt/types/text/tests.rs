@@ -1,4 +1,4 @@
-//! Compares texts with a slow oracle that follows the papers' definitions, and tests known examples of interleaving.
+//! Compares the text CRDT with a slow oracle that follows the papers' definitions, and tests known examples of interleaving.
 
 use super::*;
 use crate::crdt::types::dot::Origin;
@@ -8,20 +8,20 @@ use quorate_engine::{NodeId, Wire};
 
 const TEXT_ORDERS: [TextOrder; 2] = [TextOrder::Rga, TextOrder::Fugue];
 
-fn rule(order: TextOrder) -> Rule {
-    Rule { order, ..Rule::default() }
+fn config_with(order: TextOrder) -> CrdtConfig {
+    CrdtConfig { text_order: order, ..CrdtConfig::default() }
 }
 
 fn edit(position: u32, deleted: u32, inserted: &str) -> TextEdit {
     TextEdit { place: Some(position), deleted, inserted: inserted.to_string() }
 }
 
-fn read(text: &Text) -> String {
+fn visible_text(text: &Text) -> String {
     text.characters().map(|(_, character)| character).collect()
 }
 
-/// A character as a node of the papers' trees.
-struct Node {
+/// A character as a node of the trees in the RGA and Fugue papers.
+struct TreeNode {
     stamp: u64,
     id: CharacterId,
     parent: Option<CharacterId>,
@@ -30,14 +30,14 @@ struct Node {
 }
 
 /// All characters of a text, including deleted ones.
-fn nodes(text: &Text) -> Vec<Node> {
+fn nodes(text: &Text) -> Vec<TreeNode> {
     let mut nodes = Vec::new();
     for (dot, inserted) in &text.content.inserted {
         for (first, run) in inserted.runs_with_ids(*dot) {
             for (character, step) in run.text.chars().zip(0..) {
                 let (parent, side) =
                     if step == 0 { (run.parent, run.side) } else { (Some(first.offset_by(step - 1)), Side::Right) };
-                nodes.push(Node { stamp: inserted.stamp, id: first.offset_by(step), parent, side, character });
+                nodes.push(TreeNode { stamp: inserted.stamp, id: first.offset_by(step), parent, side, character });
             }
         }
     }
@@ -47,12 +47,12 @@ fn nodes(text: &Text) -> Vec<Node> {
 /// Appends the descendants on one side of `parent` to `visited`, in document order.
 fn visit_descendants(
     order: TextOrder,
-    nodes: &[Node],
+    nodes: &[TreeNode],
     parent: Option<CharacterId>,
     side: Side,
     visited: &mut Vec<(CharacterId, char)>,
 ) {
-    let mut children: Vec<&Node> = nodes.iter().filter(|node| (node.parent, node.side) == (parent, side)).collect();
+    let mut children: Vec<&TreeNode> = nodes.iter().filter(|node| (node.parent, node.side) == (parent, side)).collect();
     match order {
         TextOrder::Rga => children.sort_by_key(|node| std::cmp::Reverse((node.stamp, node.id))),
         TextOrder::Fugue => children.sort_by_key(|node| node.id),
@@ -65,10 +65,10 @@ fn visit_descendants(
 }
 
 /// The visible characters in the order that the papers define.
-fn oracle(order: TextOrder, text: &Text) -> Vec<(CharacterId, char)> {
+fn oracle_characters(order: TextOrder, text: &Text) -> Vec<(CharacterId, char)> {
     let mut visited = Vec::new();
     visit_descendants(order, &nodes(text), None, Side::Right, &mut visited);
-    let deleted: Vec<Span> = text.content.deleted().collect();
+    let deleted: Vec<Span> = text.content.deleted_spans().collect();
     let is_deleted = |id: CharacterId| {
         deleted.iter().any(|span| span.first <= id && id.dot == span.first.dot && id < span.first.offset_by(span.length))
     };
@@ -77,19 +77,19 @@ fn oracle(order: TextOrder, text: &Text) -> Vec<(CharacterId, char)> {
 }
 
 /// Replicas that edit a text, and the log of all operations in an order that respects causality.
-struct Session {
-    rule: Rule,
+struct EditingSession {
+    config: CrdtConfig,
     replicas: Vec<Text>,
-    /// Each operation with its id and the source replica's version vector before the operation.
+    /// `(id, operation, version vector of the source replica just before the operation)`.
     log: Vec<(Dot, Change, Vec<u32>)>,
-    /// The version vector of each replica: `applied_counts[replica][origin]` operations are applied.
+    /// `applied_counts[replica][origin]` is the number of operations from `origin` that `replica` has applied.
     applied_counts: Vec<Vec<u32>>,
 }
 
-impl Session {
-    fn new(rule: Rule, replicas: usize) -> Session {
+impl EditingSession {
+    fn new(config: CrdtConfig, replicas: usize) -> EditingSession {
         let applied_counts = vec![vec![0; replicas]; replicas];
-        Session { rule, replicas: vec![Text::default(); replicas], log: Vec::new(), applied_counts }
+        EditingSession { config, replicas: vec![Text::default(); replicas], log: Vec::new(), applied_counts }
     }
 
     /// Prepares and applies edits at a replica, and logs them.
@@ -98,10 +98,10 @@ impl Session {
         let request = Request::Edit(edits);
         let text = &mut self.replicas[replica];
         let change = text
-            .prepare(&self.rule, &request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 })
+            .prepare(&self.config, &request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 })
             .expect("a position outside the text");
         let counts_before = self.applied_counts[replica].clone();
-        text.apply(&self.rule, dot, &change);
+        text.apply(&self.config, dot, &change);
         self.applied_counts[replica][replica] += 1;
         self.log.push((dot, change, counts_before));
     }
@@ -112,7 +112,7 @@ impl Session {
         let next = self.log.iter().find(|(dot, ..)| dot.origin.node.0 as usize == origin && dot.number == number);
         let Some((dot, change, causal_past)) = next else { return };
         if causal_past.iter().zip(&self.applied_counts[replica]).all(|(required, applied)| required <= applied) {
-            self.replicas[replica].apply(&self.rule, *dot, change);
+            self.replicas[replica].apply(&self.config, *dot, change);
             self.applied_counts[replica][origin] += 1;
         }
     }
@@ -129,22 +129,22 @@ impl Session {
     /// Makes random edits at a random replica, and asserts that the same edits to a plain string give the same result.
     fn random_edit(&mut self, choose: &mut dyn FnMut(u64) -> u64) {
         let replica = choose(self.replicas.len() as u64) as usize;
-        let mut plain: Vec<char> = read(&self.replicas[replica]).chars().collect();
+        let mut expected_chars: Vec<char> = visible_text(&self.replicas[replica]).chars().collect();
         let mut edits = Vec::new();
         for _ in 0..1 + choose(3) / 2 {
-            let position = choose(plain.len() as u64 + 1);
-            let deleted = choose(4).saturating_sub(1).min(plain.len() as u64 - position);
+            let position = choose(expected_chars.len() as u64 + 1);
+            let deleted = choose(4).saturating_sub(1).min(expected_chars.len() as u64 - position);
             let inserted: String = (0..choose(4)).map(|_| char::from(b'a' + choose(26) as u8)).collect();
-            plain.splice(position as usize..(position + deleted) as usize, inserted.chars());
+            expected_chars.splice(position as usize..(position + deleted) as usize, inserted.chars());
             edits.push(edit(position as u32, deleted as u32, &inserted));
         }
         self.edit(replica, edits);
-        assert_eq!(read(&self.replicas[replica]), plain.into_iter().collect::<String>());
+        assert_eq!(visible_text(&self.replicas[replica]), expected_chars.into_iter().collect::<String>());
     }
 
     /// A session of three replicas with random edits and deliveries.
-    fn random(rule: Rule, seed: u64) -> Session {
-        let (mut session, mut choose) = (Session::new(rule, 3), random_choices(seed, 0));
+    fn random(config: CrdtConfig, seed: u64) -> EditingSession {
+        let (mut session, mut choose) = (EditingSession::new(config, 3), random_choices(seed, 0));
         for _ in 0..40 {
             match choose(4) {
                 0 | 1 => session.random_edit(&mut choose),
@@ -157,7 +157,7 @@ impl Session {
 
 /// Asserts that two texts have the same characters, state and digests, and that their incremental digests are correct.
 fn assert_same(a: &Text, b: &Text, case: &str) {
-    assert_eq!(read(a), read(b), "{case}");
+    assert_eq!(visible_text(a), visible_text(b), "{case}");
     assert_eq!((a, a.wire_digest(), a.digest()), (b, b.wire_digest(), b.digest()), "{case}");
     assert_eq!(a.digest(), a.recompute_digest(), "{case}");
     assert_eq!(b.digest(), b.recompute_digest(), "{case}");
@@ -166,41 +166,41 @@ fn assert_same(a: &Text, b: &Text, case: &str) {
 #[test]
 fn all_ways_of_replication_match_the_oracle() {
     for (order, seed) in TEXT_ORDERS.into_iter().flat_map(|order| (0..150).map(move |seed| (order, seed))) {
-        let rule = &rule(order);
-        let mut session = Session::random(rule.clone(), seed);
+        let config = &config_with(order);
+        let mut session = EditingSession::random(config.clone(), seed);
         let case = format!("{order:?}, seed {seed}");
         // Build the reference text by applying all operations. Merging an operation's delta must have the same effect.
         let mut text = Text::default();
         for (dot, change, _) in &session.log {
-            let with_delta = text.merged(rule, &text.delta(rule, *dot, change));
-            text.apply(rule, *dot, change);
+            let with_delta = text.merged(config, &text.delta(config, *dot, change));
+            text.apply(config, *dot, change);
             assert_same(&text, &with_delta, &case);
         }
         for text in session.replicas.iter().chain([&text]) {
-            assert_eq!(text.characters().collect::<Vec<_>>(), oracle(order, text), "{case}");
+            assert_eq!(text.characters().collect::<Vec<_>>(), oracle_characters(order, text), "{case}");
         }
         // Merge full states in two orders, then minimal deltas, then only the differing pieces.
         let [a, b, c] = &session.replicas[..] else { panic!("not three replicas") };
         let mut results = [[a, b, c], [c, a, b]]
-            .map(|texts| texts.into_iter().fold(Text::default(), |merged, text| merged.merged(rule, text)))
+            .map(|texts| texts.into_iter().fold(Text::default(), |merged, text| merged.merged(config, text)))
             .to_vec();
         let (mut by_minimal_deltas, mut by_pieces) = (a.clone(), a.clone());
         for text in [c, b] {
-            if let Some(difference) = text.minimal_delta(rule, &by_minimal_deltas) {
-                by_minimal_deltas.merge(rule, &difference);
+            if let Some(difference) = text.minimal_delta(config, &by_minimal_deltas) {
+                by_minimal_deltas.merge(config, &difference);
             }
-            assert_eq!(text.minimal_delta(rule, &by_minimal_deltas), None, "{case}");
+            assert_eq!(text.minimal_delta(config, &by_minimal_deltas), None, "{case}");
             let differing = differing_pieces(&by_pieces, text);
             let wanted = |id| differing.contains(&id);
-            by_pieces.merge_pieces(rule, &text.extract_pieces(&wanted), &wanted);
+            by_pieces.merge_pieces(config, &text.extract_pieces(&wanted), &wanted);
         }
         // Merge deltas in random order, some twice, without causal delivery.
         let mut choose = random_choices(seed, 1);
-        let mut deltas: Vec<Text> = session.log.iter().map(|(dot, change, _)| a.delta(rule, *dot, change)).collect();
+        let mut deltas: Vec<Text> = session.log.iter().map(|(dot, change, _)| a.delta(config, *dot, change)).collect();
         (1..deltas.len()).rev().for_each(|last| deltas.swap(last, choose(last as u64 + 1) as usize));
         let mut by_deltas = Text::default();
         for delta in deltas.iter().chain(deltas.first()) {
-            by_deltas.merge(rule, delta);
+            by_deltas.merge(config, delta);
             assert_eq!(by_deltas.digest(), by_deltas.recompute_digest(), "{case}");
         }
         results.extend([by_minimal_deltas, by_pieces, by_deltas]);
@@ -217,29 +217,33 @@ fn all_ways_of_replication_match_the_oracle() {
 /// Two users concurrently type between two parentheses, letter by letter.
 #[test]
 fn only_rga_interleaves_text_that_is_typed_backwards() {
-    let check = |order, backwards: bool, expected: &str| {
-        let mut session = Session::new(rule(order), 2);
+    let assert_merged_text = |order, backwards: bool, expected: &str| {
+        let mut session = EditingSession::new(config_with(order), 2);
         session.edit(0, vec![edit(0, 0, "()")]);
         session.deliver_all();
         for (replica, text) in [(0, "milk"), (1, "eggs")] {
             for step in 0..text.len() {
-                // Backwards: each letter is typed before the previous one.
+                // When typing backwards, the cursor stays at position 1, so each letter lands before the previous one.
                 let (position, index) = if backwards { (1, text.len() - 1 - step) } else { (1 + step as u32, step) };
                 session.edit(replica, vec![edit(position, 0, &text[index..=index])]);
             }
         }
         session.deliver_all();
-        assert_eq!(session.replicas.iter().map(read).collect::<Vec<_>>(), [expected; 2], "{order:?}, backwards {backwards}");
+        assert_eq!(
+            session.replicas.iter().map(visible_text).collect::<Vec<_>>(),
+            [expected; 2],
+            "{order:?}, backwards {backwards}"
+        );
     };
-    check(TextOrder::Rga, false, "(eggsmilk)");
-    check(TextOrder::Rga, true, "(emgiglsk)");
-    check(TextOrder::Fugue, false, "(milkeggs)");
-    check(TextOrder::Fugue, true, "(milkeggs)");
+    assert_merged_text(TextOrder::Rga, false, "(eggsmilk)");
+    assert_merged_text(TextOrder::Rga, true, "(emgiglsk)");
+    assert_merged_text(TextOrder::Fugue, false, "(milkeggs)");
+    assert_merged_text(TextOrder::Fugue, true, "(milkeggs)");
 }
 
 #[test]
 fn edits_outside_the_text_are_refused() {
-    let mut session = Session::new(Rule::default(), 1);
+    let mut session = EditingSession::new(CrdtConfig::default(), 1);
     session.edit(0, vec![edit(0, 0, "abc")]);
     let dot = Origin { node: NodeId(0), generation: 0 }.dot(2);
     let mut bounds = Vec::new();
@@ -249,19 +253,23 @@ fn edits_outside_the_text_are_refused() {
             bounds.push(bound);
             bound - 1
         };
-        session.replicas[0].prepare(&session.rule, &request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut choose })
+        session.replicas[0].prepare(
+            &session.config,
+            &request,
+            &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut choose },
+        )
     };
     assert_eq!(prepare(Some(4), 0), Err("the position is beyond the end of the text"));
     assert_eq!(prepare(Some(2), 2), Err("fewer characters follow the position than are to be deleted"));
     assert!(prepare(Some(3), 0).is_ok() && prepare(None, 1).is_ok() && prepare(None, 9).is_ok());
     assert_eq!(bounds, [3, 1]);
     session.edit(0, vec![TextEdit { place: None, deleted: 9, inserted: "x".to_string() }]);
-    assert_eq!(read(&session.replicas[0]), "x");
+    assert_eq!(visible_text(&session.replicas[0]), "x");
 }
 
 /// Two users concurrently insert at the same position, and a third replica receives their operations in the other order.
-fn session_with_mistake(mistake: Mistake) -> Session {
-    let mut session = Session::new(Rule { mistake: Some(mistake), ..Rule::default() }, 3);
+fn session_with_mistake(mistake: Mistake) -> EditingSession {
+    let mut session = EditingSession::new(CrdtConfig { mistake: Some(mistake), ..CrdtConfig::default() }, 3);
     session.edit(0, vec![edit(0, 0, "a")]);
     session.edit(1, vec![edit(0, 0, "b")]);
     session.deliver(2, 1);
@@ -270,10 +278,10 @@ fn session_with_mistake(mistake: Mistake) -> Session {
 }
 
 #[test]
-fn a_missing_skip_makes_texts_differ() {
-    let session = session_with_mistake(Mistake::NoSkip);
+fn ignoring_concurrent_inserts_makes_texts_differ() {
+    let session = session_with_mistake(Mistake::IgnoreConcurrentInserts);
     let [first, _, last] = &session.replicas[..] else { panic!("not three replicas") };
-    assert_eq!((read(first), read(last)), ("ba".to_string(), "ab".to_string()));
+    assert_eq!((visible_text(first), visible_text(last)), ("ba".to_string(), "ab".to_string()));
     assert_eq!(first, last, "the contents differ");
     assert_ne!(first.digest(), last.digest(), "the digest lacks the order");
     assert_eq!(first.digest(), first.recompute_digest());
@@ -282,9 +290,9 @@ fn a_missing_skip_makes_texts_differ() {
 #[test]
 fn sorting_by_id_converges_on_a_wrong_text() {
     let mut session = session_with_mistake(Mistake::SortById);
-    session.replicas.iter().for_each(|text| assert_eq!(read(text), "ab"));
+    session.replicas.iter().for_each(|text| assert_eq!(visible_text(text), "ab"));
     // The second user inserts at the beginning, but the letter ends up after the first user's.
     session.edit(1, vec![edit(0, 0, "c")]);
     session.deliver_all();
-    session.replicas.iter().for_each(|text| assert_eq!(read(text), "abc"));
+    session.replicas.iter().for_each(|text| assert_eq!(visible_text(text), "abc"));
 }

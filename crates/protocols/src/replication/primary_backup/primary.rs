@@ -1,5 +1,5 @@
-//! The primary role: brings the backups up to date, gets the view activated, orders commands, and replies once they are safe. An
-//! entry is *safe* at a node when it would survive that node's crash.
+//! The primary role. In a new view, the primary first brings its backups up to date and has the view server activate the view. It
+//! then orders client commands, replicates them, and replies once they are *safe*, which means that they would survive a crash.
 
 use super::actor::Ctx;
 use super::log::{Entry, Log, Position};
@@ -19,10 +19,10 @@ pub(super) struct PrimaryState {
     view: u32,
     /// Length of the log when the view began.
     view_start: u32,
-    /// The latest read-confirmation round started.
-    round: u32,
+    /// The latest read-confirmation round started. In each round, all backups confirm that they are still in this view.
+    read_round: u32,
     backups: Vec<BackupProgress>,
-    /// Pending reads, each with the round that all backups must confirm before it is answered.
+    /// Reads that are waiting for confirmation: `(round that all backups must confirm, request id, request)`.
     pending_reads: VecDeque<(u32, OpId, Request)>,
     is_resend_timer_set: bool,
 }
@@ -35,22 +35,22 @@ struct BackupProgress {
     /// Number of entries that were sent to the backup.
     sent_entries: u32,
     /// The latest read-confirmation round that the backup has answered.
-    round: u32,
-    /// Consecutive resend ticks without a reply. Retransmission starts at the second, because at the first the reply may still be
-    /// in flight.
+    read_round: u32,
+    /// How often the resend timer has fired since the backup's last reply. Retransmission starts at the second tick, because at
+    /// the first tick the reply may still be in flight.
     unanswered_ticks: u32,
 }
 
 impl PrimaryState {
     pub(super) fn new(view: &View, view_start: u32) -> PrimaryState {
-        let progress = |node: &NodeId| BackupProgress {
+        let initial_progress = |node: &NodeId| BackupProgress {
             node: *node,
             safe_entries: None,
             sent_entries: view_start,
-            round: 0,
+            read_round: 0,
             unanswered_ticks: 0,
         };
-        let backups = view.backups.iter().map(progress).collect();
+        let backups = view.backups.iter().map(initial_progress).collect();
         PrimaryState { view: view.number, view_start, backups, ..PrimaryState::default() }
     }
 
@@ -61,16 +61,16 @@ impl PrimaryState {
 
     /// The latest round that every backup has confirmed.
     fn confirmed_round(&self) -> u32 {
-        self.backups.iter().map(|backup| backup.round).min().unwrap_or(self.round)
+        self.backups.iter().map(|backup| backup.read_round).min().unwrap_or(self.read_round)
     }
 
-    /// Sends the entries with these indices to a backup.
+    /// Sends the log entries at `indices` to one backup. An empty range probes the backup without sending entries.
     fn send_entries(&self, ctx: Ctx<'_, '_>, log: &Log, committed: u32, to: NodeId, reason: AppendReason, indices: Range<u32>) {
         let first = indices.start.min(indices.end);
         let append = Append {
             view: self.view,
             view_start: self.view_start,
-            round: self.round,
+            round: self.read_round,
             view_before: log.view_before(first),
             first,
             committed,
@@ -82,7 +82,7 @@ impl PrimaryState {
     fn set_resend_timer(&mut self, ctx: Ctx<'_, '_>) {
         if !self.is_resend_timer_set {
             self.is_resend_timer_set = true;
-            ctx.set_timer(Timer::Resend, ctx.options().resend);
+            ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
         }
     }
 
@@ -97,16 +97,16 @@ impl PrimaryState {
 impl Replica {
     fn primary_state(&mut self) -> Option<&mut PrimaryState> {
         match &mut self.role {
-            Role::Leading(primary) => Some(primary),
+            Role::Primary(primary) => Some(primary),
             _ => None,
         }
     }
 
-    /// Sends each backup an empty `Append` to find out how far its log matches. The primary's own log is durable by now, so a
-    /// restart cannot change it.
+    /// Sends each backup an empty `Append` to find out how far its log matches. Called once the primary's own log is durable, so
+    /// that a restart cannot change the entries on which the view starts.
     pub(super) fn probe_backups(&mut self, ctx: Ctx<'_, '_>) {
         let (log, committed) = (&self.log, self.committed);
-        let Role::Leading(primary) = &mut self.role else { return };
+        let Role::Primary(primary) = &mut self.role else { return };
         for backup in &primary.backups {
             primary.send_entries(ctx, log, committed, backup.node, AppendReason::New, primary.view_start..primary.view_start);
         }
@@ -114,14 +114,15 @@ impl Replica {
         self.try_activate(ctx);
     }
 
-    /// Activates the view once the primary's log is up to date for that view and, in synchronous mode, all backups have caught up.
+    /// Activates the view, or asks the view server to do so, once the primary has durably joined the view and, in synchronous
+    /// mode, all backups have caught up.
     fn try_activate(&mut self, ctx: Ctx<'_, '_>) {
         let options = ctx.options();
-        let joined = self.joined_view();
-        let Role::Leading(primary) = &mut self.role else { return };
+        let joined_view = self.joined_view();
+        let Role::Primary(primary) = &mut self.role else { return };
         let are_backups_ready =
             options.mode == Mode::Asynchronous || primary.backups.iter().all(|backup| backup.safe_entries.is_some());
-        if primary.is_active || joined != primary.view || !are_backups_ready {
+        if primary.is_active || joined_view != primary.view || !are_backups_ready {
             return;
         }
         match options.view_server {
@@ -174,7 +175,8 @@ impl Replica {
     }
 
     /// Serves a read. To rule out writes by a newer primary, every backup must confirm, after the read has arrived, that it is
-    /// still in this view. Without a view server there can be no newer primary, so the read is answered at once.
+    /// still in this view. The read is answered immediately in asynchronous mode, or if no newer primary can exist because there
+    /// is no view server or no backup.
     fn handle_read(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         let options = ctx.options();
         let has_no_backups = self.primary_state().is_none_or(|primary| primary.backups.is_empty());
@@ -182,8 +184,9 @@ impl Replica {
             return ctx.reply(operation, self.machine().read(&request));
         }
         let Some(primary) = self.primary_state() else { return };
-        primary.pending_reads.push_back((primary.round + 1, operation, request));
-        if primary.confirmed_round() == primary.round {
+        primary.pending_reads.push_back((primary.read_round + 1, operation, request));
+        // If a round is in flight, the next one starts when that round completes.
+        if primary.confirmed_round() == primary.read_round {
             self.start_confirmation_round(ctx);
         }
     }
@@ -191,8 +194,8 @@ impl Replica {
     /// Asks every backup, with an empty `Append`, to confirm that it is still in this view.
     fn start_confirmation_round(&mut self, ctx: Ctx<'_, '_>) {
         let (log, committed) = (&self.log, self.committed);
-        let Role::Leading(primary) = &mut self.role else { return };
-        primary.round += 1;
+        let Role::Primary(primary) = &mut self.role else { return };
+        primary.read_round += 1;
         for backup in &primary.backups {
             primary.send_entries(ctx, log, committed, backup.node, AppendReason::New, backup.sent_entries..backup.sent_entries);
         }
@@ -201,15 +204,15 @@ impl Replica {
 
     /// Replicates unsent entries to the backups that have caught up.
     fn send_new_entries(&mut self, ctx: Ctx<'_, '_>) {
-        let end = self.sendable_entries(ctx);
+        let sendable_len = self.sendable_entry_count(ctx);
         let (log, committed) = (&self.log, self.committed);
-        let Role::Leading(primary) = &mut self.role else { return };
+        let Role::Primary(primary) = &mut self.role else { return };
         let mut has_sent = false;
         for index in 0..primary.backups.len() {
             let BackupProgress { node, safe_entries, sent_entries, .. } = primary.backups[index];
-            if safe_entries.is_some() && sent_entries < end {
-                primary.send_entries(ctx, log, committed, node, AppendReason::New, sent_entries..end);
-                primary.backups[index].sent_entries = end;
+            if safe_entries.is_some() && sent_entries < sendable_len {
+                primary.send_entries(ctx, log, committed, node, AppendReason::New, sent_entries..sendable_len);
+                primary.backups[index].sent_entries = sendable_len;
                 has_sent = true;
             }
         }
@@ -220,15 +223,15 @@ impl Replica {
 
     /// Length of the log prefix that may be replicated: the whole log in synchronous mode, and only the locally safe entries in
     /// asynchronous mode.
-    fn sendable_entries(&self, ctx: Ctx<'_, '_>) -> u32 {
+    fn sendable_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
         match ctx.options().mode {
             Mode::Synchronous => self.log.len(),
-            Mode::Asynchronous => self.safe_entries(ctx),
+            Mode::Asynchronous => self.safe_entry_count(ctx),
         }
     }
 
-    /// Called when more of the log has become durable. `has_started_write` is set if the next forced write has just started. In
-    /// synchronous mode, entries are sent when their local write starts, so that both proceed in parallel.
+    /// Called when more of the log has become durable. `has_started_write` is true if the next fsync has just started. In
+    /// synchronous mode, entries are replicated when their local fsync starts, so that the two proceed in parallel.
     pub(super) fn handle_durable_entries(&mut self, ctx: Ctx<'_, '_>, has_started_write: bool) {
         self.try_activate(ctx);
         self.commit_and_answer(ctx);
@@ -237,23 +240,23 @@ impl Replica {
         }
     }
 
-    /// Commits the entries that are safe, and answers the reads that are confirmed.
+    /// Commits the entries that are safe and answers their clients, then answers the reads whose round is confirmed.
     fn commit_and_answer(&mut self, ctx: Ctx<'_, '_>) {
-        let safe = self.safe_entries(ctx);
+        let safe_len = self.safe_entry_count(ctx);
         let Some(primary) = self.primary_state().filter(|primary| primary.is_active) else { return };
         let view = primary.view;
         let commit_len = match ctx.options().mode {
-            Mode::Synchronous => safe.min(primary.safe_at_backups()),
-            Mode::Asynchronous => safe,
+            Mode::Synchronous => safe_len.min(primary.safe_at_backups()),
+            Mode::Asynchronous => safe_len,
         };
         if self.commit(ctx, commit_len) {
             ctx.fact(Fact::Acknowledged { view, entry_count: self.committed });
         }
         let Some(primary) = self.primary_state() else { return };
         let last_confirmed_round = primary.confirmed_round();
-        let ready_count = primary.pending_reads.iter().take_while(|(round, ..)| *round <= last_confirmed_round).count();
+        let ready_count = primary.pending_reads.iter().take_while(|(read_round, ..)| *read_round <= last_confirmed_round).count();
         let ready_reads: Vec<_> = primary.pending_reads.drain(..ready_count).collect();
-        let needs_round = !primary.pending_reads.is_empty() && last_confirmed_round == primary.round;
+        let needs_round = !primary.pending_reads.is_empty() && last_confirmed_round == primary.read_round;
         for (_, operation, request) in ready_reads {
             ctx.reply(operation, self.machine().read(&request));
         }
@@ -263,14 +266,14 @@ impl Replica {
     }
 
     /// Handles `Acked`: records how many entries are safe at a backup.
-    pub(super) fn handle_acked(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, round: u32, safe_entries: u32) {
+    pub(super) fn handle_acked(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, read_round: u32, safe_entries: u32) {
         let safe_entries = safe_entries.min(self.log.len());
         let Some(primary) = self.primary_state().filter(|primary| primary.view == view) else { return };
         let Some(backup) = primary.backups.iter_mut().find(|backup| backup.node == from) else { return };
         let is_first_ack = backup.safe_entries.is_none();
         backup.safe_entries = Some(safe_entries.max(backup.safe_entries.unwrap_or(0)));
         backup.sent_entries = backup.sent_entries.max(safe_entries);
-        backup.round = backup.round.max(round);
+        backup.read_round = backup.read_round.max(read_round);
         backup.unanswered_ticks = 0;
         if primary.is_active {
             self.commit_and_answer(ctx);
@@ -282,51 +285,51 @@ impl Replica {
         }
     }
 
-    /// Sends a backup all entries after the prefix that its log shares with the primary's.
+    /// Handles `LogMismatch`: sends the backup all entries after the prefix that its log shares with the primary's.
     pub(super) fn handle_log_mismatch(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, view_ends: &[Position]) {
-        let end = self.sendable_entries(ctx);
+        let sendable_len = self.sendable_entry_count(ctx);
         let (log, committed) = (&self.log, self.committed);
-        let Role::Leading(primary) = &mut self.role else { return };
+        let Role::Primary(primary) = &mut self.role else { return };
         if primary.view != view {
             return;
         }
         let Some(index) = primary.backups.iter().position(|backup| backup.node == from) else { return };
-        primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, log.common_prefix_len(view_ends)..end);
+        primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, log.common_prefix_len(view_ends)..sendable_len);
         let backup = &mut primary.backups[index];
-        (backup.sent_entries, backup.unanswered_ticks) = (end, 0);
+        (backup.sent_entries, backup.unanswered_ticks) = (sendable_len, 0);
         primary.set_resend_timer(ctx);
     }
 
     /// Retransmits the messages that have gone unanswered.
     pub(super) fn handle_resend_timer(&mut self, ctx: Ctx<'_, '_>) {
         let options = ctx.options();
-        let end = self.sendable_entries(ctx);
-        let (log, committed, joined) = (&self.log, self.committed, self.joined_view());
-        let Role::Leading(primary) = &mut self.role else { return };
+        let sendable_len = self.sendable_entry_count(ctx);
+        let (log, committed, joined_view) = (&self.log, self.committed, self.joined_view());
+        let Role::Primary(primary) = &mut self.role else { return };
         primary.is_resend_timer_set = false;
-        if joined != primary.view {
+        if joined_view != primary.view {
             return; // the backups have not been probed yet
         }
         let mut awaits_answers = !primary.is_active;
         for index in 0..primary.backups.len() {
-            let BackupProgress { node, safe_entries, sent_entries, round, .. } = primary.backups[index];
-            if safe_entries.is_none_or(|safe_entries| safe_entries < sent_entries) || round < primary.round {
+            let BackupProgress { node, safe_entries, sent_entries, read_round, .. } = primary.backups[index];
+            if safe_entries.is_none_or(|safe_entries| safe_entries < sent_entries) || read_round < primary.read_round {
                 primary.backups[index].unanswered_ticks += 1;
                 awaits_answers = true;
                 if primary.backups[index].unanswered_ticks > 1 {
                     let unacknowledged_entries = match safe_entries {
                         Some(safe_entries) => safe_entries..sent_entries,
                         // The backup's position is unknown, so resend from the start of this view.
-                        None => primary.view_start..end,
+                        None => primary.view_start..sendable_len,
                     };
                     primary.backups[index].sent_entries = unacknowledged_entries.end;
                     primary.send_entries(ctx, log, committed, node, AppendReason::Retry, unacknowledged_entries);
                 }
             }
         }
-        // The planted mistake drops silent backups without a view change.
+        // The planted mistake drops unresponsive backups without a view change, so a deposed primary keeps serving clients.
         if options.mistake == Some(Mistake::TwoPrimaries) && primary.is_active {
-            let ticks_max = options.patience.div_ceil(options.resend);
+            let ticks_max = options.failure_timeout.div_ceil(options.resend_interval);
             primary.backups.retain(|backup| u64::from(backup.unanswered_ticks) < ticks_max);
         }
         if awaits_answers {
@@ -338,11 +341,11 @@ impl Replica {
 
     /// Steps down as primary. Pending reads are requeued, to be served in the next view or redirected.
     pub(super) fn step_down(&mut self, ctx: Ctx<'_, '_>) {
-        let Role::Leading(primary) = std::mem::replace(&mut self.role, Role::Idle) else { return };
+        let Role::Primary(primary) = std::mem::replace(&mut self.role, Role::Idle) else { return };
         ctx.cancel_timer(Timer::Resend);
         if primary.is_active {
             ctx.fact(Fact::Deposed(primary.view));
         }
-        self.waiting_for_primary.extend(primary.pending_reads.into_iter().map(|(_, operation, request)| (operation, request)));
+        self.queued_requests.extend(primary.pending_reads.into_iter().map(|(_, operation, request)| (operation, request)));
     }
 }

@@ -1,31 +1,31 @@
-//! The configuration of a data type, which is the same at all replicas.
+//! The configuration of a data type. All replicas of a run use the same configuration.
 
 use super::Mistake;
 use quorate_derive::{Choice, Options};
 
 /// The parameters of a data type, equal at all replicas. A protocol has only the options that apply to its type.
 #[derive(Clone, Default, Debug, Options)]
-pub struct Rule {
+pub struct CrdtConfig {
     /// The source of a write's timestamp.
     #[option(default = Clock::Lamport)]
     pub clock: Clock,
     /// Whether a replica refuses a decrement that would bring its local view of the sum below 0.
-    #[option(default = false)]
-    pub floor: bool,
+    #[option(name = "floor", default = false)]
+    pub refuses_overdraft: bool,
     /// Which write a register keeps.
-    #[option(default = Winner::Last)]
-    pub wins: Winner,
+    #[option(name = "wins", default = Winner::Last)]
+    pub winner: Winner,
     /// The amount that each replica may initially subtract. The counter starts at the sum of these amounts.
-    #[option(default = 10, range = 0..=1_000_000)]
-    pub rights: u64,
+    #[option(name = "rights", default = 10, range = 0..=1_000_000)]
+    pub initial_rights: u64,
     /// How the set remembers removed elements.
-    #[option(default = SetForm::Optimised)]
-    pub form: SetForm,
+    #[option(name = "form", default = SetForm::Optimised)]
+    pub set_form: SetForm,
     /// How concurrent insertions at the same position are ordered.
-    #[option(default = TextOrder::Rga)]
-    pub order: TextOrder,
+    #[option(name = "order", default = TextOrder::Rga)]
+    pub text_order: TextOrder,
     #[option(computed)]
-    pub replicas: u32,
+    pub replica_count: u32,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -39,7 +39,7 @@ pub enum Clock {
     #[default]
     Lamport,
     /// The wall clock, but always later than any timestamp that the replica knows.
-    // Kulkarni et al. 2014, with the counter folded into the ns.
+    // The hybrid logical clock of Kulkarni et al. 2014, except that the logical counter is added to the nanoseconds.
     Hybrid,
 }
 
@@ -72,10 +72,10 @@ pub enum TextOrder {
     Fugue,
 }
 
-impl Rule {
-    /// The initial value of a bounded counter: the initial rights of all replicas.
+impl CrdtConfig {
+    /// The initial value of a bounded counter, which equals the initial rights of all replicas together.
     pub fn initial_sum(&self) -> i128 {
-        i128::from(self.rights) * i128::from(self.replicas)
+        i128::from(self.initial_rights) * i128::from(self.replica_count)
     }
 }
 

@@ -1,31 +1,32 @@
-//! The observed-remove map (Almeida, Shoker and Baquero 2018, §7.4). Updating an entry creates it, and removing an entry undoes
-//! only the updates that the remover had observed. The nested values must support such a partial undo; otherwise an entry that is
-//! concurrently updated and removed reappears with its old value (Baquero, Almeida and Lerche 2016). Nested values are therefore
-//! causal types that share the map's causal context.
+//! The observed-remove map (Almeida, Shoker and Baquero 2018, §7.4). Updating an entry creates the entry, and removing an entry
+//! undoes only the updates that the removing replica had observed. The nested values must support this partial undo. Otherwise an
+//! entry that is concurrently updated and removed reappears with its old value (Baquero, Almeida and Lerche 2016). The nested
+//! values are therefore causal CRDTs that share the map's causal context.
 //!
-//! Here the nested values are resettable counters. Every addition since the last removal keeps its own dot, because collapsing a
-//! replica's additions into one dot would cause the anomaly above. Another nested type would only need another [`CausalType`].
+//! Here the nested values are resettable counters. Every addition since the last removal is stored under its own dot (operation
+//! id), because summing a replica's additions under one dot would make removed amounts reappear. To nest another type, implement
+//! [`CausalSemantics`] for it.
 
-use super::causal::{Causal, CausalType, Change};
+use super::causal::{CausalSemantics, CausalStore, Change};
 use super::dot::Dot;
 use super::numbers::saturate_to_i64;
-use super::{Prepared, Request, Rule, Value};
+use super::{CrdtConfig, PrepareResult, Request, Value};
 
-/// A map of counters, whose entries can be removed.
-pub type CounterMap = Causal<CounterMapStore>;
+/// A map from keys to counters that supports removing entries.
+pub type CounterMap = CausalStore<CounterMapSemantics>;
 
 /// Marker type for [`CounterMap`]. Each dot is one addition, and its payload is the amount.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct CounterMapStore;
+pub struct CounterMapSemantics;
 
-impl CausalType for CounterMapStore {
-    type Content = i64;
+impl CausalSemantics for CounterMapSemantics {
+    type Payload = i64;
 
-    fn prepare(map: &CounterMap, _: &Rule, request: &Request, _: Dot) -> Prepared<Change<i64>> {
+    fn prepare(map: &CounterMap, _: &CrdtConfig, request: &Request, _: Dot) -> PrepareResult<Change<i64>> {
         match *request {
             Request::Add { key, amount, .. } => Ok(Change { key, removed: Vec::new(), added: Some(amount) }),
             Request::Remove { key, amount } => Ok(Change { key, removed: Vec::new(), added: Some(-amount) }),
-            Request::Clear { key } => Ok(map.replace(key, None)),
+            Request::Clear { key } => Ok(map.prepare_replace(key, None)),
             _ => Err("a map supports only additions, subtractions and removals of entries"),
         }
     }
@@ -45,7 +46,7 @@ mod tests {
     #[test]
     fn an_entry_keeps_additions_that_its_removal_had_not_seen() {
         let steps = [OnReplica(0, add(7, 5)), Exchange, OnReplica(1, Request::Clear { key: 7 }), OnReplica(0, add(7, 1))];
-        let [mut adder, remover] = replicas_after::<CounterMap>(&Rule::default(), steps);
+        let [mut adder, remover] = replicas_after::<CounterMap>(&CrdtConfig::default(), steps);
         assert_eq!(remover.value(), Value::Entries(vec![]));
         adder.merge(&remover);
         assert_eq!(adder.value(), Value::Entries(vec![(7, Value::Number(1))]));

@@ -1,4 +1,5 @@
-//! The backup role: replicates the primary's log and acknowledges entries once they are on disk.
+//! The backup role: replicates the primary's log and acknowledges entries once they are on disk. A *view* is a numbered
+//! configuration with one primary and its backups.
 
 use super::actor::Ctx;
 use super::message::{Append, Message};
@@ -9,14 +10,14 @@ use quorate_engine::NodeId;
 pub(super) struct BackupState {
     /// Length of the log prefix known to match the primary's. `None` until the logs have been compared.
     matching_len: Option<u32>,
-    /// The latest read-confirmation round seen from the primary.
-    round: u32,
+    /// The latest read-confirmation round received from the primary. Echoing it confirms that this backup is still in the view.
+    read_round: u32,
 }
 
 impl Replica {
     fn backup_state(&mut self) -> Option<&mut BackupState> {
         match &mut self.role {
-            Role::Following(backup) => Some(backup),
+            Role::Backup(backup) => Some(backup),
             _ => None,
         }
     }
@@ -28,7 +29,8 @@ impl Replica {
         }
         let Append { view, view_start, round, view_before, first, committed, entries } = append;
         let Some(backup) = self.backup_state() else { return };
-        backup.round = backup.round.max(round);
+        backup.read_round = backup.read_round.max(round);
+        // The log matching check: the entry before `first` must exist here and come from the same view as the primary's.
         if first > self.log.len() || self.log.view_before(first) != view_before {
             return ctx.send(from, Message::LogMismatch { view, view_ends: self.log.view_ends() });
         }
@@ -43,28 +45,29 @@ impl Replica {
             }
             next_index += 1;
         }
-        let matching = self.backup_state().map_or(next_index, |backup| {
-            let matching = next_index.max(backup.matching_len.unwrap_or(0));
-            backup.matching_len = Some(matching);
-            matching
+        let matched_len = self.backup_state().map_or(next_index, |backup| {
+            let matched_len = next_index.max(backup.matching_len.unwrap_or(0));
+            backup.matching_len = Some(matched_len);
+            matched_len
         });
         // Once the log matches the primary's up to the start of the view, any further entries from older views were never
         // acknowledged, so drop them.
-        if matching >= view_start && matching < self.log.len() && self.log.entry(matching).view < view {
-            self.truncate(ctx, matching);
+        if matched_len >= view_start && matched_len < self.log.len() && self.log.entry(matched_len).view < view {
+            self.truncate(ctx, matched_len);
         }
-        if matching >= view_start.max(committed) {
+        // The backup joins the view once it has every entry from earlier views and every committed entry.
+        if matched_len >= view_start.max(committed) {
             self.log_joined_view(ctx, view);
         }
         self.commit_matching(ctx, committed);
         self.journal.force(ctx);
         // Acknowledge now unless new entries are still being written; in that case `synced` acknowledges them.
-        if self.log.len() <= length_before || self.safe_entries(ctx) >= matching {
+        if self.log.len() <= length_before || self.safe_entry_count(ctx) >= matched_len {
             self.acknowledge(ctx);
         }
     }
 
-    /// Advances the commit index to the primary's.
+    /// Learns the primary's commit index from a heartbeat.
     pub(super) fn handle_heartbeat(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, committed: u32) {
         if !self.accept_primary(ctx, from, view) {
             return;
@@ -77,22 +80,22 @@ impl Replica {
         self.commit_matching(ctx, committed);
     }
 
-    /// Commits up to the primary's commit index, but not beyond the prefix known to match.
+    /// Commits up to the primary's commit index, but not beyond the prefix that is known to match the primary's log.
     fn commit_matching(&mut self, ctx: Ctx<'_, '_>, committed: u32) {
-        let matching = self.backup_state().and_then(|backup| backup.matching_len);
-        if let Some(matching) = matching {
-            self.commit(ctx, committed.min(matching));
+        let matched_len = self.backup_state().and_then(|backup| backup.matching_len);
+        if let Some(matched_len) = matched_len {
+            self.commit(ctx, committed.min(matched_len));
         }
     }
 
-    /// Tells the primary how many matching entries are durable here. A replica that has not joined the view must not acknowledge,
-    /// because it could not succeed the primary.
+    /// Tells the primary how many matching entries are durable here. A backup that has not yet joined (caught up with) the view
+    /// must not acknowledge, because it would not be eligible to replace the primary.
     pub(super) fn acknowledge(&mut self, ctx: Ctx<'_, '_>) {
-        let (safe, joined) = (self.safe_entries(ctx), self.joined_view());
+        let (safe_len, joined_view) = (self.safe_entry_count(ctx), self.joined_view());
         let Some((view, primary)) = self.view.as_ref().map(|view| (view.number, view.primary)) else { return };
-        let Some(BackupState { matching_len: Some(matching), round }) = self.backup_state() else { return };
-        let (safe_entries, round) = (safe.min(*matching), *round);
-        if joined == view {
+        let Some(BackupState { matching_len: Some(matching_len), read_round }) = self.backup_state() else { return };
+        let (safe_entries, round) = (safe_len.min(*matching_len), *read_round);
+        if joined_view == view {
             ctx.send(primary, Message::Acked { view, round, safe_entries });
         }
     }

@@ -45,7 +45,7 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
         }
     }
 
-    /// Replaces the value under `key` by `join(old, value)`. If there is no old value, inserts `value`.
+    /// Replaces the value under `key` with `join(old value, value)`, or inserts `value` if the key is absent.
     pub fn join(&mut self, key: K, value: &V, join: impl FnOnce(&V, &V) -> V)
     where
         V: Clone + PartialEq,
@@ -105,8 +105,9 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
         self.iter().fold(0, |digest_sum, (key, value)| digest_sum.wrapping_add(entry_digest(&key, value)))
     }
 
-    /// Calls `visit` with the id and the digest of each piece: a maximal run of adjacent entries with the same `piece_id_of`.
-    pub fn pieces(&self, piece_id_of: impl Fn(K) -> u64, visit: &mut dyn FnMut(u64, u64)) {
+    /// Splits the map into Merkle tree pieces, and calls `visit(id, digest)` for each piece. A piece consists of adjacent entries
+    /// for which `piece_id_of` returns the same id.
+    pub fn for_each_piece(&self, piece_id_of: impl Fn(K) -> u64, visit: &mut dyn FnMut(u64, u64)) {
         let mut entries = self.iter().map(|(key, value)| (piece_id_of(key), entry_digest(&key, value))).peekable();
         while let Some((id, mut digest_sum)) = entries.next() {
             while let Some((_, digest)) = entries.next_if(|(next_id, _)| *next_id == id) {
@@ -117,14 +118,14 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
     }
 }
 
-/// Accessors for maps that store several entries per client key, distinguished by their dots.
+/// Accessors for maps that store several entries per client key, each under the dot (operation id) that created the entry.
 impl<V: Wire> DigestedMap<(u32, Dot), V> {
     /// The entries under a key, in ascending order of their dots.
     pub fn entries_of(&self, key: u32) -> impl DoubleEndedIterator<Item = (Dot, &V)> {
-        self.range((key, Dot::FIRST)..=(key, Dot::LAST)).map(|((_, dot), value)| (dot, value))
+        self.range((key, Dot::MIN)..=(key, Dot::MAX)).map(|((_, dot), value)| (dot, value))
     }
 
-    /// The keys with at least one entry, ascending.
+    /// The distinct client keys, in ascending order.
     pub fn keys(&self) -> Vec<u32> {
         let mut keys: Vec<u32> = self.iter().map(|((key, _), _)| key).collect();
         keys.dedup();
@@ -187,7 +188,7 @@ mod tests {
     fn digests_of_pieces_add_up_to_the_digest() {
         let map: DigestedMap<u32, u32> = (0..10).map(|key| (key, key * key)).collect();
         let (mut ids, mut sum) = (Vec::new(), 0_u64);
-        map.pieces(|key| u64::from(key / 4), &mut |id, digest| {
+        map.for_each_piece(|key| u64::from(key / 4), &mut |id, digest| {
             ids.push(id);
             sum = sum.wrapping_add(digest);
         });

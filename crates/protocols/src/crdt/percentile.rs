@@ -1,0 +1,11 @@
+//! Percentiles of measured durations, for reports.
+
+use quorate_engine::time::Nanos;
+
+/// The nearest-rank percentile, or `None` if there are no durations. `percent` must be in `1..=100`.
+pub(super) fn percentile(durations: &[Nanos], percent: usize) -> Option<Nanos> {
+    let mut sorted = durations.to_vec();
+    sorted.sort_unstable();
+    let index = (sorted.len() * percent).div_ceil(100).checked_sub(1)?;
+    sorted.get(index).copied()
+}

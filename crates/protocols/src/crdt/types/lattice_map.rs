@@ -1,0 +1,150 @@
+//! A map lattice: two maps merge entry by entry, and a missing entry is the bottom element.
+//!
+//! Grow-only and two-phase sets, sets with tombstones, last-writer-wins registers, carts and event logs are built on this map,
+//! each by implementing [`MapSemantics`].
+
+use super::digested_map::DigestedMap;
+use super::dot::Dot;
+use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use quorate_derive::Wire;
+use quorate_engine::Wire;
+use quorate_engine::random::mix;
+use std::fmt::{self, Debug};
+use std::hash::Hash;
+
+/// Defines a data type on top of [`LatticeMap`]: what an entry holds, how operations change entries, and what clients read.
+pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
+    /// The key of a map entry. If one client key has several entries, the client key must sort first, so that they are adjacent.
+    type Key: Copy + Ord + Hash + Debug + Wire + 'static;
+    type Payload: Clone + Eq + Hash + Debug + Wire + 'static;
+    /// See [`Crdt::Operation`].
+    type Operation: Wire + Clone + Eq + Hash + Debug + 'static;
+
+    /// See [`Crdt::prepare`].
+    fn prepare(
+        map: &LatticeMap<Self>,
+        config: &CrdtConfig,
+        request: &Request,
+        context: &mut PrepareContext<'_>,
+    ) -> PrepareResult<Self::Operation>;
+
+    /// Returns `(key, payload)` for each entry that the operation updates. The payload is joined into the existing entry.
+    fn updated_entries(
+        map: &LatticeMap<Self>,
+        config: &CrdtConfig,
+        dot: Dot,
+        operation: &Self::Operation,
+    ) -> Vec<(Self::Key, Self::Payload)>;
+
+    /// Joins two versions of the same entry. Must be commutative, associative and idempotent.
+    fn join(config: &CrdtConfig, ours: &Self::Payload, theirs: &Self::Payload) -> Self::Payload;
+
+    /// A hook that runs after each operation is applied. Only planted mistakes override it.
+    fn after_apply(_map: &mut LatticeMap<Self>, _config: &CrdtConfig, _dot: Dot, _operation: &Self::Operation) {}
+
+    /// Groups entries for the Merkle tree: entries with the same number form one piece (see [`Crdt::for_each_piece`]).
+    fn piece_number(key: Self::Key) -> u64;
+
+    /// See [`Crdt::value`].
+    fn value(map: &LatticeMap<Self>, config: &CrdtConfig) -> Value;
+
+    /// See [`Crdt::read`].
+    fn read(map: &LatticeMap<Self>, config: &CrdtConfig, key: u32) -> Value;
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Wire)]
+pub struct LatticeMap<S: MapSemantics> {
+    pub(super) entries: DigestedMap<S::Key, S::Payload>,
+}
+
+impl<S: MapSemantics> Default for LatticeMap<S> {
+    fn default() -> LatticeMap<S> {
+        LatticeMap { entries: DigestedMap::default() }
+    }
+}
+
+/// Hashes a piece number into a piece id, so that pieces spread evenly over the leaves of the Merkle tree.
+pub(super) fn piece_id(piece_number: u64) -> u64 {
+    mix(piece_number, 0)
+}
+
+impl<S: MapSemantics> LatticeMap<S> {
+    /// The number of map entries, including tombstones.
+    pub fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    fn join_entry(&mut self, config: &CrdtConfig, key: S::Key, theirs: &S::Payload) {
+        self.entries.join(key, theirs, |ours, theirs| S::join(config, ours, theirs));
+    }
+
+    /// Returns a copy that contains only the entries that `is_wanted` accepts.
+    fn restricted_to(&self, is_wanted: impl Fn(S::Key, &S::Payload) -> bool) -> LatticeMap<S> {
+        let wanted = self.entries.iter().filter(|(key, payload)| is_wanted(*key, payload));
+        LatticeMap { entries: wanted.map(|(key, payload)| (key, payload.clone())).collect() }
+    }
+}
+
+impl<S: MapSemantics> Crdt for LatticeMap<S> {
+    type Operation = S::Operation;
+
+    fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<S::Operation> {
+        S::prepare(self, config, request, context)
+    }
+
+    fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &S::Operation) {
+        for (key, payload) in S::updated_entries(self, config, dot, operation) {
+            self.join_entry(config, key, &payload);
+        }
+        S::after_apply(self, config, dot, operation);
+    }
+
+    fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &S::Operation) -> LatticeMap<S> {
+        LatticeMap { entries: S::updated_entries(self, config, dot, operation).into_iter().collect() }
+    }
+
+    fn merge(&mut self, config: &CrdtConfig, other: &LatticeMap<S>) {
+        other.entries.iter().for_each(|(key, theirs)| self.join_entry(config, key, theirs));
+    }
+
+    fn minimal_delta(&self, config: &CrdtConfig, known: &LatticeMap<S>) -> Option<LatticeMap<S>> {
+        // Keep only the entries that `known` lacks, or that would change its version of the entry.
+        let delta =
+            self.restricted_to(|key, ours| known.entries.get(key).is_none_or(|theirs| S::join(config, theirs, ours) != *theirs));
+        (!delta.is_empty()).then_some(delta)
+    }
+
+    fn value(&self, config: &CrdtConfig) -> Value {
+        S::value(self, config)
+    }
+
+    fn read(&self, config: &CrdtConfig, key: u32) -> Value {
+        S::read(self, config, key)
+    }
+
+    fn digest(&self) -> u64 {
+        self.entries.digest()
+    }
+
+    fn recompute_digest(&self) -> u64 {
+        self.entries.recompute_digest()
+    }
+
+    fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
+        self.entries.for_each_piece(|key| piece_id(S::piece_number(key)), visit);
+    }
+
+    fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> LatticeMap<S> {
+        self.restricted_to(|key, _| is_wanted(piece_id(S::piece_number(key))))
+    }
+}
+
+impl<S: MapSemantics> Debug for LatticeMap<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.entries.fmt(f)
+    }
+}

@@ -1,0 +1,74 @@
+//! Observed-remove sets without tombstones (Bieniusa et al. 2012; Almeida, Shoker and Baquero 2018, §7.3). Each update is
+//! identified by a dot, a unique operation id. After a removal, only the addition's dot remains, in the causal context. An update
+//! replaces all dots of its element that the replica has observed, because only the latest concurrent updates decide membership.
+
+use super::super::causal::{CausalSemantics, CausalStore, Change};
+use super::super::dot::Dot;
+use super::super::{CrdtConfig, PrepareResult, Request, Value};
+use quorate_derive::Wire;
+
+/// A set in which an addition wins over concurrent removals.
+pub type AddWinsSet = CausalStore<AddWinsSemantics>;
+
+/// Marker type for [`AddWinsSet`]. Each dot is an addition, and an element is present if it has at least one dot.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct AddWinsSemantics;
+
+impl CausalSemantics for AddWinsSemantics {
+    type Payload = ();
+
+    fn prepare(set: &AddWinsSet, _: &CrdtConfig, request: &Request, _: Dot) -> PrepareResult<Change<()>> {
+        match *request {
+            Request::Add { key, .. } => Ok(set.prepare_replace(key, Some(()))),
+            Request::Remove { key, .. } => Ok(set.prepare_replace(key, None)),
+            _ => Err("a set supports only additions and removals"),
+        }
+    }
+
+    fn read<'a>(mut payloads: impl Iterator<Item = &'a ()>) -> Value {
+        Value::Present(payloads.next().is_some())
+    }
+
+    fn value(values: impl Iterator<Item = (u32, Value)>) -> Value {
+        present_elements(values)
+    }
+}
+
+/// A set in which a removal wins over concurrent additions: an element is present if all of its latest concurrent updates are
+/// additions.
+pub type RemoveWinsSet = CausalStore<RemoveWinsSemantics>;
+
+/// Marker type for [`RemoveWinsSet`]. Each dot is an addition or a removal that no later update has superseded.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct RemoveWinsSemantics;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
+pub enum ElementUpdate {
+    Removal,
+    Addition,
+}
+
+impl CausalSemantics for RemoveWinsSemantics {
+    type Payload = ElementUpdate;
+
+    fn prepare(set: &RemoveWinsSet, _: &CrdtConfig, request: &Request, _: Dot) -> PrepareResult<Change<ElementUpdate>> {
+        match *request {
+            Request::Add { key, .. } => Ok(set.prepare_replace(key, Some(ElementUpdate::Addition))),
+            Request::Remove { key, .. } => Ok(set.prepare_replace(key, Some(ElementUpdate::Removal))),
+            _ => Err("a set supports only additions and removals"),
+        }
+    }
+
+    fn read<'a>(payloads: impl Iterator<Item = &'a ElementUpdate>) -> Value {
+        let mut updates = payloads.peekable();
+        Value::Present(updates.peek().is_some() && updates.all(|update| *update == ElementUpdate::Addition))
+    }
+
+    fn value(values: impl Iterator<Item = (u32, Value)>) -> Value {
+        present_elements(values)
+    }
+}
+
+fn present_elements(values: impl Iterator<Item = (u32, Value)>) -> Value {
+    Value::Elements(values.filter(|(_, is_present)| *is_present == Value::Present(true)).map(|(element, _)| element).collect())
+}
