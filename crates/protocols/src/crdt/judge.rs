@@ -1,6 +1,7 @@
 //! The checks that run after a CRDT simulation. The two main ones verify that every read returns what the type's specification
 //! requires for the operations visible at that replica, and that no acknowledged operation is lost.
 
+mod disk_loss;
 mod texts;
 pub(super) use texts::count_interleaving;
 
@@ -242,9 +243,12 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
     let any_replica_has = |dot: Dot| live_replicas.iter().any(|(_, replica)| replica.version_vector.contains(dot));
     let generations: BTreeMap<NodeId, u8> =
         live_replicas.iter().map(|(node, replica)| (NodeId(*node), replica.origin.generation)).collect();
-    // If the source node is now in a different generation, it has lost the disk that held the operation.
+    // A node that loses its disk starts a new generation. A bug could start one as well, so the simulator must confirm the loss.
     let is_lost_with_disk = |dot: &Dot| {
-        generations.get(&dot.origin.node).is_some_and(|generation| *generation != dot.origin.generation) && !any_replica_has(*dot)
+        let Origin { node, generation } = dot.origin;
+        generations.get(&node).is_some_and(|current| *current != generation)
+            && !any_replica_has(*dot)
+            && disk_loss::was_disk_destroyed(&report.outcome.strikes, node)
     };
     let lost_with_disks: BTreeSet<Dot> = acknowledged.iter().copied().filter(is_lost_with_disk).collect();
     let find_missing = |dot: &Dot| Some((live_replicas.iter().find(|(_, replica)| !has_operation(replica, *dot))?.0, *dot));

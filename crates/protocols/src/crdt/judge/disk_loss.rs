@@ -1,0 +1,58 @@
+//! Determines from the simulator's own records whether a node can have lost durable data, so that checks need not trust the node.
+
+use quorate_engine::NodeId;
+use quorate_engine::fault::Fault;
+use quorate_engine::outcome::FaultRecord;
+
+/// Whether any fault of the run wiped, corrupted or replaced the disk of `node`. Crashes do not count, because they lose only
+/// records that were never synced.
+pub(super) fn was_disk_destroyed(faults: &[FaultRecord], node: NodeId) -> bool {
+    faults.iter().any(|record| match &record.planned.fault {
+        Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Join(_) => record.changed_nodes.nodes().contains(node),
+        // `Leave` also replaces the disk of a node that is already down, which `changed_nodes` omits. If the target is chosen at
+        // run time, `nodes` names only the latest one, so any node may have been affected.
+        Fault::Leave(nodes) => record.was_applied() && (nodes.contains(node) || record.template.is_some()),
+        _ => false,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::fault::{ScheduledFault, UnsyncedTail};
+    use quorate_engine::{NodeSet, Time};
+
+    /// The record of a fault that was applied once and changed `changed_nodes`.
+    fn applied(fault: Fault, changed_nodes: &NodeSet) -> FaultRecord {
+        let mut record = FaultRecord {
+            planned: ScheduledFault::new(Time::ZERO, fault),
+            times_applied: 1,
+            first_applied: Some(Time::ZERO),
+            applications: vec![(Time::ZERO, None)],
+            template: None,
+            changed_count: changed_nodes.len(),
+            changed_nodes: Default::default(),
+            messages_lost: 0,
+            messages_changed: 0,
+            records_lost: 0,
+        };
+        record.changed_nodes.add(changed_nodes);
+        record
+    }
+
+    #[test]
+    fn only_faults_that_destroy_durable_records_count() {
+        let (target, nobody) = (NodeSet::one(NodeId(1)), NodeSet::default());
+        for (fault, changed_nodes, expected) in [
+            (Fault::Wipe(target.clone()), &target, true),
+            (Fault::Corrupt(target.clone(), 1), &target, true),
+            (Fault::Join(target.clone()), &target, true),
+            (Fault::Leave(target.clone()), &nobody, true),
+            (Fault::Wipe(target.clone()), &nobody, false),
+            (Fault::Crash(target.clone(), UnsyncedTail::Torn), &target, false),
+        ] {
+            let faults = [applied(fault, changed_nodes)];
+            assert_eq!([0, 1].map(|node| was_disk_destroyed(&faults, NodeId(node))), [false, expected], "{faults:?}");
+        }
+    }
+}
