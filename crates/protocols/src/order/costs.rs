@@ -1,44 +1,54 @@
 //! The cost of broadcasts: messages, bytes and forced writes per broadcast, and message delays until the last delivery.
 
-use super::deliveries::{Broadcasts, Deliveries, Delivery, Step};
+use super::checks::{BroadcastActor, BroadcastEvent, Delivery, DeliveryMonitor};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Map, Value, json};
 
-const BROADCASTS: MetricInfo = metric("broadcast.broadcasts", "", "Messages that processes broadcast");
-const DELIVERIES: MetricInfo = metric("broadcast.deliveries", "", "Deliveries of broadcast messages at all processes");
-const MESSAGES: MetricInfo =
+const BROADCAST_COUNT: MetricInfo = metric("broadcast.broadcasts", "", "Messages that processes broadcast");
+const DELIVERY_COUNT: MetricInfo = metric("broadcast.deliveries", "", "Deliveries of broadcast messages at all processes");
+const MESSAGES_PER_BROADCAST: MetricInfo =
     metric("broadcast.messages", "", "Messages between processes per broadcast, without heartbeats and elections");
-const BYTES: MetricInfo =
+const BYTES_PER_BROADCAST: MetricInfo =
     metric("broadcast.bytes", "bytes", "Bytes between processes per broadcast, without heartbeats and elections");
-const DELAYS: MetricInfo =
+const MEAN_MESSAGE_DELAYS: MetricInfo =
     metric("broadcast.delays", "", "Mean number of message delays from a broadcast until the last process delivers it");
-const LATENCY: MetricInfo = metric("broadcast.latency", "s", "Mean time from a broadcast until the last process delivers it");
-const FORCED_WRITES: MetricInfo = metric("broadcast.forced_writes", "", "Forced writes per broadcast");
+const MEAN_LATENCY: MetricInfo =
+    metric("broadcast.latency", "s", "Mean time from a broadcast until the last process delivers it");
+const FORCED_WRITES_PER_BROADCAST: MetricInfo = metric("broadcast.forced_writes", "", "Forced writes per broadcast");
 
 /// Shorthand for a [`MetricInfo`]. Use the unit `""` for counts.
 pub(crate) const fn metric(name: &'static str, unit: &'static str, summary: &'static str) -> MetricInfo {
     MetricInfo { name, unit, summary }
 }
 
-pub(crate) const METRICS: [MetricInfo; 7] = [BROADCASTS, DELIVERIES, MESSAGES, BYTES, DELAYS, LATENCY, FORCED_WRITES];
+pub(crate) const METRICS: [MetricInfo; 7] = [
+    BROADCAST_COUNT,
+    DELIVERY_COUNT,
+    MESSAGES_PER_BROADCAST,
+    BYTES_PER_BROADCAST,
+    MEAN_MESSAGE_DELAYS,
+    MEAN_LATENCY,
+    FORCED_WRITES_PER_BROADCAST,
+];
 
 const MESSAGES_SHOWN_MAX: usize = 20;
 
 /// The broadcast and the deliveries of each message, collected from the facts.
-pub(crate) struct MessageTraces {
-    by_message: BTreeMap<Update, MessageTrace>,
+pub(crate) struct MessageTimelines {
+    by_message: BTreeMap<Update, MessageTimeline>,
 }
 
-/// The timeline of one message. Each tuple is (time, causal depth), where the depth counts message delays.
+/// When one message was broadcast and last delivered. Each tuple is (time, causal depth). The causal depth of an event is the
+/// length of the message chain that led to it.
 #[derive(Default)]
-struct MessageTrace {
+struct MessageTimeline {
     broadcast_at: Option<(Time, u16)>,
     last_delivery: Option<(Time, u16)>,
     delivered_by: BTreeSet<NodeId>,
 }
 
-impl MessageTrace {
+impl MessageTimeline {
     /// Returns (message delays, latency in seconds) from the broadcast to the last delivery.
     fn delays_and_latency(&self) -> Option<(f64, f64)> {
         let ((sent_at, sent_depth), (delivered_at, delivered_depth)) = self.broadcast_at.zip(self.last_delivery)?;
@@ -46,30 +56,30 @@ impl MessageTrace {
     }
 }
 
-impl MessageTraces {
-    pub(crate) fn collect<A: Broadcasts>(run: &RunView<'_, A>) -> MessageTraces {
-        let mut by_message: BTreeMap<Update, MessageTrace> = BTreeMap::new();
+impl MessageTimelines {
+    pub(crate) fn collect<A: BroadcastActor>(run: &RunView<'_, A>) -> MessageTimelines {
+        let mut by_message: BTreeMap<Update, MessageTimeline> = BTreeMap::new();
         for ((time, node, fact), depth) in run.facts.iter().zip(run.depths) {
-            match A::step(fact) {
+            match A::to_broadcast_event(fact) {
                 None => {}
-                Some(Step::Broadcast { id, .. }) => {
+                Some(BroadcastEvent::Broadcast { id, .. }) => {
                     by_message.entry(id).or_default().broadcast_at.get_or_insert((*time, *depth));
                 }
-                Some(Step::Delivered(Delivery { id, .. }) | Step::RecoveredDelivery(Delivery { id, .. })) => {
-                    let trace = by_message.entry(id).or_default();
-                    if trace.delivered_by.insert(*node) {
-                        let (last_at, last_depth) = trace.last_delivery.unwrap_or((*time, *depth));
-                        trace.last_delivery = Some((last_at.max(*time), last_depth.max(*depth)));
+                Some(BroadcastEvent::Delivered(Delivery { id, .. }) | BroadcastEvent::RecoveredDelivery(Delivery { id, .. })) => {
+                    let timeline = by_message.entry(id).or_default();
+                    if timeline.delivered_by.insert(*node) {
+                        let (last_at, last_depth) = timeline.last_delivery.unwrap_or((*time, *depth));
+                        timeline.last_delivery = Some((last_at.max(*time), last_depth.max(*depth)));
                     }
                 }
             }
         }
-        MessageTraces { by_message }
+        MessageTimelines { by_message }
     }
 
     /// Adds the cost metrics to the report. Heartbeats, recovery traffic and `excluded_kinds` are not counted. If the run was too
     /// long to keep all facts, delays and latency cover only its beginning.
-    pub(crate) fn add_metrics<A: Broadcasts<Monitor = Deliveries>>(
+    pub(crate) fn add_metrics<A: BroadcastActor<Monitor = DeliveryMonitor>>(
         &self,
         run: &RunView<'_, A>,
         excluded_kinds: &[&str],
@@ -81,45 +91,49 @@ impl MessageTraces {
         };
         let counted_kinds = || ledger.by_kind().filter(|(kind, _)| is_counted(kind));
         let broadcast_count = run.monitor.broadcasts.len();
-        let mut metrics = vec![(BROADCASTS.name, broadcast_count as f64), (DELIVERIES.name, run.monitor.delivery_count() as f64)];
+        let mut metrics =
+            vec![(BROADCAST_COUNT.name, broadcast_count as f64), (DELIVERY_COUNT.name, run.monitor.delivery_count() as f64)];
         if broadcast_count > 0 {
             let per_broadcast = |amount: u64| amount as f64 / broadcast_count as f64;
-            metrics.push((MESSAGES.name, per_broadcast(counted_kinds().map(|(_, tally)| tally.sent).sum())));
-            metrics.push((BYTES.name, per_broadcast(counted_kinds().map(|(_, tally)| tally.bytes).sum())));
-            metrics.push((FORCED_WRITES.name, per_broadcast(ledger.forced_writes)));
+            metrics.push((MESSAGES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.sent).sum())));
+            metrics.push((BYTES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.bytes).sum())));
+            metrics.push((FORCED_WRITES_PER_BROADCAST.name, per_broadcast(ledger.forced_writes)));
         }
-        let samples: Vec<(f64, f64)> = self.by_message.values().filter_map(MessageTrace::delays_and_latency).collect();
+        let samples: Vec<(f64, f64)> = self.by_message.values().filter_map(MessageTimeline::delays_and_latency).collect();
         if !samples.is_empty() {
             let mean = |sum: f64| sum / samples.len() as f64;
-            metrics.push((DELAYS.name, mean(samples.iter().map(|(delays, _)| delays).sum())));
-            metrics.push((LATENCY.name, mean(samples.iter().map(|(_, latency)| latency).sum())));
+            metrics.push((MEAN_MESSAGE_DELAYS.name, mean(samples.iter().map(|(delays, _)| delays).sum())));
+            metrics.push((MEAN_LATENCY.name, mean(samples.iter().map(|(_, latency)| latency).sum())));
         }
         report.metrics.extend(metrics);
     }
 
     /// Lists the messages that some correct process has not delivered.
-    pub(crate) fn missing_deliveries<A: Broadcasts>(&self, run: &RunView<'_, A>) -> Vec<Value> {
-        let correct: Vec<NodeId> =
-            run.live().filter(|(_, process)| !process.is_excluded()).map(|(node, _)| NodeId(node)).collect();
-        let incomplete = self.by_message.iter().filter_map(|(id, trace)| {
+    pub(crate) fn describe_missing_deliveries<A: BroadcastActor>(&self, run: &RunView<'_, A>) -> Vec<Value> {
+        let correct_nodes: Vec<NodeId> =
+            run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| NodeId(node)).collect();
+        let partially_delivered = self.by_message.iter().filter_map(|(id, timeline)| {
             let missing_at: Vec<String> =
-                correct.iter().filter(|node| !trace.delivered_by.contains(node)).map(ToString::to_string).collect();
-            let delivered_by: Vec<String> = trace.delivered_by.iter().map(ToString::to_string).collect();
+                correct_nodes.iter().filter(|node| !timeline.delivered_by.contains(node)).map(ToString::to_string).collect();
+            let delivered_by: Vec<String> = timeline.delivered_by.iter().map(ToString::to_string).collect();
             (!missing_at.is_empty())
                 .then(|| json!({ "message": id.to_string(), "delivered_by": delivered_by, "not_by": missing_at }))
         });
-        incomplete.take(MESSAGES_SHOWN_MAX).collect()
+        partially_delivered.take(MESSAGES_SHOWN_MAX).collect()
     }
 }
 
 /// Describes each process and its first deliveries, for the report's evidence. `delivered_ids` returns a process's deliveries in
 /// order.
-pub(crate) fn describe_processes<A: Broadcasts>(run: &RunView<'_, A>, delivered_ids: impl Fn(&A) -> Vec<Update>) -> Vec<Value> {
+pub(crate) fn describe_processes<A: BroadcastActor>(
+    run: &RunView<'_, A>,
+    delivered_ids: impl Fn(&A) -> Vec<Update>,
+) -> Vec<Value> {
     let describe = |(node, process): (usize, &Option<A>)| {
         let name = format!("n{node}");
         match process {
             None => json!({ "process": name, "is": "down" }),
-            Some(process) if process.is_excluded() => json!({ "process": name, "is": "without its disk" }),
+            Some(process) if process.has_withdrawn() => json!({ "process": name, "is": "without its disk" }),
             Some(process) => {
                 let delivered = delivered_ids(process);
                 let first_ids: Vec<String> = delivered.iter().take(MESSAGES_SHOWN_MAX).map(ToString::to_string).collect();
@@ -132,10 +146,16 @@ pub(crate) fn describe_processes<A: Broadcasts>(run: &RunView<'_, A>, delivered_
 
 /// Counts the sent messages by kind, for the report's evidence.
 pub(crate) fn sent_by_kind(report: &Report) -> Map<String, Value> {
-    let sent = report.outcome.ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
-    sent.map(|(kind, tally)| (kind.name.to_string(), json!(tally.sent))).collect()
+    let sent = report.outcome.ledger.by_kind().filter(|(_, counts)| counts.sent > 0);
+    sent.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()
 }
 
+/// Adds the metrics that have a value. A mean or a ratio has none if the run produced no samples.
+pub(crate) fn add_optional_metrics(report: &mut Report, metrics: impl IntoIterator<Item = (&'static str, Option<f64>)>) {
+    report.metrics.extend(metrics.into_iter().filter_map(|(name, value)| Some((name, value?))));
+}
+
+/// Returns the report's metrics as a JSON object, for the report's evidence.
 pub(crate) fn metrics_by_name(report: &Report) -> Map<String, Value> {
     report.metrics.iter().map(|(name, value)| ((*name).to_string(), json!(value))).collect()
 }

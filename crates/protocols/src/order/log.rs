@@ -4,67 +4,67 @@ use crate::replication::journal::{Journal, SyncQueue};
 pub(super) use crate::replication::lost_disk::{detect_lost_disk, is_disk_lost};
 use quorate_engine::{Actor, Context};
 
-/// `T` is the type of the deferred actions.
+/// One node's log, with a queue of actions that wait for the disk. A typical action sends a message that must not leave the node
+/// before the state behind it is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Log<T> {
+pub(super) struct Log<Action> {
     journal: Journal,
-    after_sync: SyncQueue<T>,
-    /// The log must be forced (fsynced) up to this position. 0 if no record needs forcing.
-    force_upto: u64,
+    deferred_actions: SyncQueue<Action>,
+    /// Position of the last record that must be forced (fsynced). 0 if there is no such record.
+    position_to_force: u64,
 }
 
-impl<T> Default for Log<T> {
-    fn default() -> Log<T> {
+impl<Action> Default for Log<Action> {
+    fn default() -> Log<Action> {
         Log::recovered(0)
     }
 }
 
-impl<T> Log<T> {
+impl<Action> Log<Action> {
     /// Creates the log after a restart that read `record_count` records from disk.
-    pub(super) fn recovered(record_count: usize) -> Log<T> {
-        Log { journal: Journal::recovered(record_count), after_sync: SyncQueue::default(), force_upto: 0 }
+    pub(super) fn recovered(record_count: usize) -> Log<Action> {
+        Log { journal: Journal::recovered(record_count), deferred_actions: SyncQueue::default(), position_to_force: 0 }
     }
 
-    /// Appends a record that must be forced.
+    /// Appends a record, which the next [`Log::force_if_needed`] makes durable.
     pub(super) fn append<A: Actor>(&mut self, ctx: &mut Context<'_, A>, record: A::Record) {
-        self.force_upto = self.journal.append(ctx, record);
+        self.position_to_force = self.journal.append(ctx, record);
     }
 
-    /// Appends a record and defers `action`. [`Log::pop_durable`] returns the action once the record is durable.
-    pub(super) fn append_then<A: Actor>(&mut self, ctx: &mut Context<'_, A>, record: A::Record, action: T) {
+    /// Appends a record and defers `action`. [`Log::pop_ready_action`] returns the action once the record is durable.
+    pub(super) fn append_and_defer<A: Actor>(&mut self, ctx: &mut Context<'_, A>, record: A::Record, action: Action) {
         self.append(ctx, record);
-        self.when_durable(action);
+        self.defer_until_durable(action);
     }
 
-    /// Appends a record that need not be forced.
+    /// Appends a record whose loss in a crash is harmless. It becomes durable with some later forced write.
     pub(super) fn append_unforced<A: Actor>(&mut self, ctx: &mut Context<'_, A>, record: A::Record) {
         self.journal.append(ctx, record);
     }
 
-    /// Defers `action` until every record that must be forced so far is durable.
-    pub(super) fn when_durable(&mut self, action: T) {
-        self.after_sync.push_after(self.force_upto, action);
+    /// Defers `action` until all records appended so far, except unforced ones, are durable.
+    pub(super) fn defer_until_durable(&mut self, action: Action) {
+        self.deferred_actions.push_after(self.position_to_force, action);
     }
 
     /// Returns the oldest deferred action if its record is durable.
-    pub(super) fn pop_durable(&mut self) -> Option<T> {
-        self.after_sync.pop_durable(&self.journal)
+    pub(super) fn pop_ready_action(&mut self) -> Option<Action> {
+        self.deferred_actions.pop_durable(&self.journal)
     }
 
     /// Starts a forced write if one is needed and none is in progress.
-    pub(super) fn force<A: Actor>(&mut self, ctx: &mut Context<'_, A>) {
-        if self.force_upto > self.journal.durable() {
+    pub(super) fn force_if_needed<A: Actor>(&mut self, ctx: &mut Context<'_, A>) {
+        if self.position_to_force > self.journal.durable() {
             self.journal.force(ctx);
         }
     }
 
     /// Handles a completed forced write: the first `upto` records are now durable.
-    pub(super) fn synced(&mut self, upto: u64) {
+    pub(super) fn handle_synced(&mut self, upto: u64) {
         self.journal.synced(upto);
     }
 
-    /// Number of durable records.
-    pub(super) fn durable(&self) -> u64 {
+    pub(super) fn durable_count(&self) -> u64 {
         self.journal.durable()
     }
 }

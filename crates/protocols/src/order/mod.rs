@@ -1,11 +1,11 @@
 //! Message delivery and ordering, from fire and forget to total order broadcast (Hadzilacos and Toueg 1994; Défago, Schiper and
-//! Urbán 2004; Cachin, Guerraoui and Rodrigues 2011). All broadcast protocols share [`deliveries`], [`request`] and `log`.
+//! Urbán 2004; Cachin, Guerraoui and Rodrigues 2011). All broadcast protocols share [`checks`], [`request`] and `log`.
 //!
 //! | protocols | module |
 //! |---|---|
-//! | one sender, one receiver: fire and forget, acknowledged, exactly once | [`delivery`] |
+//! | one sender, one receiver: fire and forget, acknowledged, exactly once | [`point_to_point`] |
 //! | broadcasts: best effort, reliable, uniform, FIFO, causal, in Lamport's order | [`broadcast`] |
-//! | total order by consensus, by a sequencer, by a sequencer per channel | [`agreed`], [`sequencer`] |
+//! | total order by consensus, by a sequencer, by a sequencer per channel | [`via_consensus`], [`sequencer`] |
 //! | total order by a token ring or a moving sequencer | [`ring`] |
 //! | mutual exclusion | [`mutex`], over [`quorate_harness::links`] |
 //! | unique ids | [`ids`] |
@@ -14,14 +14,14 @@
 //! process is correct if it is up at the end of the run and has never lost its disk. A process that loses its disk withdraws for
 //! good.
 
-pub mod agreed;
 pub mod broadcast;
+pub mod checks;
 mod costs;
-pub mod deliveries;
-pub mod delivery;
 pub mod ids;
 mod log;
 pub mod mutex;
+pub mod point_to_point;
 pub mod request;
 pub mod ring;
 pub mod sequencer;
+pub mod via_consensus;

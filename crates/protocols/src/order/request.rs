@@ -6,14 +6,14 @@ use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Broadcast the value to all processes.
+    /// Broadcasts the value to all processes.
     Broadcast {
         /// Each channel is ordered independently. Protocols without channels ignore this field.
         channel: u32,
-        /// Unique among all messages.
+        /// The payload, which is different for every message of a run.
         value: u64,
     },
-    /// Return the values that the contacted process has delivered in the channel.
+    /// Returns the values that the contacted process has delivered in the channel.
     Read { channel: u32 },
 }
 
@@ -27,7 +27,7 @@ pub enum Response {
 }
 
 /// The client-visible object: broadcast with one order per channel. It declares no guarantees for the client history, because
-/// [`super::deliveries`] checks the deliveries directly.
+/// [`super::checks`] examines the deliveries directly.
 pub struct ChannelBroadcast;
 
 impl Object for ChannelBroadcast {

@@ -5,26 +5,26 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct FailureDetector {
-    /// Heartbeat intervals since the last message from each process, capped at `patience`.
+    /// Heartbeat intervals since the last message from each process, capped at `missed_heartbeats_max`.
     missed_heartbeats: BTreeMap<NodeId, u32>,
-    /// Processes that have been silent for `patience` intervals.
+    /// Processes that have been silent for `missed_heartbeats_max` intervals.
     pub(super) suspected: BTreeSet<NodeId>,
 }
 
 impl FailureDetector {
-    /// Any message shows that `from` is alive, and clears a suspicion.
+    /// Records a message from `from`. Any message shows that its sender is alive, and clears a suspicion.
     pub(super) fn record_message(&mut self, from: NodeId) {
         self.missed_heartbeats.insert(from, 0);
         self.suspected.remove(&from);
     }
 
     /// Advances the detector by one heartbeat interval. Returns the newly suspected processes.
-    pub(super) fn tick(&mut self, others: impl Iterator<Item = NodeId>, patience: u32) -> Vec<NodeId> {
+    pub(super) fn tick(&mut self, others: impl Iterator<Item = NodeId>, missed_heartbeats_max: u32) -> Vec<NodeId> {
         let mut newly_suspected = Vec::new();
         for node in others {
             let missed = self.missed_heartbeats.entry(node).or_default();
-            *missed = (*missed + 1).min(patience);
-            if *missed == patience && self.suspected.insert(node) {
+            *missed = (*missed + 1).min(missed_heartbeats_max);
+            if *missed == missed_heartbeats_max && self.suspected.insert(node) {
                 newly_suspected.push(node);
             }
         }

@@ -1,7 +1,7 @@
-//! The broadcast algorithms proper: receiving, relaying, retransmitting and delivering messages.
+//! Receives, relays, retransmits and delivers messages. The options select which of these steps a protocol performs.
 
+use super::fact::Fact;
 use super::message::{Envelope, Message, Record, Timer};
-use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Guarantee, Options};
 use crate::order::request::Response;
@@ -12,34 +12,34 @@ use quorate_engine::{NodeId, OpId, Update, Wire};
 const RETRANSMIT_BATCH_MAX: usize = 64;
 
 /// Adds a delivery to a digest. The digest depends on delivery order only under total order, where messages have a timestamp.
-pub(super) fn chain_digest(digest: u64, envelope: &Envelope) -> u64 {
+pub(super) fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
     let delivery = (envelope.id, (envelope.channel, envelope.value)).wire_digest();
     if envelope.timestamp > 0 { (digest, delivery).wire_digest() } else { digest.wrapping_add(delivery) }
 }
 
 impl Process {
     /// Handles a first transmission, a relay or a retransmission.
-    pub(super) fn handle_broadcast(&mut self, ctx: &mut Ctx<'_>, from: NodeId, envelope: Envelope) {
+    pub(super) fn handle_data(&mut self, ctx: &mut Ctx<'_>, from: NodeId, envelope: Envelope) {
         let id = envelope.id;
-        if self.messages.contains_key(&id) {
+        if self.logged_messages.contains_key(&id) {
             self.record_holder(ctx, id, from);
-            if !ctx.options().is_lossless() {
+            if !ctx.options().assumes_lossless_links() {
                 // A duplicate. Acknowledge it only once the original is durable.
-                self.log.when_durable(AfterSync::Acknowledge(id, from));
+                self.log.defer_until_durable(AfterSync::Acknowledge(id, from));
             }
             return;
         }
-        let received_count = self.add_message(&envelope);
+        let contiguous_count = self.add_message(&envelope);
         self.track_holders(ctx, id);
-        self.log.append_then(ctx, Record::Received(envelope.clone()), AfterSync::RelayOrAcknowledge(id, from));
+        self.log.append_and_defer(ctx, Record::Received(envelope.clone()), AfterSync::RelayOrAcknowledge(id, from));
         if ctx.options().guarantee == Guarantee::Total {
-            self.undelivered.record_timestamp(id.origin, envelope.timestamp, id.number, received_count);
+            self.hold_back_queue.record_clock_announcement(id.origin, envelope.timestamp, id.number, contiguous_count);
         }
         self.record_holder(ctx, id, from);
         // The origin logged the message before sending it.
         self.record_holder(ctx, id, id.origin);
         self.deliver_ready(ctx);
-        if self.undelivered.contains(&envelope) {
+        if self.hold_back_queue.contains(&envelope) {
             ctx.fact(Fact::Held(id));
         }
     }
@@ -47,13 +47,13 @@ impl Process {
     /// Starts tracking who holds the message, if this process must retransmit it or wait for a majority.
     pub(super) fn track_holders(&mut self, ctx: &Ctx<'_>, id: Update) {
         if ctx.options().guarantee == Guarantee::Uniform || self.must_retransmit(ctx, id.origin) {
-            self.dissemination.track(id);
+            self.ack_tracker.track(id);
         }
     }
 
     /// Records that `node` has the message on disk.
     pub(super) fn record_holder(&mut self, ctx: &mut Ctx<'_>, id: Update, node: NodeId) {
-        if node != ctx.node() && self.dissemination.record_holder(id, node, ctx.others().iter()) {
+        if node != ctx.node() && self.ack_tracker.record_holder(id, node, ctx.others().iter()) {
             self.stop_tracking(ctx, id);
         }
     }
@@ -62,15 +62,15 @@ impl Process {
     fn stop_tracking(&mut self, ctx: &mut Ctx<'_>, id: Update) {
         // Deliver first, because uniform delivery needs the holder count that `forget` discards.
         self.deliver_ready(ctx);
-        self.dissemination.forget(id);
+        self.ack_tracker.forget(id);
         self.log.append_unforced(ctx, Record::Everywhere(id));
     }
 
     /// Stops waiting for `node`, which has lost its disk. Messages that only `node` lacked are now fully disseminated.
     pub(super) fn handle_lost_disk(&mut self, ctx: &mut Ctx<'_>, node: NodeId) {
-        if self.dissemination.lost_disk.insert(node) {
-            for id in self.dissemination.tracked_ids() {
-                if self.dissemination.is_held_by_all(id, ctx.others().iter()) {
+        if self.ack_tracker.withdrawn.insert(node) {
+            for id in self.ack_tracker.tracked_ids() {
+                if self.ack_tracker.is_held_by_all(id, ctx.others().iter()) {
                     self.stop_tracking(ctx, id);
                 }
             }
@@ -78,11 +78,11 @@ impl Process {
     }
 
     /// Handles a heartbeat's high-water mark: all processes have `origin`'s messages up to number `upto`.
-    pub(super) fn record_held_by_all(&mut self, origin: NodeId, upto: u32) {
+    pub(super) fn handle_heartbeat(&mut self, origin: NodeId, upto: u32) {
         let known_upto = self.held_by_all_upto.entry(origin).or_default();
         if upto > *known_upto {
             for number in *known_upto + 1..=upto {
-                self.dissemination.forget(Update { origin, number });
+                self.ack_tracker.forget(Update { origin, number });
             }
             *known_upto = upto;
         }
@@ -90,60 +90,60 @@ impl Process {
 
     /// Logs a delivery for every message that the ordering guarantee now allows.
     pub(super) fn deliver_ready(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some(id) = self.undelivered.next_delivery(
+        while let Some(id) = self.hold_back_queue.next_delivery(
             ctx.options(),
             ctx.node(),
             ctx.nodes(),
-            |id| &self.messages[&id],
-            |id| self.dissemination.holder_count(id),
+            |id| &self.logged_messages[&id],
+            |id| self.ack_tracker.holder_count(id),
         ) {
-            self.undelivered.remove_delivered(&self.messages[&id]);
-            self.log.append_then(ctx, Record::Delivered(id), AfterSync::Deliver(id));
-            if ctx.options().is_lossless() {
-                self.dissemination.forget(id);
+            self.hold_back_queue.remove_delivered(&self.logged_messages[&id]);
+            self.log.append_and_defer(ctx, Record::Delivered(id), AfterSync::Deliver(id));
+            if ctx.options().assumes_lossless_links() {
+                self.ack_tracker.forget(id);
             }
         }
     }
 
     /// Delivers messages, runs the actions whose records are durable, and sets the resend timer if it is needed.
-    pub(super) fn run_pending(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         self.deliver_ready(ctx);
         self.run_durable_actions(ctx);
-        self.log.force(ctx);
+        self.log.force_if_needed(ctx);
         let options = ctx.options();
-        let needs_timer = !self.dissemination.has_nothing_to_retransmit()
-            || (options.guarantee == Guarantee::Total && !self.undelivered.is_empty());
-        if needs_timer && !options.is_lossless() && !self.is_resend_timer_set {
+        let needs_timer =
+            self.ack_tracker.has_retransmissions() || (options.guarantee == Guarantee::Total && !self.hold_back_queue.is_empty());
+        if needs_timer && !options.assumes_lossless_links() && !self.is_resend_timer_set {
             self.is_resend_timer_set = true;
-            ctx.set_timer(Timer::Resend, options.resend);
+            ctx.set_timer(Timer::Resend, options.resend_interval);
         }
     }
 
     fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
-        let mut has_later_timestamp = false;
-        while let Some(action) = self.log.pop_durable() {
+        let mut has_clock_advanced = false;
+        while let Some(action) = self.log.pop_ready_action() {
             match action {
                 AfterSync::Broadcast(id) => {
-                    let envelope = self.messages[&id].clone();
+                    let envelope = self.logged_messages[&id].clone();
                     self.durable_timestamp = self.durable_timestamp.max(envelope.timestamp);
-                    self.own_durable_count = id.number;
+                    self.durable_broadcast_count = id.number;
                     ctx.fact(Fact::Broadcast { id, channel: envelope.channel });
                     self.send_to_all(ctx, id, Message::Data(envelope));
                 }
                 AfterSync::RelayOrAcknowledge(id, from) => {
-                    let envelope = &self.messages[&id];
-                    has_later_timestamp |= envelope.timestamp > self.durable_timestamp;
+                    let envelope = &self.logged_messages[&id];
+                    has_clock_advanced |= envelope.timestamp > self.durable_timestamp;
                     self.durable_timestamp = self.durable_timestamp.max(envelope.timestamp);
                     if self.must_relay(ctx.options(), id.origin) {
                         let relay = Message::Relay(envelope.clone());
                         self.send_to_all(ctx, id, relay);
-                    } else if !ctx.options().is_lossless() {
+                    } else if !ctx.options().assumes_lossless_links() {
                         ctx.send(from, Message::Ack(id));
                     }
                 }
                 AfterSync::Acknowledge(id, to) => ctx.send(to, Message::Ack(id)),
                 AfterSync::Deliver(id) => {
-                    let envelope = self.messages[&id].clone();
+                    let envelope = self.logged_messages[&id].clone();
                     ctx.fact(Fact::Delivered { id, channel: envelope.channel });
                     self.record_delivery(ctx, &envelope);
                     ctx.publish(self.digest);
@@ -153,7 +153,7 @@ impl Process {
             }
         }
         // Announce the new timestamp: other processes cannot deliver a message until this process's clock has reached it.
-        if has_later_timestamp && ctx.options().guarantee == Guarantee::Total {
+        if has_clock_advanced && ctx.options().guarantee == Guarantee::Total {
             ctx.broadcast(self.clock_message());
         }
     }
@@ -168,16 +168,16 @@ impl Process {
     /// Records a durable delivery.
     pub(super) fn record_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: &Envelope) {
         self.delivered.push(envelope.id);
-        self.digest = chain_digest(self.digest, envelope);
+        self.digest = extend_digest(self.digest, envelope);
         ctx.accept(envelope.operation, envelope.id);
     }
 
     /// Broadcasts a message. Over lossy links, also retransmits it until all processes have it.
     fn send_to_all(&mut self, ctx: &mut Ctx<'_>, id: Update, message: Message) {
         ctx.broadcast(message);
-        if !ctx.options().is_lossless() {
-            self.dissemination.start_retransmitting(id);
-            if self.dissemination.is_held_by_all(id, ctx.others().iter()) {
+        if !ctx.options().assumes_lossless_links() {
+            self.ack_tracker.start_retransmitting(id);
+            if self.ack_tracker.is_held_by_all(id, ctx.others().iter()) {
                 self.stop_tracking(ctx, id);
             }
         }
@@ -185,40 +185,40 @@ impl Process {
 
     /// Builds the announcement that this process's future broadcasts will have higher timestamps (Lamport 1978).
     pub(super) fn clock_message(&self) -> Message {
-        Message::Clock { timestamp: self.durable_timestamp, broadcast_count: self.own_durable_count }
+        Message::Clock { timestamp: self.durable_timestamp, broadcast_count: self.durable_broadcast_count }
     }
 
     /// Retransmits unacknowledged messages. Under total order, also requests the clocks that the next delivery is waiting for.
     pub(super) fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
-        for (id, receivers) in self.dissemination.due_retransmissions(RETRANSMIT_BATCH_MAX, ctx.others().iter()) {
-            ctx.multicast(receivers, Message::DataAgain(self.messages[&id].clone()));
+        for (id, receivers) in self.ack_tracker.due_retransmissions(RETRANSMIT_BATCH_MAX, ctx.others().iter()) {
+            ctx.multicast(receivers, Message::DataAgain(self.logged_messages[&id].clone()));
         }
         if ctx.options().guarantee == Guarantee::Total {
-            ctx.multicast(self.undelivered.awaited_processes(ctx.others().iter()), Message::RequestClock);
+            ctx.multicast(self.hold_back_queue.blocking_processes(ctx.others().iter()), Message::RequestClock);
         }
     }
 
     /// Sends a heartbeat and advances the failure detector. For each newly suspected process, relays the messages that others may
     /// lack.
     pub(super) fn handle_heartbeat_timer(&mut self, ctx: &mut Ctx<'_>) {
-        let Options { heartbeat, patience, .. } = *ctx.options();
-        ctx.set_timer(Timer::Heartbeat, heartbeat);
+        let Options { heartbeat_interval, missed_heartbeats_max, .. } = *ctx.options();
+        ctx.set_timer(Timer::Heartbeat, heartbeat_interval);
         let me = ctx.node();
-        let oldest_tracked = self.dissemination.tracked_ids().into_iter().find(|id| id.origin == me);
+        let oldest_tracked = self.ack_tracker.tracked_ids().into_iter().find(|id| id.origin == me);
         let held_by_all_upto = match oldest_tracked {
             Some(id) => id.number - 1,
             // Over lossless links there are no acknowledgements, so this process does not know which messages have arrived.
-            None if ctx.options().is_lossless() => 0,
-            None => self.own_durable_count,
+            None if ctx.options().assumes_lossless_links() => 0,
+            None => self.durable_broadcast_count,
         };
         ctx.broadcast(Message::Heartbeat(held_by_all_upto));
-        for node in self.detector.tick(ctx.others().iter(), patience) {
+        for node in self.detector.tick(ctx.others().iter(), missed_heartbeats_max) {
             ctx.fact(Fact::Suspected(node));
             let first_number = self.held_by_all_upto.get(&node).copied().unwrap_or(0) + 1;
-            let range = Update { origin: node, number: first_number }..=Update { origin: node, number: u32::MAX };
-            let envelopes: Vec<Envelope> = self.messages.range(range).map(|(_, envelope)| envelope.clone()).collect();
+            let id_range = Update { origin: node, number: first_number }..=Update { origin: node, number: u32::MAX };
+            let envelopes: Vec<Envelope> = self.logged_messages.range(id_range).map(|(_, envelope)| envelope.clone()).collect();
             for envelope in envelopes {
-                if self.must_relay(ctx.options(), node) && !self.dissemination.is_retransmitting(envelope.id) {
+                if self.must_relay(ctx.options(), node) && !self.ack_tracker.is_retransmitting(envelope.id) {
                     self.track_holders(ctx, envelope.id);
                     self.send_to_all(ctx, envelope.id, Message::Relay(envelope));
                 }

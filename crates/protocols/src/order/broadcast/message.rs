@@ -17,7 +17,7 @@ pub struct Envelope {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged)]
+#[message(forge = Message::corrupt)]
 pub enum Message {
     /// The first transmission by the process that broadcasts the message.
     Data(Envelope),
@@ -66,17 +66,17 @@ pub enum Timer {
 }
 
 impl Message {
-    /// Byzantine mutation: changes a payload or a timestamp.
-    fn forged(&self, choice: u64) -> Option<Message> {
-        let mut forged = self.clone();
+    /// Returns the message as a Byzantine node would send it: changes a payload or a timestamp.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = self.clone();
         let increment = 1 + choice % 1024;
-        match &mut forged {
+        match &mut corrupted {
             Message::Data(envelope) | Message::Relay(envelope) | Message::DataAgain(envelope) => {
                 envelope.value = envelope.value.wrapping_add(increment);
             }
             Message::Clock { timestamp, .. } => *timestamp = timestamp.saturating_add(increment),
             Message::Ack(_) | Message::RequestClock | Message::Heartbeat(_) | Message::LostDisk => return None,
         }
-        Some(forged)
+        Some(corrupted)
     }
 }

@@ -21,19 +21,19 @@
 //!
 //! For total order by consensus or by a sequencer, see the sibling modules.
 
+mod ack_tracker;
 mod detector;
-mod dissemination;
+pub mod fact;
 mod handlers;
+mod hold_back_queue;
 pub mod message;
-pub mod monitor;
 pub mod node;
 pub mod options;
 mod report;
-mod undelivered;
 
 use crate::harness::VERIFIED;
 use crate::options::{Field, OptionError, Options as _};
-use crate::order::deliveries::CHECKS;
+use crate::order::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
 use crate::order::request::ChannelBroadcast;
 use crate::registry::{Job, Variant};
 use node::Process;
@@ -50,7 +50,7 @@ pub const LAMPORT: Protocol = Protocol::of::<BroadcastProtocol<{ Guarantee::Tota
 
 /// The parts of a [`Declaration`] that differ between the broadcast protocols.
 #[derive(Clone, Copy)]
-struct BroadcastInfo {
+struct ProtocolInfo {
     guarantee: Guarantee,
     name: &'static str,
     summary: &'static str,
@@ -63,70 +63,70 @@ struct BroadcastInfo {
 const SOURCE: &str = "Hadzilacos and Toueg 1994; Cachin, Guerraoui and Rodrigues 2011, chapter 3";
 
 /// Indexed by [`Guarantee`].
-const BROADCASTS: [BroadcastInfo; 6] = [
-    BroadcastInfo {
+const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
+    ProtocolInfo {
         guarantee: Guarantee::BestEffort,
         name: "best-effort-broadcast",
         summary: "a process sends its message to all: every process has it, unless the sender crashes on the way",
         source: SOURCE,
-        options: Options::LINK_FIELDS,
-        variants: &[Mistake::ForgetsDelivered.variant()],
+        options: Options::LINK_OPTIONS,
+        variants: &[Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-best-effort.toml", "order/best-effort-swarm.toml", "order/broadcast-cost.toml"],
     },
-    BroadcastInfo {
+    ProtocolInfo {
         guarantee: Guarantee::Reliable,
         name: "reliable-broadcast",
         summary: "if one correct process delivers a message, all do: each relays it, at once or when its sender is suspected",
         source: SOURCE,
         options: Options::FIELDS,
-        variants: &[Mistake::NoRelay.variant(), Mistake::ForgetsDelivered.variant()],
+        variants: &[Mistake::NoRelay.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-reliable.toml", "order/reliable-swarm.toml"],
     },
-    BroadcastInfo {
+    ProtocolInfo {
         guarantee: Guarantee::Uniform,
         name: "uniform-broadcast",
         summary: "if any process delivers a message, all correct ones do: it is delivered once a majority has it on disk",
         source: SOURCE,
-        options: Options::LINK_FIELDS,
-        variants: &[Mistake::DeliversBeforeMajority.variant(), Mistake::ForgetsDelivered.variant()],
+        options: Options::LINK_OPTIONS,
+        variants: &[Mistake::DeliversBeforeMajority.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-uniform.toml", "order/uniform-swarm.toml"],
     },
-    BroadcastInfo {
+    ProtocolInfo {
         guarantee: Guarantee::Fifo,
         name: "fifo-broadcast",
         summary: "reliable, and each sender's messages are delivered in the order in which it sent them",
         source: SOURCE,
         options: Options::FIELDS,
-        variants: &[Mistake::FifoNoHold.variant(), Mistake::ForgetsDelivered.variant()],
+        variants: &[Mistake::FifoSkipsHoldBack.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-fifo.toml", "order/fifo-swarm.toml"],
     },
-    BroadcastInfo {
+    ProtocolInfo {
         guarantee: Guarantee::Causal,
         name: "causal-broadcast",
         summary: "reliable, and a message is delivered after everything that its sender had delivered before; by vector clocks",
         source: SOURCE,
         options: Options::FIELDS,
-        variants: &[Mistake::CausalNoWait.variant(), Mistake::ForgetsDelivered.variant()],
+        variants: &[Mistake::CausalIgnoresOtherSenders.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-causal.toml", "order/causal-swarm.toml"],
     },
-    BroadcastInfo {
+    ProtocolInfo {
         guarantee: Guarantee::Total,
         name: "lamport-broadcast",
         summary: "all processes deliver in the order of Lamport timestamps: a message waits until every process has sent a later one",
         source: "Lamport 1978; Hadzilacos and Toueg 1994; Défago, Schiper and Urbán 2004, §4.4",
-        options: Options::LINK_FIELDS,
-        variants: &[Mistake::LamportNoWait.variant(), Mistake::ForgetsDelivered.variant()],
+        options: Options::LINK_OPTIONS,
+        variants: &[Mistake::LamportSkipsWait.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-lamport.toml", "order/lamport-swarm.toml"],
     },
 ];
 
-/// The [`Declaration`] of `BROADCASTS[INDEX]`.
+/// The [`Declaration`] of `PROTOCOL_TABLE[INDEX]`.
 struct BroadcastProtocol<const INDEX: usize>;
 
 impl<const INDEX: usize> BroadcastProtocol<INDEX> {
-    const BROADCAST: BroadcastInfo = {
-        assert!(BROADCASTS[INDEX].guarantee as usize == INDEX, "`BROADCASTS` is not in the order of `Guarantee`");
-        BROADCASTS[INDEX]
+    const INFO: ProtocolInfo = {
+        assert!(PROTOCOL_TABLE[INDEX].guarantee as usize == INDEX, "`BROADCASTS` is not in the order of `Guarantee`");
+        PROTOCOL_TABLE[INDEX]
     };
 }
 
@@ -134,23 +134,23 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     type Actor = Process;
     type Object = ChannelBroadcast;
 
-    const NAME: &'static str = Self::BROADCAST.name;
+    const NAME: &'static str = Self::INFO.name;
     const FAMILY: &'static str = "order";
-    const SUMMARY: &'static str = Self::BROADCAST.summary;
-    const SOURCE: &'static str = Self::BROADCAST.source;
-    const CONVERGES: bool = !matches!(Self::BROADCAST.guarantee, Guarantee::BestEffort);
-    const CHECKS: &'static [CheckInfo] = match Self::BROADCAST.guarantee {
-        Guarantee::BestEffort => &[VERIFIED, CHECKS[0], CHECKS[1], VALIDITY],
-        Guarantee::Reliable | Guarantee::Uniform => &[CHECKS[0], CHECKS[1], CHECKS[3]],
+    const SUMMARY: &'static str = Self::INFO.summary;
+    const SOURCE: &'static str = Self::INFO.source;
+    const CONVERGES: bool = !matches!(Self::INFO.guarantee, Guarantee::BestEffort);
+    const CHECKS: &'static [CheckInfo] = match Self::INFO.guarantee {
+        Guarantee::BestEffort => &[VERIFIED, NO_CREATION_CHECK, NO_DUPLICATION_CHECK, VALIDITY],
+        Guarantee::Reliable | Guarantee::Uniform => &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, AGREEMENT_CHECK],
         Guarantee::Fifo | Guarantee::Causal | Guarantee::Total => &CHECKS,
     };
     const METRICS: &'static [MetricInfo] = &METRICS;
-    const OPTIONS: &'static [Field] = Self::BROADCAST.options;
-    const VARIANTS: &'static [Variant] = Self::BROADCAST.variants;
-    const SCENARIOS: &'static [&'static str] = Self::BROADCAST.scenarios;
+    const OPTIONS: &'static [Field] = Self::INFO.options;
+    const VARIANTS: &'static [Variant] = Self::INFO.variants;
+    const SCENARIOS: &'static [&'static str] = Self::INFO.scenarios;
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        Options::read(job, Self::BROADCAST.guarantee)
+        Options::for_guarantee(job, Self::INFO.guarantee)
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {

@@ -1,14 +1,14 @@
 //! The actor's state, recovery and event dispatch. A process logs each broadcast, received message and delivery before it sends
 //! or reports anything that depends on it.
 
+use super::ack_tracker::AckTracker;
 use super::detector::FailureDetector;
-use super::dissemination::Dissemination;
-use super::handlers::chain_digest;
+use super::fact::Fact;
+use super::handlers::extend_digest;
+use super::hold_back_queue::HoldBackQueue;
 use super::message::{Envelope, Message, Record, Timer};
-use super::monitor::Fact;
 use super::options::{Guarantee, Mistake, Options, Relay};
-use super::undelivered::Undelivered;
-use crate::order::deliveries::Deliveries;
+use crate::order::checks::DeliveryMonitor;
 use crate::order::log::{Log, detect_lost_disk};
 use crate::order::request::{Request, Response};
 use quorate::prelude::*;
@@ -17,16 +17,17 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
+/// A process of any of the six broadcast protocols. An `Update` is the id of a message: its origin and a counter.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Process {
     /// A process that has lost its disk withdraws from the protocol.
     pub(super) has_lost_disk: bool,
     pub(super) log: Log<AfterSync>,
     /// All messages in the log, durable or not.
-    pub(super) messages: BTreeMap<Update, Envelope>,
+    pub(super) logged_messages: BTreeMap<Update, Envelope>,
     /// Logged messages that are not delivered yet.
-    pub(super) undelivered: Undelivered,
-    pub(super) dissemination: Dissemination,
+    pub(super) hold_back_queue: HoldBackQueue,
+    pub(super) ack_tracker: AckTracker,
     /// The durable deliveries in order.
     pub(super) delivered: Vec<Update>,
     /// The digest of `delivered`.
@@ -35,14 +36,14 @@ pub struct Process {
     message_by_operation: BTreeMap<OpId, Update>,
     /// Operations that have not been answered yet.
     pub(super) waiting_clients: BTreeSet<OpId>,
-    /// The Lamport clock: the highest timestamp in the log, durable or not.
-    pub(super) timestamp: u64,
-    /// The highest durable timestamp.
+    /// The highest timestamp in the log, durable or not.
+    pub(super) lamport_clock: u64,
+    /// The highest timestamp on disk. Only this value may be announced, because a crash cannot lower it.
     pub(super) durable_timestamp: u64,
     /// Number of this process's own broadcasts that are durable.
-    pub(super) own_durable_count: u32,
+    pub(super) durable_broadcast_count: u32,
     /// Per origin: the length of the gap-free prefix of its messages that has arrived.
-    pub(super) received_counts: BTreeMap<NodeId, u32>,
+    pub(super) contiguous_counts: BTreeMap<NodeId, u32>,
     pub(super) detector: FailureDetector,
     /// Per origin: the message number up to which all processes have its messages, as reported in its heartbeats.
     pub(super) held_by_all_upto: BTreeMap<NodeId, u32>,
@@ -65,19 +66,19 @@ pub(super) enum AfterSync {
 impl Process {
     /// Adds a logged message to the in-memory state. Returns how many of its origin's messages have arrived without a gap.
     pub(super) fn add_message(&mut self, envelope: &Envelope) -> u32 {
-        self.messages.insert(envelope.id, envelope.clone());
-        self.undelivered.insert(envelope);
-        self.timestamp = self.timestamp.max(envelope.timestamp);
-        self.update_received_count(envelope.id.origin)
+        self.logged_messages.insert(envelope.id, envelope.clone());
+        self.hold_back_queue.insert(envelope);
+        self.lamport_clock = self.lamport_clock.max(envelope.timestamp);
+        self.update_contiguous_count(envelope.id.origin)
     }
 
     /// Updates and returns how many messages of a process have arrived without a gap.
-    pub(super) fn update_received_count(&mut self, origin: NodeId) -> u32 {
-        let received_count = self.received_counts.entry(origin).or_default();
-        while self.messages.contains_key(&Update { origin, number: *received_count + 1 }) {
-            *received_count += 1;
+    pub(super) fn update_contiguous_count(&mut self, origin: NodeId) -> u32 {
+        let contiguous_count = self.contiguous_counts.entry(origin).or_default();
+        while self.logged_messages.contains_key(&Update { origin, number: *contiguous_count + 1 }) {
+            *contiguous_count += 1;
         }
-        *received_count
+        *contiguous_count
     }
 
     /// Restores the state from the log.
@@ -96,8 +97,8 @@ impl Process {
                 }
                 Record::Delivered(_) if forgets_deliveries => {}
                 Record::Delivered(id) => {
-                    let envelope = self.messages[id].clone();
-                    self.undelivered.remove_delivered(&envelope);
+                    let envelope = self.logged_messages[id].clone();
+                    self.hold_back_queue.remove_delivered(&envelope);
                     self.record_delivery(ctx, &envelope);
                     ctx.fact(Fact::RecoveredDelivery { id: *id, channel: envelope.channel });
                 }
@@ -105,40 +106,42 @@ impl Process {
                 Record::LostDisk => {}
             }
         }
-        self.durable_timestamp = self.timestamp;
-        self.own_durable_count = self.received_counts.get(&ctx.node()).copied().unwrap_or(0);
-        let possibly_missing: Vec<Update> = self.messages.keys().filter(|id| !held_by_all.contains(id)).copied().collect();
-        for id in possibly_missing {
+        self.durable_timestamp = self.lamport_clock;
+        self.durable_broadcast_count = self.contiguous_counts.get(&ctx.node()).copied().unwrap_or(0);
+        let not_held_by_all: Vec<Update> = self.logged_messages.keys().filter(|id| !held_by_all.contains(id)).copied().collect();
+        for id in not_held_by_all {
             self.track_holders(ctx, id);
             if self.must_retransmit(ctx, id.origin) {
-                self.dissemination.start_retransmitting(id);
+                self.ack_tracker.start_retransmitting(id);
             }
         }
     }
 
+    /// Handles a client's broadcast request. A retry of a known operation only waits for the original message.
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
         self.waiting_clients.insert(operation);
         if let Some(id) = self.message_by_operation.get(&operation) {
-            if !self.undelivered.contains(&self.messages[id]) {
-                self.log.when_durable(AfterSync::Reply(operation));
+            if !self.hold_back_queue.contains(&self.logged_messages[id]) {
+                self.log.defer_until_durable(AfterSync::Reply(operation));
             }
-            return self.run_pending(ctx);
+            return self.make_progress(ctx);
         }
-        let id = Update { origin: ctx.node(), number: self.update_received_count(ctx.node()) + 1 };
+        let id = Update { origin: ctx.node(), number: self.update_contiguous_count(ctx.node()) + 1 };
         let guarantee = ctx.options().guarantee;
-        let timestamp = if guarantee == Guarantee::Total { self.timestamp + 1 } else { 0 };
-        let vector_clock = if guarantee == Guarantee::Causal { self.undelivered.vector_clock(ctx.nodes()) } else { Vec::new() };
+        let timestamp = if guarantee == Guarantee::Total { self.lamport_clock + 1 } else { 0 };
+        let vector_clock =
+            if guarantee == Guarantee::Causal { self.hold_back_queue.vector_clock(ctx.nodes()) } else { Vec::new() };
         let envelope = Envelope { id, operation, channel, value, timestamp, vector_clock };
         self.message_by_operation.insert(operation, id);
         self.add_message(&envelope);
         self.track_holders(ctx, id);
-        self.log.append_then(ctx, Record::Broadcast(envelope), AfterSync::Broadcast(id));
-        self.run_pending(ctx);
+        self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Broadcast(id));
+        self.make_progress(ctx);
     }
 
     /// Whether this process must retransmit `origin`'s messages until all processes have them.
     pub(super) fn must_retransmit(&self, ctx: &Ctx<'_>, origin: NodeId) -> bool {
-        !ctx.options().is_lossless() && (origin == ctx.node() || self.must_relay(ctx.options(), origin))
+        !ctx.options().assumes_lossless_links() && (origin == ctx.node() || self.must_relay(ctx.options(), origin))
     }
 
     /// Whether this process relays the messages of `origin`.
@@ -160,7 +163,7 @@ impl Actor for Process {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = Deliveries;
+    type Monitor = DeliveryMonitor;
 
     fn summary(&self) -> StateSummary {
         StateSummary {
@@ -168,7 +171,7 @@ impl Actor for Process {
             is_highlighted: false,
             values: [
                 ("delivered", self.delivered.len() as u64),
-                ("held back", self.messages.len().saturating_sub(self.delivered.len()) as u64),
+                ("held back", self.logged_messages.len().saturating_sub(self.delivered.len()) as u64),
                 ("", 0),
             ],
         }
@@ -187,9 +190,9 @@ impl Actor for Process {
         self.restore(ctx, records);
         ctx.publish(self.digest);
         if ctx.options().relay == Relay::Lazy {
-            ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
+            ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
         }
-        self.run_pending(ctx);
+        self.make_progress(ctx);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -202,22 +205,22 @@ impl Actor for Process {
         }
         if message != Message::LostDisk {
             self.detector.record_message(from);
-            self.dissemination.responsive.insert(from);
+            self.ack_tracker.recently_heard_from.insert(from);
         }
         match message {
             Message::Data(envelope) | Message::Relay(envelope) | Message::DataAgain(envelope) => {
-                self.handle_broadcast(ctx, from, envelope)
+                self.handle_data(ctx, from, envelope)
             }
             Message::Ack(id) => self.record_holder(ctx, id, from),
             Message::Clock { timestamp, broadcast_count } => {
-                let received_count = self.update_received_count(from);
-                self.undelivered.record_timestamp(from, timestamp, broadcast_count, received_count);
+                let contiguous_count = self.update_contiguous_count(from);
+                self.hold_back_queue.record_clock_announcement(from, timestamp, broadcast_count, contiguous_count);
             }
             Message::RequestClock => ctx.send(from, self.clock_message()),
-            Message::Heartbeat(held_by_all_upto) => self.record_held_by_all(from, held_by_all_upto),
+            Message::Heartbeat(held_by_all_upto) => self.handle_heartbeat(from, held_by_all_upto),
             Message::LostDisk => self.handle_lost_disk(ctx, from),
         }
-        self.run_pending(ctx);
+        self.make_progress(ctx);
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
@@ -228,7 +231,7 @@ impl Actor for Process {
             }
             Timer::Heartbeat => self.handle_heartbeat_timer(ctx),
         }
-        self.run_pending(ctx);
+        self.make_progress(ctx);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
@@ -236,7 +239,7 @@ impl Actor for Process {
             _ if self.has_lost_disk => ctx.refuse(operation),
             Request::Broadcast { channel, value } => self.broadcast(ctx, operation, channel, value),
             Request::Read { channel } => {
-                let envelopes = self.delivered.iter().map(|id| &self.messages[id]);
+                let envelopes = self.delivered.iter().map(|id| &self.logged_messages[id]);
                 let values = envelopes.filter(|envelope| envelope.channel == channel).map(|envelope| envelope.value).collect();
                 ctx.reply(operation, Response::Values(values));
             }
@@ -244,9 +247,9 @@ impl Actor for Process {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.log.synced(upto);
+        self.log.handle_synced(upto);
         if !self.has_lost_disk {
-            self.run_pending(ctx);
+            self.make_progress(ctx);
         }
     }
 
@@ -263,7 +266,7 @@ impl Actor for Process {
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        let envelopes = self.delivered.iter().map(|id| &self.messages[id]);
-        (!self.has_lost_disk).then(|| envelopes.fold(0, chain_digest))
+        let envelopes = self.delivered.iter().map(|id| &self.logged_messages[id]);
+        (!self.has_lost_disk).then(|| envelopes.fold(0, extend_digest))
     }
 }

@@ -1,7 +1,7 @@
 //! Options for retransmission and relaying, and the planted mistakes.
 
 use crate::options::{Field, OptionError, Options as _, Values, Variants};
-use crate::order::deliveries::{AGREEMENT, NO_DUPLICATION, ORDERED};
+use crate::order::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
 use crate::registry::{Job, Variant};
 use quorate::prelude::*;
 
@@ -15,21 +15,22 @@ pub struct Options {
     #[option(default = Links::Lossy)]
     pub links: Links,
     /// How long a process waits for acknowledgements before it repeats a message.
-    #[option(default = "100ms")]
-    pub resend: Nanos,
+    #[option(name = "resend", default = "100ms")]
+    pub resend_interval: Nanos,
     /// Which processes relay messages, so that a message received by one process reaches all.
     #[option(default = Relay::Eager)]
     pub relay: Relay,
     /// Time between two heartbeats. Only with lazy relaying.
-    #[option(default = "100ms")]
-    pub heartbeat: Nanos,
+    #[option(name = "heartbeat", default = "100ms")]
+    pub heartbeat_interval: Nanos,
     /// Number of missed heartbeats after which a process is suspected. Only with lazy relaying.
-    #[option(default = 4, range = 1..=1000)]
-    pub patience: u32,
+    #[option(name = "patience", default = 4, range = 1..=1000)]
+    pub missed_heartbeats_max: u32,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
+/// The guarantee that distinguishes the six protocols.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Guarantee {
     /// If a correct process broadcasts a message, all correct processes deliver it.
@@ -74,14 +75,14 @@ pub enum Mistake {
     #[variant(caught_by = AGREEMENT)]
     DeliversBeforeMajority,
     /// Messages are delivered in the order of their arrival.
-    #[variant(caught_by = ORDERED)]
-    FifoNoHold,
+    #[variant("fifo-no-hold", caught_by = ORDERED)]
+    FifoSkipsHoldBack,
     /// Only the sender's own entry of the vector clock is compared: a reply can be delivered before the message that it answers.
-    #[variant(caught_by = ORDERED)]
-    CausalNoWait,
+    #[variant("causal-no-wait", caught_by = ORDERED)]
+    CausalIgnoresOtherSenders,
     /// A process delivers the earliest message that it holds, without waiting for earlier messages that may still be in flight.
-    #[variant(caught_by = ORDERED)]
-    LamportNoWait,
+    #[variant("lamport-no-wait", caught_by = ORDERED)]
+    LamportSkipsWait,
     /// A process delivers messages again after a crash.
     #[variant(caught_by = NO_DUPLICATION)]
     ForgetsDelivered,
@@ -89,24 +90,24 @@ pub enum Mistake {
 
 impl Mistake {
     /// This mistake's entry in the protocol registry.
-    pub(super) const fn variant(self) -> Variant {
+    pub(super) const fn variant_info(self) -> Variant {
         Mistake::VARIANTS[self as usize]
     }
 }
 
 impl Options {
     /// The options of protocols that have no `relay` option: `links` and `resend`.
-    pub(super) const LINK_FIELDS: &'static [Field] = Options::FIELDS.split_at(2).0;
+    pub(super) const LINK_OPTIONS: &'static [Field] = Options::FIELDS.split_at(2).0;
 
     /// Reads a protocol's options. Options that the protocol does not expose get their defaults.
-    pub(super) fn read(job: &Job<'_>, guarantee: Guarantee) -> Result<Options, OptionError> {
+    pub(super) fn for_guarantee(job: &Job<'_>, guarantee: Guarantee) -> Result<Options, OptionError> {
         let mut values = Values::defaults(Options::FIELDS);
         job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
         Ok(Options { guarantee, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
     }
 
     /// Whether links are assumed reliable, so that messages are neither acknowledged nor retransmitted.
-    pub(super) fn is_lossless(&self) -> bool {
+    pub(super) fn assumes_lossless_links(&self) -> bool {
         self.links == Links::Lossless
     }
 }

@@ -1,11 +1,11 @@
 //! Reports deliveries, held-back messages, and the measured cost next to the closed-form cost.
 
-use super::monitor::Fact;
+use super::fact::Fact;
 use super::node::Process;
 use super::options::{Guarantee, Options, Relay};
 use crate::harness::CONVERGES;
-use crate::order::costs::{self, MessageTraces, metric};
-use crate::order::deliveries::{self, AGREEMENT};
+use crate::order::checks::{self, AGREEMENT};
+use crate::order::costs::{self, MessageTimelines, metric};
 use crate::registry::concat_arrays;
 use quorate::prelude::*;
 use quorate_check::order::{Property, Scope};
@@ -15,23 +15,24 @@ use serde_json::{Value, json};
 pub(super) const VALIDITY: CheckInfo =
     CheckInfo::new("validity", "every correct process delivers what a correct process broadcasts");
 
-const HELD: MetricInfo =
+const HELD_BACK: MetricInfo =
     metric("broadcast.held", "", "Messages that had to wait for earlier ones before they could be delivered");
 
-pub(super) const METRICS: [MetricInfo; 8] = concat_arrays(costs::METRICS, [HELD]);
+pub(super) const METRICS: [MetricInfo; 8] = concat_arrays(costs::METRICS, [HELD_BACK]);
 
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
-    deliveries::report(run, report);
+    checks::add_to_report(run, report);
     let options = run.options;
     if options.guarantee == Guarantee::BestEffort {
-        let is_from_correct = |id: Update, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
+        let has_correct_origin = |id: Update, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
         let properties = [Property::Validity, Property::Agreement(Scope::All)];
-        report
-            .checks
-            .push(Check { name: VALIDITY.name, verdict: deliveries::judge(run, Scope::All, &properties, is_from_correct) });
+        report.checks.push(Check {
+            name: VALIDITY.name,
+            verdict: checks::check_history(run, Scope::All, &properties, has_correct_origin),
+        });
     }
     let lost_messages = report.outcome.ledger.between_replicas().lost();
-    if options.is_lossless() && (lost_messages > 0 || !report.outcome.strikes.is_empty()) {
+    if options.assumes_lossless_links() && (lost_messages > 0 || !report.outcome.strikes.is_empty()) {
         // These checks assume that every message arrives, which nothing ensures without retransmission.
         let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY.name];
         for check in report.checks.iter_mut().filter(|check| liveness_checks.contains(&check.name)) {
@@ -39,19 +40,19 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
                 Verdict::NotJudged("links were configured as lossless, but messages were lost or nodes failed".to_string());
         }
     }
-    let traces = MessageTraces::collect(run);
-    traces.add_metrics(run, &[], report);
-    let held_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::Held(_))).count();
-    report.metrics.push((HELD.name, held_count as f64));
+    let timelines = MessageTimelines::collect(run);
+    timelines.add_metrics(run, &[], report);
+    let held_back_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::Held(_))).count();
+    report.metrics.push((HELD_BACK.name, held_back_count as f64));
     report.evidence = run.with_evidence(|| {
         json!({
             "promised": describe_guarantee(options),
             "links": options.links.name(),
             "asked_by_clients": crate::order::request::count_broadcast_requests(run),
-            "not_everywhere": traces.missing_deliveries(run),
+            "not_everywhere": timelines.describe_missing_deliveries(run),
             "processes": costs::describe_processes(run, |process: &Process| process.delivered.clone()),
             "sent": costs::sent_by_kind(report),
-            "closed_form": closed_form(options, u64::from(run.job.setup.nodes)),
+            "closed_form": theoretical_cost(options, u64::from(run.job.setup.nodes)),
             "measured": costs::metrics_by_name(report),
         })
     });
@@ -68,13 +69,13 @@ fn describe_guarantee(options: &Options) -> &'static str {
     }
 }
 
-/// The cost of one broadcast among `n` processes over lossless links, while no other process broadcasts.
-fn closed_form(options: &Options, n: u64) -> Value {
+/// The messages and message delays that one broadcast needs in theory, over lossless links and without concurrent broadcasts.
+fn theoretical_cost(options: &Options, node_count: u64) -> Value {
     let (messages, delays) = match (options.guarantee, options.relay) {
-        (Guarantee::Uniform | Guarantee::Total, _) => (n * (n - 1), 2),
-        (Guarantee::BestEffort, _) | (_, Relay::Lazy) => (n - 1, 1),
-        (_, Relay::Eager) => (n * (n - 1), 1),
+        (Guarantee::Uniform | Guarantee::Total, _) => (node_count * (node_count - 1), 2),
+        (Guarantee::BestEffort, _) | (_, Relay::Lazy) => (node_count - 1, 1),
+        (_, Relay::Eager) => (node_count * (node_count - 1), 1),
     };
-    let messages = if options.is_lossless() { Value::from(messages) } else { Value::Null };
+    let messages = if options.assumes_lossless_links() { Value::from(messages) } else { Value::Null };
     json!({ "messages": messages, "delays": delays })
 }

@@ -1,87 +1,97 @@
 //! The allocator on node 0, which issues consecutive ids, singly or in blocks.
 
-use super::ceiling::Ceiling;
+use super::high_water_mark::HighWaterMark;
 use super::message::AllocationRequest;
 use super::node::Ctx;
 use super::options::{Mistake, Options, Scheme};
 use quorate_engine::NodeId;
 use std::collections::{BTreeMap, VecDeque};
 
-/// (requesting node, its request, first id granted)
-pub(super) type Grant = (NodeId, AllocationRequest, u64);
+/// The allocator's response to a request.
+pub(super) struct Grant {
+    pub(super) to: NodeId,
+    pub(super) request: AllocationRequest,
+    /// The granted id, or the first id of the granted block.
+    pub(super) first_id: u64,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Allocator {
+    /// The highest id that has been granted, alone or as part of a block.
     highest_issued: u64,
     /// Requests that wait until more ids are reserved.
-    waiting: VecDeque<(NodeId, AllocationRequest)>,
+    queued_requests: VecDeque<(NodeId, AllocationRequest)>,
     /// Each node's last block request and the first id granted for it, so that a retry gets the same block. This is lost on
     /// restart, which may waste a block but never issues one twice.
     last_block_grants: BTreeMap<NodeId, (AllocationRequest, u64)>,
 }
 
 impl Allocator {
-    /// Creates the allocator after a restart. Any id up to the durable ceiling may already have been issued.
-    pub(super) fn recovered(ceiling: &Ceiling) -> Allocator {
-        Allocator { highest_issued: ceiling.durable, waiting: VecDeque::new(), last_block_grants: BTreeMap::new() }
+    /// Creates the allocator after a restart. Any id up to the durable high-water mark may already have been issued.
+    pub(super) fn recovered(high_water_mark: &HighWaterMark) -> Allocator {
+        Allocator {
+            highest_issued: high_water_mark.durable,
+            queued_requests: VecDeque::new(),
+            last_block_grants: BTreeMap::new(),
+        }
     }
 
     /// Number of ids that are reserved but not yet issued.
-    pub(super) fn unissued_count(&self, ceiling: &Ceiling) -> u64 {
-        ceiling.durable.saturating_sub(self.highest_issued)
+    pub(super) fn unissued_count(&self, high_water_mark: &HighWaterMark) -> u64 {
+        high_water_mark.durable.saturating_sub(self.highest_issued)
     }
 
     /// Queues a request. Returns a grant for every queued request that can be served now.
     pub(super) fn handle_request(
         &mut self,
         ctx: &mut Ctx<'_>,
-        ceiling: &mut Ceiling,
+        high_water_mark: &mut HighWaterMark,
         from: NodeId,
         request: AllocationRequest,
     ) -> Vec<Grant> {
         if let Some((_, first_id)) = self.last_block_grants.get(&from).filter(|(granted, _)| *granted == request) {
-            return vec![(from, request, *first_id)];
+            return vec![Grant { to: from, request, first_id: *first_id }];
         }
-        if !self.waiting.contains(&(from, request)) {
-            self.waiting.push_back((from, request));
+        if !self.queued_requests.contains(&(from, request)) {
+            self.queued_requests.push_back((from, request));
         }
-        self.serve_waiting(ctx, ceiling)
+        self.serve_queued_requests(ctx, high_water_mark)
     }
 
-    /// Serves the waiting requests, and raises the ceiling if it does not cover them all.
-    pub(super) fn serve_waiting(&mut self, ctx: &mut Ctx<'_>, ceiling: &mut Ceiling) -> Vec<Grant> {
+    /// Serves the waiting requests, and raises the high-water mark if it does not cover them all.
+    pub(super) fn serve_queued_requests(&mut self, ctx: &mut Ctx<'_>, high_water_mark: &mut HighWaterMark) -> Vec<Grant> {
         let options = ctx.options();
         let (ids_per_request, reservation_size) = match options.scheme {
-            Scheme::Blocks => (options.block, options.block),
-            Scheme::CounterService | Scheme::Snowflake => (1, options.reserve),
+            Scheme::Blocks => (options.block_size, options.block_size),
+            Scheme::CounterService | Scheme::Snowflake => (1, options.reservation_size),
         };
-        let mut grants = self.issue(options, ceiling, ids_per_request);
-        let highest_needed = self.highest_issued + self.waiting.len() as u64 * ids_per_request;
-        if highest_needed > ceiling.appended {
-            let increase = (highest_needed - ceiling.appended).max(reservation_size);
-            ceiling.raise(ctx, ceiling.appended + increase);
-            // The planted mistake `CounterNotForced` uses the new ceiling before it is durable.
-            grants.extend(self.issue(options, ceiling, ids_per_request));
+        let mut grants = self.grant_reserved_ids(options, high_water_mark, ids_per_request);
+        let highest_needed = self.highest_issued + self.queued_requests.len() as u64 * ids_per_request;
+        if highest_needed > high_water_mark.appended {
+            let increase = (highest_needed - high_water_mark.appended).max(reservation_size);
+            high_water_mark.raise(ctx, high_water_mark.appended + increase);
+            // This grants further ids only under `Mistake::IssuesBeforeDurable`, which does not wait for the disk.
+            grants.extend(self.grant_reserved_ids(options, high_water_mark, ids_per_request));
         }
         grants
     }
 
-    /// Grants ids to the waiting requests in order, until the ceiling is reached.
-    fn issue(&mut self, options: &Options, ceiling: &Ceiling, ids_per_request: u64) -> Vec<Grant> {
-        let bound = match options.mistake {
-            Some(Mistake::CounterNotForced) => ceiling.appended,
-            _ => ceiling.durable,
+    /// Grants ids to the waiting requests in order, until the high-water mark is reached.
+    fn grant_reserved_ids(&mut self, options: &Options, high_water_mark: &HighWaterMark, ids_per_request: u64) -> Vec<Grant> {
+        let highest_usable = match options.mistake {
+            Some(Mistake::IssuesBeforeDurable) => high_water_mark.appended,
+            _ => high_water_mark.durable,
         };
         let mut grants = Vec::new();
-        while self.highest_issued + ids_per_request <= bound
-            && let Some((to, request)) = self.waiting.pop_front()
+        while self.highest_issued + ids_per_request <= highest_usable
+            && let Some((to, request)) = self.queued_requests.pop_front()
         {
             let first_id = self.highest_issued + 1;
             self.highest_issued += ids_per_request;
             if matches!(request, AllocationRequest::Block { .. }) {
                 self.last_block_grants.insert(to, (request, first_id));
             }
-            grants.push((to, request, first_id));
+            grants.push(Grant { to, request, first_id });
         }
         grants
     }

@@ -5,7 +5,7 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
     Generate,
-    /// Return how many ids this node has issued to clients since it started.
+    /// Returns how many ids this node has issued to clients since it started.
     IssuedCount,
 }
 
@@ -32,7 +32,7 @@ pub enum AllocationRequest {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged, own_wire)]
+#[message(forge = Message::corrupt, own_wire)]
 pub enum Message {
     /// Requests an id or a block of ids from the allocator.
     #[kind("ask", request: AllocationRequest::Id(_), is_retry: false)]
@@ -54,8 +54,8 @@ pub enum Timer {
 }
 
 impl Message {
-    /// Byzantine mutation: changes the allocated id.
-    fn forged(&self, choice: u64) -> Option<Message> {
+    /// Returns the message as a Byzantine node would send it: changes the allocated id.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
         match self {
             Message::Allocate { .. } => None,
             Message::Allocated(request, id) => Some(Message::Allocated(*request, id.saturating_add(1 + choice % 1024))),

@@ -9,22 +9,22 @@
 //! Allocating in blocks is also known as "hi/lo" (Ambler, "Mapping objects to relational databases", 2000). A crash wastes the
 //! rest of the current block.
 //!
-//! Instead of logging every id, a node persists a high-water mark (`ceiling`) and continues above it after a crash. A retried
+//! Instead of logging every id, a node persists a high-water mark and continues above it after a crash. A retried
 //! operation may be assigned a second id, in which case the first is never used.
 //!
 //! | Twitter Snowflake, `IdWorker.scala` | here |
 //! |---|---|
-//! | `timeGen`, 41 bits of milliseconds since `twepoch` | [`snowflake::milliseconds`] |
+//! | `timeGen`, 41 bits of milliseconds since `twepoch` | [`snowflake::to_timestamp_ms`] |
 //! | `workerId`, 10 bits, with the data centre | the node's number |
-//! | `sequence`, 12 bits | `sequence` of [`snowflake::LastId`] |
+//! | `sequence`, 12 bits | `last_sequence` of [`snowflake::SnowflakeGenerator`] |
 //! | "Clock moved backwards. Refusing to generate id" | the node waits: metric `ids.waited` |
 //! | `tilNextMillis` | the same wait |
 //!
 //! Twitter's Snowflake keeps nothing on disk, so it can repeat an id if the clock steps back across a restart. Here each node
-//! also persists a ceiling for its timestamps. A node whose disk was replaced or damaged stops issuing ids.
+//! also persists a high-water mark for its timestamps. A node whose disk was replaced or damaged stops issuing ids.
 
 mod allocator;
-mod ceiling;
+mod high_water_mark;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -36,7 +36,7 @@ use crate::harness::unsupported_message;
 use crate::history;
 use crate::order::costs::metric;
 use message::{Request, Response};
-use monitor::GIVEN_ONCE;
+use monitor::ISSUED_ONCE;
 use node::Node;
 use quorate::prelude::*;
 
@@ -45,11 +45,11 @@ pub const PROTOCOL: Protocol = Protocol::of::<UniqueIds>();
 const IDS_RECEIVED: MetricInfo = metric("ids.given", "", "ids that clients received");
 const MESSAGES_PER_ID: MetricInfo = metric("ids.messages_per_id", "", "messages per id that a client received, without retries");
 const FORCED_WRITES_PER_ID: MetricInfo = metric("ids.forced_per_id", "", "forced writes per id that a client received");
-const WASTED: MetricInfo =
+const IDS_WASTED: MetricInfo =
     metric("ids.wasted", "", "ids that were reserved or issued, that no client received, and that cannot be issued any more");
-const WAITED: MetricInfo =
+const CLOCK_WAIT: MetricInfo =
     metric("ids.waited", "s", "total time for which nodes could issue no ids because their clocks had stepped back");
-const DISORDER: MetricInfo =
+const OUT_OF_ORDER_SHARE: MetricInfo =
     metric("ids.disorder", "ratio", "share of ids that are smaller than one received before they were requested");
 
 struct UniqueIds;
@@ -64,8 +64,9 @@ impl Declaration for UniqueIds {
     const SOURCE: &'static str =
         "Twitter, Announcing Snowflake, 2010 (IdWorker.scala); blocks: Ambler, Mapping Objects to Relational Databases, 2000";
     const CHECKS: &'static [CheckInfo] =
-        &[CheckInfo::new(GIVEN_ONCE, "at every step, no node issues an id that any node has issued before")];
-    const METRICS: &'static [MetricInfo] = &[IDS_RECEIVED, MESSAGES_PER_ID, FORCED_WRITES_PER_ID, WASTED, WAITED, DISORDER];
+        &[CheckInfo::new(ISSUED_ONCE, "at every step, no node issues an id that any node has issued before")];
+    const METRICS: &'static [MetricInfo] =
+        &[IDS_RECEIVED, MESSAGES_PER_ID, FORCED_WRITES_PER_ID, IDS_WASTED, CLOCK_WAIT, OUT_OF_ORDER_SHARE];
     const SCENARIOS: &'static [&'static str] = &["order/ids.toml", "order/ids-clock-step.toml", "order/ids-swarm.toml"];
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

@@ -20,23 +20,23 @@ pub enum Fact {
 }
 
 /// Property: no id is issued twice.
-pub const GIVEN_ONCE: &str = "given-once";
+pub const ISSUED_ONCE: &str = "given-once";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct IssuedIds {
-    pub(super) issued_by: BTreeMap<u64, NodeId>,
+pub struct UniquenessMonitor {
+    pub(super) issuer_by_id: BTreeMap<u64, NodeId>,
 }
 
-impl Monitor<Node> for IssuedIds {
-    const PROPERTIES: &'static [&'static str] = &[GIVEN_ONCE];
+impl Monitor<Node> for UniquenessMonitor {
+    const PROPERTIES: &'static [&'static str] = &[ISSUED_ONCE];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         let Fact::Issued(id) = *fact else { return Ok(()) };
-        match self.issued_by.insert(id, node) {
+        match self.issuer_by_id.insert(id, node) {
             None => Ok(()),
             Some(first_issuer) => {
                 let evidence = format!("{node} issues {id}, which {first_issuer} has issued before");
-                Err(PropertyViolation { property: GIVEN_ONCE, evidence })
+                Err(PropertyViolation { property: ISSUED_ONCE, evidence })
             }
         }
     }

@@ -1,11 +1,11 @@
 //! The actor: issues ids to clients, either locally or through the allocator. Node 0 is also the allocator.
 
 use super::allocator::{Allocator, Grant};
-use super::ceiling::Ceiling;
+use super::high_water_mark::HighWaterMark;
 use super::message::{AllocationRequest, Message, Request, Response, Timer};
-use super::monitor::{Fact, IssuedIds};
+use super::monitor::{Fact, UniquenessMonitor};
 use super::options::{Mistake, Options, Scheme};
-use super::snowflake::{self, LastId, WaitReason};
+use super::snowflake::{self, SnowflakeGenerator, WaitReason};
 use crate::order::log::is_disk_lost;
 use quorate::prelude::*;
 use quorate_engine::time::MILLISECOND;
@@ -20,19 +20,19 @@ pub const ALLOCATOR: NodeId = NodeId(0);
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Node {
     /// Upper bound on the allocator's ids or, with `snowflake`, on this node's timestamps in ms.
-    pub(super) ceiling: Ceiling,
+    pub(super) high_water_mark: HighWaterMark,
     allocator: Option<Allocator>,
     /// With `blocks`: the unused part of the current block, as an inclusive range (first, last).
-    block: Option<(u64, u64)>,
+    unused_block: Option<(u64, u64)>,
     /// Number of blocks that this node has requested since it started.
     block_request_count: u64,
-    last_id: LastId,
+    generator: SnowflakeGenerator,
     /// Monotonic time (ns) at which this node began to wait for its wall clock to catch up.
     clock_behind_since: Option<u64>,
     /// Operations waiting for a locally issued id (`blocks` and `snowflake`).
     waiting_clients: VecDeque<OpId>,
     /// Unanswered requests to the allocator, each with its age in resend intervals.
-    unanswered: BTreeMap<AllocationRequest, u32>,
+    pending_requests: BTreeMap<AllocationRequest, u32>,
     /// Number of ids returned to clients since the last restart.
     issued_count: u64,
     /// Set if the disk was replaced or damaged. The node then stops issuing ids.
@@ -45,8 +45,8 @@ const BACKOFF_INTERVALS_MAX: u32 = 16;
 impl Node {
     /// Number of reserved ids that this node can still issue, to clients or to other nodes.
     pub(super) fn unissued_count(&self) -> u64 {
-        let unissued_in_block = self.block.map_or(0, |(first, last)| last - first + 1);
-        unissued_in_block + self.allocator.as_ref().map_or(0, |allocator| allocator.unissued_count(&self.ceiling))
+        let unissued_in_block = self.unused_block.map_or(0, |(first, last)| last - first + 1);
+        unissued_in_block + self.allocator.as_ref().map_or(0, |allocator| allocator.unissued_count(&self.high_water_mark))
     }
 
     fn reply_with_id(&mut self, ctx: &mut Ctx<'_>, operation: OpId, id: u64) {
@@ -56,10 +56,10 @@ impl Node {
 
     /// Sends a request to the allocator, which may be this node.
     fn request_from_allocator(&mut self, ctx: &mut Ctx<'_>, request: AllocationRequest) {
-        if self.unanswered.is_empty() {
-            ctx.set_timer(Timer::Resend, ctx.options().resend);
+        if self.pending_requests.is_empty() {
+            ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
         }
-        self.unanswered.insert(request, 0);
+        self.pending_requests.insert(request, 0);
         if ctx.node() == ALLOCATOR {
             self.handle_allocate(ctx, ctx.node(), request);
         } else {
@@ -67,16 +67,17 @@ impl Node {
         }
     }
 
-    /// Does nothing unless this node is the allocator.
+    /// Handles a request for ids. Nodes other than the allocator ignore it.
     fn handle_allocate(&mut self, ctx: &mut Ctx<'_>, from: NodeId, request: AllocationRequest) {
         if let Some(allocator) = &mut self.allocator {
-            let grants = allocator.handle_request(ctx, &mut self.ceiling, from, request);
+            let grants = allocator.handle_request(ctx, &mut self.high_water_mark, from, request);
             self.send_grants(ctx, grants);
         }
     }
 
+    /// Sends each grant to its requester. A grant for this node is handled immediately.
     fn send_grants(&mut self, ctx: &mut Ctx<'_>, grants: Vec<Grant>) {
-        for (to, request, id) in grants {
+        for Grant { to, request, first_id: id } in grants {
             if let AllocationRequest::Id(_) = request {
                 ctx.fact(Fact::Issued(id));
             }
@@ -90,13 +91,13 @@ impl Node {
 
     /// Handles the allocator's response. Duplicates are ignored.
     fn handle_allocated(&mut self, ctx: &mut Ctx<'_>, request: AllocationRequest, id: u64) {
-        if self.unanswered.remove(&request).is_none() {
+        if self.pending_requests.remove(&request).is_none() {
             return;
         }
         match request {
             AllocationRequest::Id(operation) => self.reply_with_id(ctx, operation, id),
             AllocationRequest::Block { .. } => {
-                self.block = Some((id, id + ctx.options().block - 1));
+                self.unused_block = Some((id, id + ctx.options().block_size - 1));
                 self.issue_ids(ctx);
             }
         }
@@ -113,14 +114,14 @@ impl Node {
 
     /// With `blocks`: issues ids from the current block, and requests a new one when it is used up.
     fn issue_from_block(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some((first, last)) = self.block
+        while let Some((first, last)) = self.unused_block
             && let Some(operation) = self.waiting_clients.pop_front()
         {
-            self.block = (first < last).then_some((first + 1, last));
+            self.unused_block = (first < last).then_some((first + 1, last));
             ctx.fact(Fact::Issued(first));
             self.reply_with_id(ctx, operation, first);
         }
-        if !self.waiting_clients.is_empty() && self.unanswered.is_empty() {
+        if !self.waiting_clients.is_empty() && self.pending_requests.is_empty() {
             self.block_request_count += 1;
             let restarts = match ctx.options().mistake {
                 Some(Mistake::BlockReused) => 0,
@@ -134,13 +135,13 @@ impl Node {
     fn issue_from_clock(&mut self, ctx: &mut Ctx<'_>) {
         while !self.waiting_clients.is_empty() {
             let wall_ns = ctx.wall();
-            let now_ms = snowflake::milliseconds(wall_ns);
-            let ahead_ms = ctx.options().ahead / MILLISECOND;
-            // Raise the ceiling well before it is reached, so that clients rarely wait for the disk.
-            if now_ms + ahead_ms / 2 > self.ceiling.appended {
-                self.ceiling.raise(ctx, now_ms + ahead_ms);
+            let now_ms = snowflake::to_timestamp_ms(wall_ns);
+            let ahead_ms = ctx.options().reserve_ahead / MILLISECOND;
+            // Raise the high-water mark well before it is reached, so that clients rarely wait for the disk.
+            if now_ms + ahead_ms / 2 > self.high_water_mark.appended {
+                self.high_water_mark.raise(ctx, now_ms + ahead_ms);
             }
-            match self.last_id.next(ctx.options(), &self.ceiling, ctx.node().0, now_ms) {
+            match self.generator.next_id(ctx.options(), &self.high_water_mark, ctx.node().0, now_ms) {
                 Ok(id) => {
                     if let Some(since) = self.clock_behind_since.take() {
                         let waited = ctx.elapsed().saturating_sub(since);
@@ -156,7 +157,7 @@ impl Node {
                     if self.clock_behind_since.is_none() {
                         self.clock_behind_since = Some(ctx.elapsed());
                     }
-                    ctx.set_timer(Timer::Clock, snowflake::time_until(wall_ns, millisecond));
+                    ctx.set_timer(Timer::Clock, snowflake::nanos_until(wall_ns, millisecond));
                     return;
                 }
             }
@@ -172,7 +173,7 @@ impl Actor for Node {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = IssuedIds;
+    type Monitor = UniquenessMonitor;
 
     fn summary(&self) -> StateSummary {
         StateSummary {
@@ -186,16 +187,16 @@ impl Actor for Node {
         Node::default()
     }
 
-    /// Each record is a ceiling. Ids up to the last ceiling may have been issued, so the node continues above it.
+    /// Each record is a high-water mark. Ids up to the last high-water mark may have been issued, so the node continues above it.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[u64]) {
         let persists_ceiling = ctx.node() == ALLOCATOR || ctx.options().scheme == Scheme::Snowflake;
         self.has_lost_disk = persists_ceiling && is_disk_lost(ctx);
         if self.has_lost_disk {
             return ctx.fact(Fact::StaysOut);
         }
-        self.ceiling = Ceiling::recovered(records);
-        self.last_id = LastId::recovered(&self.ceiling);
-        self.allocator = (ctx.node() == ALLOCATOR).then(|| Allocator::recovered(&self.ceiling));
+        self.high_water_mark = HighWaterMark::recovered(records);
+        self.generator = SnowflakeGenerator::recovered(&self.high_water_mark);
+        self.allocator = (ctx.node() == ALLOCATOR).then(|| Allocator::recovered(&self.high_water_mark));
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -209,18 +210,18 @@ impl Actor for Node {
         match timer {
             Timer::Clock => self.issue_ids(ctx),
             Timer::Resend => {
-                for (request, intervals) in &mut self.unanswered {
-                    *intervals += 1;
+                for (request, age_in_intervals) in &mut self.pending_requests {
+                    *age_in_intervals += 1;
                     // Retry after 1, 2, 4, 8 and 16 intervals, and then after every 16.
-                    let is_due = (*intervals < BACKOFF_INTERVALS_MAX && intervals.is_power_of_two())
-                        || intervals.is_multiple_of(BACKOFF_INTERVALS_MAX);
+                    let is_due = (*age_in_intervals < BACKOFF_INTERVALS_MAX && age_in_intervals.is_power_of_two())
+                        || age_in_intervals.is_multiple_of(BACKOFF_INTERVALS_MAX);
                     // The allocator's requests to itself bypass the network and need no retry.
                     if is_due && ctx.node() != ALLOCATOR {
                         ctx.send(ALLOCATOR, Message::Allocate { request: *request, is_retry: true });
                     }
                 }
-                if !self.unanswered.is_empty() {
-                    ctx.set_timer(Timer::Resend, ctx.options().resend);
+                if !self.pending_requests.is_empty() {
+                    ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
                 }
             }
         }
@@ -232,7 +233,7 @@ impl Actor for Node {
             // Without its disk the node could issue duplicates, so it does not answer.
             Request::Generate if self.has_lost_disk => {}
             Request::Generate if ctx.options().scheme == Scheme::CounterService => {
-                if !self.unanswered.contains_key(&AllocationRequest::Id(operation)) {
+                if !self.pending_requests.contains_key(&AllocationRequest::Id(operation)) {
                     self.request_from_allocator(ctx, AllocationRequest::Id(operation));
                 }
             }
@@ -246,12 +247,12 @@ impl Actor for Node {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        let newly_reserved = self.ceiling.synced(ctx, upto);
+        let newly_reserved = self.high_water_mark.handle_synced(ctx, upto);
         if let Some(allocator) = &mut self.allocator {
             if ctx.options().scheme != Scheme::Snowflake {
                 ctx.fact(Fact::Reserved(newly_reserved));
             }
-            let grants = allocator.serve_waiting(ctx, &mut self.ceiling);
+            let grants = allocator.serve_queued_requests(ctx, &mut self.high_water_mark);
             self.send_grants(ctx, grants);
         }
         self.issue_ids(ctx);

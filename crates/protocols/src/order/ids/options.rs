@@ -1,30 +1,30 @@
 //! Options and planted mistakes of the id schemes.
 
-use super::monitor::GIVEN_ONCE;
+use super::monitor::ISSUED_ONCE;
 use super::snowflake::WORKERS_MAX;
 use crate::options::OptionError;
 use crate::registry::Job;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Options::check_workers)]
+#[options(complete = Options::validate_node_count)]
 pub struct Options {
     /// Where ids come from.
     #[option(default = Scheme::CounterService)]
     pub scheme: Scheme,
     /// For `counter-service`: number of ids that node 0 reserves with one forced write. A crash loses the unused ids.
-    #[option(default = 100, range = 1..=1_000_000)]
-    pub reserve: u64,
+    #[option(name = "reserve", default = 100, range = 1..=1_000_000)]
+    pub reservation_size: u64,
     /// For `blocks`: number of ids that a node receives at once. A crash loses the unused ids.
-    #[option(default = 100, range = 1..=1_000_000)]
-    pub block: u64,
+    #[option(name = "block", default = 100, range = 1..=1_000_000)]
+    pub block_size: u64,
     /// For `snowflake`: how far ahead of its clock a node reserves timestamps on disk. After a crash, the node waits until its
     /// clock has passed the reserved time.
-    #[option(default = "1s", range = "2ms"..="1h")]
-    pub ahead: Nanos,
+    #[option(name = "ahead", default = "1s", range = "2ms"..="1h")]
+    pub reserve_ahead: Nanos,
     /// How long a node waits for the allocator before it asks again. The wait doubles each time, up to sixteen times this value.
-    #[option(default = "100ms")]
-    pub resend: Nanos,
+    #[option(name = "resend", default = "100ms")]
+    pub resend_interval: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -42,21 +42,21 @@ pub enum Scheme {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// The allocator issues ids that are not reserved on disk yet, and issues them again after a crash.
-    #[variant(caught_by = GIVEN_ONCE)]
-    CounterNotForced,
+    #[variant("counter-not-forced", caught_by = ISSUED_ONCE)]
+    IssuesBeforeDurable,
     /// A restarted node reuses the numbers of its earlier requests, and gets the same blocks again.
-    #[variant(caught_by = GIVEN_ONCE)]
+    #[variant(caught_by = ISSUED_ONCE)]
     BlockReused,
     /// A node keeps issuing ids from its clock after the clock has jumped back.
-    #[variant(caught_by = GIVEN_ONCE)]
+    #[variant(caught_by = ISSUED_ONCE)]
     SnowflakeStepsBack,
     /// Two nodes have the same worker number.
-    #[variant(caught_by = GIVEN_ONCE)]
+    #[variant(caught_by = ISSUED_ONCE)]
     WorkerReused,
 }
 
 impl Options {
-    fn check_workers(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+    fn validate_node_count(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         if self.scheme == Scheme::Snowflake && job.setup.nodes > WORKERS_MAX {
             let message = format!("there are only {WORKERS_MAX} worker numbers, but {} nodes", job.setup.nodes);
             return Err(OptionError { field: "scheme", message });

@@ -4,7 +4,8 @@ use super::message::Response;
 use super::monitor::Fact;
 use super::node::{ALLOCATOR, Node};
 use super::options::Scheme;
-use super::{DISORDER, FORCED_WRITES_PER_ID, IDS_RECEIVED, MESSAGES_PER_ID, WAITED, WASTED, snowflake};
+use super::{CLOCK_WAIT, FORCED_WRITES_PER_ID, IDS_RECEIVED, IDS_WASTED, MESSAGES_PER_ID, OUT_OF_ORDER_SHARE, snowflake};
+use crate::order::costs;
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{SECOND, seconds};
@@ -21,47 +22,53 @@ const IDS_SHOWN_MAX: usize = 5;
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let received = received_ids(run, report);
-    let count = received.len() as u64;
+    let received_count = received.len() as u64;
     let ledger = &report.outcome.ledger;
-    let sent = |purpose| ledger.by_kind().filter(move |(kind, _)| kind.purpose == purpose).map(|(_, tally)| tally.sent).sum();
-    let (messages, retries): (u64, u64) = (sent(MessagePurpose::Protocol), sent(MessagePurpose::Retry));
+    let sent_count_for =
+        |purpose| ledger.by_kind().filter(move |(kind, _)| kind.purpose == purpose).map(|(_, counts)| counts.sent).sum();
+    let (messages, retries): (u64, u64) = (sent_count_for(MessagePurpose::Protocol), sent_count_for(MessagePurpose::Retry));
     let forced_writes = ledger.forced_writes;
     let scheme = run.options.scheme;
     let reserved = match scheme {
-        // A ceiling may have become durable just before a crash, and so be missing from the facts.
+        // A high-water mark may have become durable just before a crash, and so be missing from the facts.
         Scheme::CounterService | Scheme::Blocks => {
-            let reported = sum_facts(run, |fact| if let Fact::Reserved(count) = fact { Some(*count) } else { None });
-            run.replicas[ALLOCATOR.index()].as_ref().map_or(reported, |node| reported.max(node.ceiling.durable))
+            let reserved_in_facts = sum_facts(run, |fact| if let Fact::Reserved(count) = fact { Some(*count) } else { None });
+            run.replicas[ALLOCATOR.index()]
+                .as_ref()
+                .map_or(reserved_in_facts, |node| reserved_in_facts.max(node.high_water_mark.durable))
         }
-        Scheme::Snowflake => run.monitor.issued_by.len() as u64,
+        Scheme::Snowflake => run.monitor.issuer_by_id.len() as u64,
     };
     let unissued_count: u64 =
         if scheme == Scheme::Snowflake { 0 } else { run.live().map(|(_, node)| node.unissued_count()).sum() };
-    let wasted = reserved.saturating_sub(count + unissued_count);
-    let waited: Nanos = sum_facts(run, |fact| if let Fact::Waited(duration) = fact { Some(*duration) } else { None });
+    let wasted = reserved.saturating_sub(received_count + unissued_count);
+    let clock_wait_ns: Nanos = sum_facts(run, |fact| if let Fact::Waited(duration) = fact { Some(*duration) } else { None });
     let out_of_order_count = count_out_of_order(&received);
-    let per_id = |total: u64| (count > 0).then(|| total as f64 / count as f64);
-    let disorder = per_id(out_of_order_count);
+    let per_id = |total: u64| (received_count > 0).then(|| total as f64 / received_count as f64);
+    let out_of_order_share = per_id(out_of_order_count);
     report.metrics.extend([
-        (IDS_RECEIVED.name, count as f64),
-        (WASTED.name, wasted as f64),
-        (WAITED.name, waited as f64 / SECOND as f64),
+        (IDS_RECEIVED.name, received_count as f64),
+        (IDS_WASTED.name, wasted as f64),
+        (CLOCK_WAIT.name, clock_wait_ns as f64 / SECOND as f64),
     ]);
-    let optional_metrics =
-        [(MESSAGES_PER_ID.name, per_id(messages)), (FORCED_WRITES_PER_ID.name, per_id(forced_writes)), (DISORDER.name, disorder)];
-    report.metrics.extend(optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))));
+    let optional_metrics = [
+        (MESSAGES_PER_ID.name, per_id(messages)),
+        (FORCED_WRITES_PER_ID.name, per_id(forced_writes)),
+        (OUT_OF_ORDER_SHARE.name, out_of_order_share),
+    ];
+    costs::add_optional_metrics(report, optional_metrics);
     let nodes_without_disk: Vec<u32> =
         run.facts.iter().filter(|(_, _, fact)| *fact == Fact::StaysOut).map(|(_, node, _)| node.0).collect();
     report.evidence = run.with_evidence(|| {
         json!({
             "scheme": scheme.name(),
-            "ids_told": count,
-            "ids_given": run.monitor.issued_by.len(),
+            "ids_told": received_count,
+            "ids_given": run.monitor.issuer_by_id.len(),
             "ids_set_aside": if scheme == Scheme::Snowflake { Value::Null } else { json!(reserved) },
             "ids_left_at_end": if scheme == Scheme::Snowflake { Value::Null } else { json!(unissued_count) },
             "ids_wasted": wasted,
             "less_than_one_told_before": out_of_order_count,
-            "waited_for_clocks_sec": seconds(waited),
+            "waited_for_clocks_sec": seconds(clock_wait_ns),
             "messages": messages,
             "asked_again": retries,
             "forced_writes": forced_writes,
@@ -69,7 +76,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             "closed_form": {
                 "messages_per_id_of_another_node": match scheme {
                     Scheme::CounterService => json!(2),
-                    Scheme::Blocks => json!(2.0 / run.options.block as f64),
+                    Scheme::Blocks => json!(2.0 / run.options.block_size as f64),
                     Scheme::Snowflake => json!(0),
                 },
             },
@@ -107,9 +114,9 @@ fn received_ids(run: &RunView<'_, Node>, report: &Report) -> Vec<ReceivedId> {
 
 /// Counts the ids that are lower than some id that was returned before they were requested.
 fn count_out_of_order(received: &[ReceivedId]) -> u64 {
-    let mut by_response: Vec<(&(Time, u32), u64)> = received.iter().map(|entry| (&entry.received, entry.id)).collect();
-    by_response.sort_unstable();
-    let mut responses = by_response.into_iter().peekable();
+    let mut by_response_time: Vec<(&(Time, u32), u64)> = received.iter().map(|entry| (&entry.received, entry.id)).collect();
+    by_response_time.sort_unstable();
+    let mut responses = by_response_time.into_iter().peekable();
     let (mut highest_received, mut count) = (0, 0);
     for entry in received {
         while let Some((_, id)) = responses.next_if(|(received_at, _)| **received_at < entry.requested) {

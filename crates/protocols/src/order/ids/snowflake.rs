@@ -1,13 +1,13 @@
 //! Snowflake ids, which combine a timestamp in ms, a worker number, and a sequence number within the millisecond (Twitter,
 //! "Announcing Snowflake", 2010).
 
-use super::ceiling::Ceiling;
+use super::high_water_mark::HighWaterMark;
 use super::options::{Mistake, Options};
 use quorate_engine::time::MILLISECOND;
 
 const WORKER_BITS: u32 = 10;
 const SEQUENCE_BITS: u32 = 12;
-/// Number of different worker numbers.
+/// Worker numbers are node ids, so this also limits the number of nodes.
 pub(super) const WORKERS_MAX: u32 = 1 << WORKER_BITS;
 /// A node can issue at most this many ids in one millisecond.
 const IDS_PER_MILLISECOND: u64 = 1 << SEQUENCE_BITS;
@@ -15,14 +15,14 @@ const IDS_PER_MILLISECOND: u64 = 1 << SEQUENCE_BITS;
 const EPOCH_MS: i64 = -86_400_000;
 
 /// Converts a wall-clock reading to ms since `EPOCH_MS`.
-pub fn milliseconds(wall_ns: i64) -> u64 {
+pub fn to_timestamp_ms(wall_ns: i64) -> u64 {
     let elapsed_ms = wall_ns.div_euclid(MILLISECOND.cast_signed()) - EPOCH_MS;
     elapsed_ms.max(0).cast_unsigned()
 }
 
-/// Nanoseconds until the wall clock reaches `millisecond`, but at least 1.
-pub(super) fn time_until(wall_ns: i64, millisecond: u64) -> u64 {
-    let target_ns = (millisecond.cast_signed() + EPOCH_MS).saturating_mul(MILLISECOND.cast_signed());
+/// Nanoseconds until the wall clock reaches `timestamp_ms`, but at least 1.
+pub(super) fn nanos_until(wall_ns: i64, timestamp_ms: u64) -> u64 {
+    let target_ns = (timestamp_ms.cast_signed() + EPOCH_MS).saturating_mul(MILLISECOND.cast_signed());
     target_ns.saturating_sub(wall_ns).max(1).cast_unsigned()
 }
 
@@ -32,11 +32,11 @@ pub fn split_id(id: u64) -> (u64, u64, u64) {
     (id >> (WORKER_BITS + SEQUENCE_BITS), worker, id & (IDS_PER_MILLISECOND - 1))
 }
 
-/// The timestamp and sequence number of the last id issued.
+/// One node's generator. It remembers the timestamp and the sequence number of its last id.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
-pub struct LastId {
-    millisecond: u64,
-    sequence: u64,
+pub struct SnowflakeGenerator {
+    last_timestamp_ms: u64,
+    last_sequence: u64,
 }
 
 /// Why no id can be issued now.
@@ -44,36 +44,45 @@ pub struct LastId {
 pub(super) enum WaitReason {
     /// The clock must reach this millisecond first.
     Clock(u64),
-    /// A higher ceiling must become durable first.
+    /// A higher high-water mark must become durable first.
     Disk,
 }
 
-impl LastId {
-    /// Resumes after a restart. Treats every id up to the durable ceiling as already issued.
-    pub(super) fn recovered(ceiling: &Ceiling) -> LastId {
-        LastId { millisecond: ceiling.durable, sequence: IDS_PER_MILLISECOND - 1 }
+impl SnowflakeGenerator {
+    /// Resumes after a restart. Treats every id up to the durable high-water mark as already issued.
+    pub(super) fn recovered(high_water_mark: &HighWaterMark) -> SnowflakeGenerator {
+        SnowflakeGenerator { last_timestamp_ms: high_water_mark.durable, last_sequence: IDS_PER_MILLISECOND - 1 }
     }
 
     /// Issues the next id at wall-clock time `now_ms`, or returns the reason to wait.
-    pub(super) fn next(&mut self, options: &Options, ceiling: &Ceiling, worker: u32, now_ms: u64) -> Result<u64, WaitReason> {
+    pub(super) fn next_id(
+        &mut self,
+        options: &Options,
+        high_water_mark: &HighWaterMark,
+        worker: u32,
+        now_ms: u64,
+    ) -> Result<u64, WaitReason> {
         // If the clock has stepped back, wait until it has caught up.
-        if now_ms < self.millisecond && options.mistake != Some(Mistake::SnowflakeStepsBack) {
-            return Err(WaitReason::Clock(self.millisecond));
+        if now_ms < self.last_timestamp_ms && options.mistake != Some(Mistake::SnowflakeStepsBack) {
+            return Err(WaitReason::Clock(self.last_timestamp_ms));
         }
-        let is_same_millisecond = now_ms == self.millisecond;
+        let is_same_millisecond = now_ms == self.last_timestamp_ms;
         // This millisecond's sequence numbers are exhausted.
-        if is_same_millisecond && self.sequence + 1 == IDS_PER_MILLISECOND {
+        if is_same_millisecond && self.last_sequence + 1 == IDS_PER_MILLISECOND {
             return Err(WaitReason::Clock(now_ms + 1));
         }
-        if now_ms > ceiling.durable {
+        if now_ms > high_water_mark.durable {
             return Err(WaitReason::Disk);
         }
-        *self = LastId { millisecond: now_ms, sequence: if is_same_millisecond { self.sequence + 1 } else { 0 } };
+        *self = SnowflakeGenerator {
+            last_timestamp_ms: now_ms,
+            last_sequence: if is_same_millisecond { self.last_sequence + 1 } else { 0 },
+        };
         let worker = match options.mistake {
             Some(Mistake::WorkerReused) => worker / 2,
             _ => worker,
         };
-        Ok(now_ms << (WORKER_BITS + SEQUENCE_BITS) | u64::from(worker) << SEQUENCE_BITS | self.sequence)
+        Ok(now_ms << (WORKER_BITS + SEQUENCE_BITS) | u64::from(worker) << SEQUENCE_BITS | self.last_sequence)
     }
 }
 
@@ -89,10 +98,10 @@ mod tests {
 
     #[test]
     fn wall_clocks_before_the_start_convert_to_positive_milliseconds() {
-        assert_eq!(milliseconds(-1), 86_399_999);
-        assert_eq!(milliseconds(1_999_999), 86_400_001);
-        assert_eq!(milliseconds(i64::MIN), 0);
-        assert_eq!(time_until(0, 86_400_002), 2_000_000);
-        assert_eq!(time_until(5_000_000, 86_400_002), 1);
+        assert_eq!(to_timestamp_ms(-1), 86_399_999);
+        assert_eq!(to_timestamp_ms(1_999_999), 86_400_001);
+        assert_eq!(to_timestamp_ms(i64::MIN), 0);
+        assert_eq!(nanos_until(0, 86_400_002), 2_000_000);
+        assert_eq!(nanos_until(5_000_000, 86_400_002), 1);
     }
 }

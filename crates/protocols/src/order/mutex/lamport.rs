@@ -4,15 +4,15 @@
 //!
 //! | Lamport 1978, p. 561 | here |
 //! |---|---|
-//! | rule 1, "the message T_m:P_i requests resource" | [`Body::Request`] |
-//! | rule 2, "a (timestamped) acknowledgment message" | [`Body::Reply`] |
-//! | rules 3 and 4, "P_i releases resource" | [`Body::Release`] |
+//! | rule 1, "the message T_m:P_i requests resource" | [`Message::Request`] |
+//! | rule 2, "a (timestamped) acknowledgment message" | [`Message::Reply`] |
+//! | rules 3 and 4, "P_i releases resource" | [`Message::Release`] |
 //! | rule 5 (i), (ii) | [`Lamport::may_enter`] |
-//! | "request queue" | `requests` |
+//! | "request queue" | `request_queue` |
 
 use super::monitor::MUTUAL_EXCLUSION;
 use super::options::Options;
-use super::{Algorithm, Step, Timestamp};
+use super::{AlgorithmContext, MutexAlgorithm, Timestamp};
 use quorate::prelude::*;
 use serde_json::json;
 
@@ -28,8 +28,9 @@ pub enum Mistake {
 
 /// Messages between nodes. Each one carries the sender's logical clock.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Body::forged)]
-pub enum Body {
+#[message(forge = Message::corrupt)]
+pub enum Message {
+    /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
     Links(LinkKinds),
     Request(u64),
@@ -45,9 +46,9 @@ pub struct Lamport {
     /// This node's request, kept until the node leaves the critical section.
     own_request: Option<Timestamp>,
     /// The request queue, oldest first. Holds at most one request per node.
-    requests: BTreeSet<Timestamp>,
+    request_queue: BTreeSet<Timestamp>,
     /// The latest timestamp received from each other node.
-    last_received: BTreeMap<NodeId, Timestamp>,
+    latest_timestamps: BTreeMap<NodeId, Timestamp>,
 }
 
 impl Lamport {
@@ -58,8 +59,8 @@ impl Lamport {
     }
 }
 
-impl Algorithm for Lamport {
-    type Body = Body;
+impl MutexAlgorithm for Lamport {
+    type Message = Message;
     type Mistake = Mistake;
 
     const NAME: &'static str = "lamport-mutex";
@@ -81,66 +82,66 @@ impl Algorithm for Lamport {
         options.mistake != Some(Mistake::NoFifo)
     }
 
-    fn closed_form(node_count: u32) -> serde_json::Value {
+    fn theoretical_cost(node_count: u32) -> serde_json::Value {
         json!({ "messages_per_entry": 3 * (node_count - 1), "sync_delay_in_message_delays": 1 })
     }
 
     fn new(node: NodeId, node_count: u32) -> Lamport {
         let initial_timestamps =
             (0..node_count).map(NodeId).filter(|other| *other != node).map(|other| (other, Timestamp { clock: 0, node: other }));
-        Lamport { clock: 0, own_request: None, requests: BTreeSet::new(), last_received: initial_timestamps.collect() }
+        Lamport { clock: 0, own_request: None, request_queue: BTreeSet::new(), latest_timestamps: initial_timestamps.collect() }
     }
 
-    fn request_entry(&mut self, step: &mut Step<'_, Lamport>) {
-        let request = Timestamp { clock: self.tick(), node: step.node };
+    fn request_entry(&mut self, ctx: &mut AlgorithmContext<'_, Lamport>) {
+        let request = Timestamp { clock: self.tick(), node: ctx.node };
         self.own_request = Some(request);
-        self.requests.insert(request);
-        step.broadcast(Body::Request(request.clock));
+        self.request_queue.insert(request);
+        ctx.broadcast(Message::Request(request.clock));
     }
 
-    fn handle_message(&mut self, step: &mut Step<'_, Lamport>, from: NodeId, body: Body) {
-        let (Body::Request(clock) | Body::Reply(clock) | Body::Release(clock)) = body;
+    fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, Lamport>, from: NodeId, message: Message) {
+        let (Message::Request(clock) | Message::Reply(clock) | Message::Release(clock)) = message;
         self.clock = self.clock.max(clock);
         self.tick();
         let timestamp = Timestamp { clock, node: from };
-        if let Some(latest) = self.last_received.get_mut(&from) {
+        if let Some(latest) = self.latest_timestamps.get_mut(&from) {
             *latest = timestamp.max(*latest);
         }
-        match body {
-            Body::Request(_) => {
-                self.requests.insert(timestamp);
+        match message {
+            Message::Request(_) => {
+                self.request_queue.insert(timestamp);
                 let clock = self.tick();
-                step.send(from, Body::Reply(clock));
+                ctx.send(from, Message::Reply(clock));
             }
-            Body::Reply(_) => {}
-            Body::Release(_) => self.requests.retain(|request| request.node != from),
+            Message::Reply(_) => {}
+            Message::Release(_) => self.request_queue.retain(|request| request.node != from),
         }
     }
 
     fn may_enter(&self, options: &Options<Mistake>) -> bool {
-        let is_oldest_request = self.own_request.is_some() && self.own_request == self.requests.first().copied();
+        let is_oldest_request = self.own_request.is_some() && self.own_request == self.request_queue.first().copied();
         if options.mistake == Some(Mistake::EntersWithoutReplies) {
             return is_oldest_request;
         }
         // Links are FIFO, so no older request can arrive from a node that has sent a higher timestamp.
-        is_oldest_request && self.last_received.values().all(|latest| Some(*latest) > self.own_request)
+        is_oldest_request && self.latest_timestamps.values().all(|latest| Some(*latest) > self.own_request)
     }
 
-    fn leave(&mut self, step: &mut Step<'_, Lamport>) {
+    fn leave(&mut self, ctx: &mut AlgorithmContext<'_, Lamport>) {
         if let Some(request) = self.own_request.take() {
-            self.requests.remove(&request);
+            self.request_queue.remove(&request);
         }
         let clock = self.tick();
-        step.broadcast(Body::Release(clock));
+        ctx.broadcast(Message::Release(clock));
     }
 }
 
-impl Body {
-    /// Byzantine mutation: advances the message's logical clock.
-    fn forged(&self, choice: u64) -> Option<Body> {
-        let mut forged = *self;
-        let (Body::Request(ref mut clock) | Body::Reply(ref mut clock) | Body::Release(ref mut clock)) = forged;
+impl Message {
+    /// Returns the message as a Byzantine node would send it: advances the message's logical clock.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = *self;
+        let (Message::Request(ref mut clock) | Message::Reply(ref mut clock) | Message::Release(ref mut clock)) = corrupted;
         *clock = clock.saturating_add(1 + choice % 1024);
-        Some(forged)
+        Some(corrupted)
     }
 }

@@ -4,9 +4,9 @@
 //!
 //! | Maekawa 1985, §3 | here |
 //! |---|---|
-//! | `REQUEST`, `LOCKED`, `FAILED`, `INQUIRE`, `RELINQUISH`, `RELEASE` | [`Body`] |
-//! | "locked for" | `locked` of the voter |
-//! | `WAITING QUEUE` | `waiting` |
+//! | `REQUEST`, `LOCKED`, `FAILED`, `INQUIRE`, `RELINQUISH`, `RELEASE` | [`Message`](enum@Message) |
+//! | "locked for" | `voted_for` of the voter |
+//! | `WAITING QUEUE` | `waiting_requests` |
 //! | `S_i`, of K members | `quorums` |
 //!
 //! The published algorithm can deadlock: when an older request overtakes a voter's oldest waiting request, the voter does not
@@ -15,18 +15,18 @@
 
 use super::monitor::MUTUAL_EXCLUSION;
 use super::options::Options;
-use super::{Algorithm, SERVED, Step, Timestamp, quorums};
+use super::{AlgorithmContext, MutexAlgorithm, NO_STARVATION, Timestamp, quorums};
 use quorate::prelude::*;
 use serde_json::json;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// Voters never ask for their votes back: nodes that each hold some votes wait for each other.
-    #[variant(caught_by = SERVED)]
+    #[variant(caught_by = NO_STARVATION)]
     NoInquiry,
     /// When an older request overtakes a waiting one, the overtaken node is not told and keeps its votes. The published algorithm
     /// has this flaw.
-    #[variant("overtaken-untold", caught_by = SERVED)]
+    #[variant("overtaken-untold", caught_by = NO_STARVATION)]
     OmitsFailed,
     /// A quorum is a column of the grid without its row: quorums of different columns do not intersect.
     #[variant(caught_by = MUTUAL_EXCLUSION)]
@@ -34,8 +34,9 @@ pub enum Mistake {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Body::forged)]
-pub enum Body {
+#[message(forge = Message::corrupt)]
+pub enum Message {
+    /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
     Links(LinkKinds),
     /// Requests a vote. Contains the logical time of the request.
@@ -52,101 +53,107 @@ pub enum Body {
     Release,
 }
 
+/// One node's state as a requester and, in `voter`, as a member of other nodes' quorums.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Maekawa {
     /// This node's request, kept until the node leaves the critical section.
     own_request: Option<Timestamp>,
     is_in_critical_section: bool,
+    /// The highest logical time seen in any request.
     highest_clock: u64,
-    votes: BTreeSet<NodeId>,
-    /// Voters known to prefer another request. Invariant: disjoint from `votes`.
-    failed: BTreeSet<NodeId>,
+    /// Voters that have granted their vote to `own_request`.
+    granted_votes: BTreeSet<NodeId>,
+    /// Voters known to prefer another request. Invariant: disjoint from `granted_votes`.
+    refusing_voters: BTreeSet<NodeId>,
     /// Voters that have sent `Inquire`. They get their votes back once this node knows that it cannot win.
-    inquirers: BTreeSet<NodeId>,
+    inquiring_voters: BTreeSet<NodeId>,
     quorum_size: usize,
-    voter: Voter,
+    voter: VoterState,
 }
 
 /// A node's state in its role as a voter.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-struct Voter {
+struct VoterState {
     /// The request that currently holds this node's vote.
-    locked: Option<Timestamp>,
+    voted_for: Option<Timestamp>,
     /// Whether this voter has asked for the vote back.
     has_inquired: bool,
     /// Requests waiting for the vote, oldest first. Invariant: each requester has been sent `Failed` or has returned the vote,
-    /// except that of the oldest request if it is older than `locked`.
-    waiting: BTreeSet<Timestamp>,
+    /// except that of the oldest request if it is older than `voted_for`.
+    waiting_requests: BTreeSet<Timestamp>,
 }
 
-impl Voter {
+impl VoterState {
     /// Grants the vote if it is free. Otherwise queues the request, and asks for the vote back if the new request is the oldest.
-    fn handle_request(&mut self, step: &mut Step<'_, Maekawa>, request: Timestamp) {
-        let Some(locked) = self.locked else {
-            self.waiting.insert(request);
-            return self.vote_for_oldest(step);
+    fn handle_request(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>, request: Timestamp) {
+        let Some(voted_for) = self.voted_for else {
+            self.waiting_requests.insert(request);
+            return self.vote_for_oldest(ctx);
         };
-        let oldest_waiting = self.waiting.first().copied();
-        if request > locked || oldest_waiting.is_some_and(|oldest| request > oldest) {
-            step.send(request.node, Body::Failed);
+        let oldest_waiting = self.waiting_requests.first().copied();
+        if request > voted_for || oldest_waiting.is_some_and(|oldest| request > oldest) {
+            ctx.send(request.node, Message::Failed);
         } else {
-            if !self.has_inquired && step.options.mistake != Some(Mistake::NoInquiry) {
+            if !self.has_inquired && ctx.options.mistake != Some(Mistake::NoInquiry) {
                 self.has_inquired = true;
-                step.send(locked.node, Body::Inquire(locked.clock));
+                ctx.send(voted_for.node, Message::Inquire(voted_for.clock));
             }
             // The previously oldest waiting request has been overtaken, and its node has not been sent `Failed` yet (Sanders
             // 1987).
-            let omits_failed = step.options.mistake == Some(Mistake::OmitsFailed);
-            if let Some(overtaken) = oldest_waiting.filter(|oldest| *oldest < locked && !omits_failed) {
-                step.send(overtaken.node, Body::Failed);
+            let omits_failed = ctx.options.mistake == Some(Mistake::OmitsFailed);
+            if let Some(overtaken) = oldest_waiting.filter(|oldest| *oldest < voted_for && !omits_failed) {
+                ctx.send(overtaken.node, Message::Failed);
             }
         }
-        self.waiting.insert(request);
+        self.waiting_requests.insert(request);
     }
 
-    fn handle_relinquish(&mut self, step: &mut Step<'_, Maekawa>, from: NodeId) {
-        if let Some(locked) = self.locked.take_if(|locked| locked.node == from) {
-            self.waiting.insert(locked);
-            self.vote_for_oldest(step);
+    fn handle_relinquish(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>, from: NodeId) {
+        if let Some(voted_for) = self.voted_for.take_if(|voted_for| voted_for.node == from) {
+            self.waiting_requests.insert(voted_for);
+            self.vote_for_oldest(ctx);
         }
     }
 
-    fn handle_release(&mut self, step: &mut Step<'_, Maekawa>, from: NodeId) {
-        if self.locked.take_if(|locked| locked.node == from).is_some() {
-            self.vote_for_oldest(step);
+    fn handle_release(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>, from: NodeId) {
+        if self.voted_for.take_if(|voted_for| voted_for.node == from).is_some() {
+            self.vote_for_oldest(ctx);
         }
     }
 
-    /// Votes for the oldest waiting request.
-    fn vote_for_oldest(&mut self, step: &mut Step<'_, Maekawa>) {
+    /// Grants the vote to the oldest waiting request, or leaves the vote free if none is waiting.
+    fn vote_for_oldest(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>) {
         self.has_inquired = false;
-        self.locked = self.waiting.pop_first();
-        if let Some(locked) = self.locked {
-            step.send(locked.node, Body::Locked);
+        self.voted_for = self.waiting_requests.pop_first();
+        if let Some(voted_for) = self.voted_for {
+            ctx.send(voted_for.node, Message::Locked);
         }
     }
 }
 
 impl Maekawa {
-    fn quorum(step: &Step<'_, Maekawa>) -> Vec<NodeId> {
-        quorums::quorum(step.node, step.node_count, step.options.mistake == Some(Mistake::ColumnsOnly))
+    fn own_quorum(ctx: &AlgorithmContext<'_, Maekawa>) -> Vec<NodeId> {
+        match ctx.options.mistake {
+            Some(Mistake::ColumnsOnly) => quorums::column(ctx.node, ctx.node_count),
+            _ => quorums::row_and_column(ctx.node, ctx.node_count),
+        }
     }
 
     /// Returns the votes that voters have asked for, but only once some voter prefers another request.
-    fn relinquish_if_failed(&mut self, step: &mut Step<'_, Maekawa>) {
-        if self.failed.is_empty() {
+    fn relinquish_if_failed(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>) {
+        if self.refusing_voters.is_empty() {
             return;
         }
-        for voter in std::mem::take(&mut self.inquirers) {
-            self.votes.remove(&voter);
-            self.failed.insert(voter);
-            step.send(voter, Body::Relinquish);
+        for voter in std::mem::take(&mut self.inquiring_voters) {
+            self.granted_votes.remove(&voter);
+            self.refusing_voters.insert(voter);
+            ctx.send(voter, Message::Relinquish);
         }
     }
 }
 
-impl Algorithm for Maekawa {
-    type Body = Body;
+impl MutexAlgorithm for Maekawa {
+    type Message = Message;
     type Mistake = Mistake;
 
     const NAME: &'static str = "maekawa";
@@ -155,8 +162,8 @@ impl Algorithm for Maekawa {
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-maekawa.toml", "order/mutex-maekawa-crash.toml", "order/mutex-maekawa-swarm.toml"];
 
-    fn closed_form(node_count: u32) -> serde_json::Value {
-        let sizes: Vec<usize> = (0..node_count).map(|node| quorums::quorum(NodeId(node), node_count, false).len()).collect();
+    fn theoretical_cost(node_count: u32) -> serde_json::Value {
+        let sizes: Vec<usize> = (0..node_count).map(|node| quorums::row_and_column(NodeId(node), node_count).len()).collect();
         let (min, max) = (sizes.iter().min().copied().unwrap_or(0), sizes.iter().max().copied().unwrap_or(0));
         json!({
             "quorum_size": { "least": min, "most": max },
@@ -169,70 +176,70 @@ impl Algorithm for Maekawa {
         Maekawa::default()
     }
 
-    fn request_entry(&mut self, step: &mut Step<'_, Maekawa>) {
+    fn request_entry(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>) {
         self.highest_clock = self.highest_clock.saturating_add(1);
-        let request = Timestamp { clock: self.highest_clock, node: step.node };
+        let request = Timestamp { clock: self.highest_clock, node: ctx.node };
         self.own_request = Some(request);
-        let quorum = Maekawa::quorum(step);
+        let quorum = Maekawa::own_quorum(ctx);
         self.quorum_size = quorum.len();
         for member in quorum {
-            step.send(member, Body::Request(request.clock));
+            ctx.send(member, Message::Request(request.clock));
         }
     }
 
-    fn handle_message(&mut self, step: &mut Step<'_, Maekawa>, from: NodeId, body: Body) {
-        match body {
-            Body::Request(clock) => {
+    fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>, from: NodeId, message: Message) {
+        match message {
+            Message::Request(clock) => {
                 self.highest_clock = self.highest_clock.max(clock);
-                self.voter.handle_request(step, Timestamp { clock, node: from });
+                self.voter.handle_request(ctx, Timestamp { clock, node: from });
             }
-            Body::Locked => {
-                self.failed.remove(&from);
-                self.votes.insert(from);
+            Message::Locked => {
+                self.refusing_voters.remove(&from);
+                self.granted_votes.insert(from);
             }
-            Body::Failed => {
-                self.failed.insert(from);
-                self.relinquish_if_failed(step);
+            Message::Failed => {
+                self.refusing_voters.insert(from);
+                self.relinquish_if_failed(ctx);
             }
-            Body::Inquire(clock) => {
+            Message::Inquire(clock) => {
                 // Ignore the inquiry if this node has already entered, or if the inquiry refers to an earlier request.
                 let is_waiting = !self.is_in_critical_section && self.own_request.is_some_and(|request| request.clock == clock);
-                if is_waiting && self.votes.contains(&from) {
-                    self.inquirers.insert(from);
-                    self.relinquish_if_failed(step);
+                if is_waiting && self.granted_votes.contains(&from) {
+                    self.inquiring_voters.insert(from);
+                    self.relinquish_if_failed(ctx);
                 }
             }
-            Body::Relinquish => self.voter.handle_relinquish(step, from),
-            Body::Release => self.voter.handle_release(step, from),
+            Message::Relinquish => self.voter.handle_relinquish(ctx, from),
+            Message::Release => self.voter.handle_release(ctx, from),
         }
     }
 
     fn may_enter(&self, _: &Options<Mistake>) -> bool {
-        self.votes.len() == self.quorum_size
+        self.granted_votes.len() == self.quorum_size
     }
 
     fn enter(&mut self) {
         self.is_in_critical_section = true;
-        self.inquirers.clear();
+        self.inquiring_voters.clear();
     }
 
-    fn leave(&mut self, step: &mut Step<'_, Maekawa>) {
+    fn leave(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>) {
         self.own_request = None;
         self.is_in_critical_section = false;
-        self.votes.clear();
-        for member in Maekawa::quorum(step) {
-            step.send(member, Body::Release);
+        self.granted_votes.clear();
+        for member in Maekawa::own_quorum(ctx) {
+            ctx.send(member, Message::Release);
         }
     }
 }
 
-impl Body {
-    /// Byzantine mutation: advances the logical time of a request or an inquiry.
-    fn forged(&self, choice: u64) -> Option<Body> {
+impl Message {
+    /// Returns the message as a Byzantine node would send it: advances the logical time of a request or an inquiry.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
         let advance = |clock: u64| clock.saturating_add(1 + choice % 1024);
         match *self {
-            Body::Request(clock) => Some(Body::Request(advance(clock))),
-            Body::Inquire(clock) => Some(Body::Inquire(advance(clock))),
+            Message::Request(clock) => Some(Message::Request(advance(clock))),
+            Message::Inquire(clock) => Some(Message::Inquire(advance(clock))),
             _ => None,
         }
     }

@@ -10,8 +10,9 @@
 //!
 //! T is the delay of a message and K the size of a quorum; a node's own vote costs nothing.
 //!
-//! Each algorithm implements [`Algorithm`] and shares the rest. The actor in [`node`] serves requests one at a time and stays in
-//! the critical section for the duration `hold`. [`monitor`] checks every step, and `report` checks the history.
+//! Each algorithm implements [`MutexAlgorithm`] and shares the rest. The actor in [`node`] serves requests one at a time and
+//! stays in the critical section for the time that the option `hold` sets. [`monitor`] checks every step, and `report` checks the
+//! history.
 //!
 //! All algorithms assume reliable links, and Lamport's also assumes FIFO links; [`quorate_harness::links`] provides both. They
 //! also assume that nodes do not crash. Here a restarted node withdraws, because it has forgotten the permissions that it
@@ -46,19 +47,19 @@ pub const MAEKAWA: Protocol = Protocol::of::<Node<maekawa::Maekawa>>();
 
 /// A mutual exclusion algorithm, which decides when a node may enter and which messages it sends. [`Node`] handles clients, links
 /// and timers.
-pub trait Algorithm: Clone + Eq + Hash + Debug + 'static {
+pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     /// The algorithm's messages, including the message kinds of the link layer.
-    type Body: Message;
+    type Message: Message;
     type Mistake: Variants + Clone + 'static;
 
-    /// This and the following constants become those of the protocol's [`Declaration`].
+    /// `NAME`, `SUMMARY`, `SOURCE` and `SCENARIOS` are copied into the protocol's [`Declaration`].
     const NAME: &'static str;
     const SUMMARY: &'static str;
     const SOURCE: &'static str;
     const SCENARIOS: &'static [&'static str];
 
     /// The cost of an entry according to the paper, for the report.
-    fn closed_form(node_count: u32) -> serde_json::Value;
+    fn theoretical_cost(node_count: u32) -> serde_json::Value;
 
     /// Whether links deliver messages in order.
     fn has_fifo_links(_options: &Options<Self::Mistake>) -> bool {
@@ -67,38 +68,41 @@ pub trait Algorithm: Clone + Eq + Hash + Debug + 'static {
 
     fn new(node: NodeId, node_count: u32) -> Self;
 
-    fn request_entry(&mut self, step: &mut Step<'_, Self>);
+    /// Starts to acquire the critical section. A node has at most one request at a time.
+    fn request_entry(&mut self, ctx: &mut AlgorithmContext<'_, Self>);
 
     /// Handles a message, which may come from this node itself.
-    fn handle_message(&mut self, step: &mut Step<'_, Self>, from: NodeId, body: Self::Body);
+    fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, Self>, from: NodeId, message: Self::Message);
 
     /// Whether the node may enter the critical section. Called only after `request_entry`.
     fn may_enter(&self, options: &Options<Self::Mistake>) -> bool;
 
+    /// Called when the node enters the critical section.
     fn enter(&mut self) {}
 
-    fn leave(&mut self, step: &mut Step<'_, Self>);
+    /// Releases the critical section.
+    fn leave(&mut self, ctx: &mut AlgorithmContext<'_, Self>);
 }
 
 /// The context passed to an algorithm's handlers. Collects the messages to send.
-pub struct Step<'a, A: Algorithm> {
+pub struct AlgorithmContext<'a, A: MutexAlgorithm> {
     pub node: NodeId,
     pub node_count: u32,
     pub options: &'a Options<A::Mistake>,
-    /// (receiver, message)
-    outgoing: VecDeque<(NodeId, A::Body)>,
+    /// The messages to send when the handler returns, each with its receiver.
+    outbox: VecDeque<(NodeId, A::Message)>,
 }
 
-impl<A: Algorithm> Step<'_, A> {
+impl<A: MutexAlgorithm> AlgorithmContext<'_, A> {
     /// Sends to one node. Messages to this node itself bypass the network.
-    pub fn send(&mut self, to: NodeId, body: A::Body) {
-        self.outgoing.push_back((to, body));
+    pub fn send(&mut self, to: NodeId, message: A::Message) {
+        self.outbox.push_back((to, message));
     }
 
     /// Sends to all other nodes.
-    pub fn broadcast(&mut self, body: A::Body) {
+    pub fn broadcast(&mut self, message: A::Message) {
         let others = (0..self.node_count).map(NodeId).filter(|to| *to != self.node);
-        self.outgoing.extend(others.map(|to| (to, body.clone())));
+        self.outbox.extend(others.map(|to| (to, message.clone())));
     }
 }
 
@@ -110,16 +114,16 @@ pub struct Timestamp {
     pub node: NodeId,
 }
 
-const SECTIONS_APART: &str = "sections-apart";
-const SERVED: &str = "served";
-const ENTRIES: MetricInfo = metric("mutex.entries", "", "entries into the critical section");
+const SECTIONS_DISJOINT: &str = "sections-apart";
+const NO_STARVATION: &str = "served";
+const ENTRY_COUNT: MetricInfo = metric("mutex.entries", "", "entries into the critical section");
 const MESSAGES_PER_ENTRY: MetricInfo =
     metric("mutex.messages_per_entry", "", "messages of the algorithm per entry, without acknowledgements and retransmissions");
-const WAIT: MetricInfo = metric("mutex.wait", "s", "mean time from a node's request until it enters");
-const SYNC_DELAY: MetricInfo =
+const MEAN_WAIT: MetricInfo = metric("mutex.wait", "s", "mean time from a node's request until it enters");
+const MEAN_SYNC_DELAY: MetricInfo =
     metric("mutex.sync_delay", "s", "mean time from one node's exit until the next waiting node enters (synchronization delay)");
 
-impl<A: Algorithm> Declaration for Node<A> {
+impl<A: MutexAlgorithm> Declaration for Node<A> {
     type Actor = Node<A>;
     type Object = CriticalSection;
 
@@ -129,13 +133,13 @@ impl<A: Algorithm> Declaration for Node<A> {
     const SOURCE: &'static str = A::SOURCE;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(MUTUAL_EXCLUSION, "at every step, at most one node is in the critical section"),
-        CheckInfo::new(SECTIONS_APART, "no two visits to the critical section overlap, judged from the history"),
+        CheckInfo::new(SECTIONS_DISJOINT, "no two visits to the critical section overlap, judged from the history"),
         CheckInfo::new(
-            SERVED,
+            NO_STARVATION,
             "no node waits forever while the critical section is free; not judged when a node waits after another has crashed",
         ),
     ];
-    const METRICS: &'static [MetricInfo] = &[ENTRIES, MESSAGES_PER_ENTRY, WAIT, SYNC_DELAY];
+    const METRICS: &'static [MetricInfo] = &[ENTRY_COUNT, MESSAGES_PER_ENTRY, MEAN_WAIT, MEAN_SYNC_DELAY];
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
 
     fn report(run: &RunView<'_, Node<A>>, report: &mut Report) {

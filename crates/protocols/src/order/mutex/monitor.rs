@@ -1,6 +1,6 @@
 //! The facts that nodes emit about the critical section, and a monitor that checks mutual exclusion.
 
-use super::Algorithm;
+use super::MutexAlgorithm;
 use super::node::Node;
 use super::options::Options;
 use quorate::prelude::*;
@@ -28,7 +28,7 @@ pub struct MutualExclusionMonitor {
     occupants: BTreeSet<NodeId>,
 }
 
-impl<A: Algorithm> Monitor<Node<A>> for MutualExclusionMonitor {
+impl<A: MutexAlgorithm> Monitor<Node<A>> for MutualExclusionMonitor {
     const PROPERTIES: &'static [&'static str] = &[MUTUAL_EXCLUSION];
 
     fn fact(&mut self, _: &Options<A::Mistake>, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {

@@ -2,7 +2,7 @@
 
 use super::monitor::{Fact, MutualExclusionMonitor};
 use super::options::{self, Options};
-use super::{Algorithm, Step};
+use super::{AlgorithmContext, MutexAlgorithm};
 use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 use std::collections::VecDeque;
@@ -11,9 +11,9 @@ type Ctx<'a, A> = Context<'a, Node<A>>;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Enter the critical section once.
+    /// Enters the critical section once.
     Enter,
-    /// Return how many times this node has entered the critical section.
+    /// Returns how many times this node has entered the critical section.
     Entries,
 }
 
@@ -42,70 +42,71 @@ enum NodeState {
     Withdrawn,
 }
 
+/// A node that runs the mutual exclusion algorithm `A` on behalf of its clients.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Node<A: Algorithm> {
-    links: Links<A::Body>,
+pub struct Node<A: MutexAlgorithm> {
+    links: Links<A::Message>,
     algorithm: A,
     state: NodeState,
     /// Pending `Enter` operations. The current request or critical section belongs to the first.
-    pending: VecDeque<OpId>,
+    pending_operations: VecDeque<OpId>,
     /// Completed operations, kept so that a client retry does not cause a second entry.
-    served: BTreeSet<OpId>,
+    completed_operations: BTreeSet<OpId>,
 }
 
-impl<A: Algorithm> Node<A> {
+impl<A: MutexAlgorithm> Node<A> {
     fn link_options(options: &Options<A::Mistake>) -> LinkOptions<Timer> {
         LinkOptions {
             acknowledged: options.links == options::Links::Lossy,
             ordered: A::has_fifo_links(options),
-            resend: options.resend,
+            resend: options.resend_interval,
             timer: Timer::Resend,
         }
     }
 
-    /// Runs `action` on the algorithm and sends the resulting messages. Messages to this node itself are handled immediately.
-    fn run_step(&mut self, ctx: &mut Ctx<'_, A>, action: impl FnOnce(&mut A, &mut Step<'_, A>)) {
+    /// Runs `handler` on the algorithm and sends the resulting messages. Messages to this node itself are handled immediately.
+    fn run_algorithm(&mut self, ctx: &mut Ctx<'_, A>, handler: impl FnOnce(&mut A, &mut AlgorithmContext<'_, A>)) {
         let (node, options) = (ctx.node(), ctx.options());
-        let mut step = Step { node, node_count: ctx.nodes(), options, outgoing: VecDeque::new() };
-        action(&mut self.algorithm, &mut step);
-        while let Some((to, body)) = step.outgoing.pop_front() {
+        let mut algorithm_ctx = AlgorithmContext { node, node_count: ctx.nodes(), options, outbox: VecDeque::new() };
+        handler(&mut self.algorithm, &mut algorithm_ctx);
+        while let Some((to, message)) = algorithm_ctx.outbox.pop_front() {
             if to == node {
-                self.algorithm.handle_message(&mut step, node, body);
+                self.algorithm.handle_message(&mut algorithm_ctx, node, message);
             } else {
-                self.links.send(ctx, &Self::link_options(options), to, body);
+                self.links.send(ctx, &Self::link_options(options), to, message);
             }
         }
     }
 
     /// If idle, requests the critical section for the next pending operation. Then enters if the algorithm allows it.
     fn request_or_enter(&mut self, ctx: &mut Ctx<'_, A>) {
-        if self.state == NodeState::Idle && !self.pending.is_empty() {
+        if self.state == NodeState::Idle && !self.pending_operations.is_empty() {
             self.state = NodeState::Waiting;
             ctx.fact(Fact::Requested);
-            self.run_step(ctx, A::request_entry);
+            self.run_algorithm(ctx, A::request_entry);
         }
         if self.state == NodeState::Waiting && self.algorithm.may_enter(ctx.options()) {
             self.state = NodeState::InCriticalSection;
             self.algorithm.enter();
             ctx.fact(Fact::Entered);
-            ctx.set_timer(Timer::Leave, ctx.options().hold);
+            ctx.set_timer(Timer::Leave, ctx.options().hold_duration);
         }
     }
 
     fn leave(&mut self, ctx: &mut Ctx<'_, A>) {
         self.state = NodeState::Idle;
         ctx.fact(Fact::Left);
-        if let Some(operation) = self.pending.pop_front() {
-            self.served.insert(operation);
+        if let Some(operation) = self.pending_operations.pop_front() {
+            self.completed_operations.insert(operation);
             ctx.reply(operation, Response::Done);
         }
-        self.run_step(ctx, A::leave);
+        self.run_algorithm(ctx, A::leave);
     }
 }
 
-impl<A: Algorithm> Actor for Node<A> {
+impl<A: MutexAlgorithm> Actor for Node<A> {
     type Options = Options<A::Mistake>;
-    type Message = Packet<A::Body>;
+    type Message = Packet<A::Message>;
     type Timer = Timer;
     type Record = ();
     type Fact = Fact;
@@ -123,7 +124,7 @@ impl<A: Algorithm> Actor for Node<A> {
         StateSummary {
             role,
             is_highlighted: self.state == NodeState::InCriticalSection,
-            values: [("requests", self.pending.len() as u64), ("", 0), ("", 0)],
+            values: [("requests", self.pending_operations.len() as u64), ("", 0), ("", 0)],
         }
     }
 
@@ -132,8 +133,8 @@ impl<A: Algorithm> Actor for Node<A> {
             links: Links::default(),
             algorithm: A::new(node, nodes),
             state: NodeState::Idle,
-            pending: VecDeque::new(),
-            served: BTreeSet::new(),
+            pending_operations: VecDeque::new(),
+            completed_operations: BTreeSet::new(),
         }
     }
 
@@ -146,12 +147,12 @@ impl<A: Algorithm> Actor for Node<A> {
         }
     }
 
-    fn message(&mut self, ctx: &mut Ctx<'_, A>, from: NodeId, packet: Packet<A::Body>) {
+    fn message(&mut self, ctx: &mut Ctx<'_, A>, from: NodeId, packet: Packet<A::Message>) {
         if self.state == NodeState::Withdrawn {
             return;
         }
-        for body in self.links.receive(ctx, &Self::link_options(ctx.options()), from, packet) {
-            self.run_step(ctx, |algorithm, step| algorithm.handle_message(step, from, body));
+        for message in self.links.receive(ctx, &Self::link_options(ctx.options()), from, packet) {
+            self.run_algorithm(ctx, |algorithm, algorithm_ctx| algorithm.handle_message(algorithm_ctx, from, message));
             self.request_or_enter(ctx);
         }
     }
@@ -169,11 +170,11 @@ impl<A: Algorithm> Actor for Node<A> {
     fn request(&mut self, ctx: &mut Ctx<'_, A>, operation: OpId, request: Request) {
         match request {
             _ if self.state == NodeState::Withdrawn => {}
-            Request::Entries => ctx.reply(operation, Response::Entries(self.served.len() as u64)),
-            Request::Enter if self.served.contains(&operation) => ctx.reply(operation, Response::Done),
-            Request::Enter if self.pending.contains(&operation) => {}
+            Request::Entries => ctx.reply(operation, Response::Entries(self.completed_operations.len() as u64)),
+            Request::Enter if self.completed_operations.contains(&operation) => ctx.reply(operation, Response::Done),
+            Request::Enter if self.pending_operations.contains(&operation) => {}
             Request::Enter => {
-                self.pending.push_back(operation);
+                self.pending_operations.push_back(operation);
                 self.request_or_enter(ctx);
             }
         }

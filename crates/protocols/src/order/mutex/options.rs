@@ -7,16 +7,16 @@ use quorate::prelude::*;
 #[derive(Clone, Debug, Options)]
 pub struct Options<M: Variants + Clone + 'static> {
     /// How long a node stays in the critical section.
-    #[option(default = "10ms")]
-    pub hold: Nanos,
+    #[option(name = "hold", default = "10ms")]
+    pub hold_duration: Nanos,
     /// Whether the protocol or the network ensures that messages arrive. Duplicates are dropped and order is restored in both
     /// cases.
     #[option(default = Links::Lossy)]
     pub links: Links,
     /// Time between two checks for unacknowledged messages. A message is repeated at the second, fourth and eighth check, then at
     /// every sixteenth.
-    #[option(default = "100ms")]
-    pub resend: Nanos,
+    #[option(name = "resend", default = "100ms")]
+    pub resend_interval: Nanos,
     #[option(mistake)]
     pub mistake: Option<M>,
 }

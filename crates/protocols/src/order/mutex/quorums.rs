@@ -5,15 +5,21 @@
 
 use quorate_engine::NodeId;
 
-/// The nodes in `node`'s row and column, in ascending order. `columns_only`, a planted mistake, omits the row, so that quorums
-/// need not intersect.
-pub(super) fn quorum(node: NodeId, node_count: u32, columns_only: bool) -> Vec<NodeId> {
-    let width = node_count.isqrt() + u32::from(node_count.isqrt().pow(2) < node_count);
-    let grid_position = |index: u32| (index / width, index % width);
-    let (row, column) = grid_position(node.0);
-    let is_in_quorum =
-        |candidate: &u32| grid_position(*candidate).1 == column || (!columns_only && grid_position(*candidate).0 == row);
-    (0..node_count).filter(is_in_quorum).map(NodeId).collect()
+/// Returns the quorum of `node`, in ascending order.
+pub(super) fn row_and_column(node: NodeId, node_count: u32) -> Vec<NodeId> {
+    let width = grid_width(node_count);
+    (0..node_count).filter(|other| other % width == node.0 % width || other / width == node.0 / width).map(NodeId).collect()
+}
+
+/// Returns only the column of `node`, in ascending order. A planted mistake uses columns as quorums, although they are disjoint.
+pub(super) fn column(node: NodeId, node_count: u32) -> Vec<NodeId> {
+    let width = grid_width(node_count);
+    (0..node_count).filter(|other| other % width == node.0 % width).map(NodeId).collect()
+}
+
+/// The square root of `node_count`, rounded up.
+fn grid_width(node_count: u32) -> u32 {
+    node_count.isqrt() + u32::from(node_count.isqrt().pow(2) < node_count)
 }
 
 #[cfg(test)]
@@ -22,12 +28,12 @@ mod tests {
 
     #[test]
     fn any_two_quorums_intersect_and_each_contains_its_node() {
-        for nodes in 1..120 {
-            let quorums: Vec<Vec<NodeId>> = (0..nodes).map(|node| quorum(NodeId(node), nodes, false)).collect();
+        for node_count in 1..120 {
+            let quorums: Vec<Vec<NodeId>> = (0..node_count).map(|node| row_and_column(NodeId(node), node_count)).collect();
             for (node, first) in (0..).map(NodeId).zip(&quorums) {
-                assert!(first.contains(&node), "{node} of {nodes}");
+                assert!(first.contains(&node), "{node} of {node_count}");
                 for second in &quorums {
-                    assert!(first.iter().any(|member| second.contains(member)), "{first:?} and {second:?} of {nodes}");
+                    assert!(first.iter().any(|member| second.contains(member)), "{first:?} and {second:?} of {node_count}");
                 }
             }
         }
@@ -37,14 +43,14 @@ mod tests {
     fn quorums_of_a_full_square_have_equal_sizes() {
         for side in 1..12 {
             for node in 0..side * side {
-                assert_eq!(quorum(NodeId(node), side * side, false).len() as u32, 2 * side - 1);
+                assert_eq!(row_and_column(NodeId(node), side * side).len() as u32, 2 * side - 1);
             }
         }
     }
 
     #[test]
     fn columns_without_rows_do_not_intersect() {
-        assert_eq!(quorum(NodeId(0), 2, true), [NodeId(0)]);
-        assert_eq!(quorum(NodeId(1), 5, true), [NodeId(1), NodeId(4)]);
+        assert_eq!(column(NodeId(0), 2), [NodeId(0)]);
+        assert_eq!(column(NodeId(1), 5), [NodeId(1), NodeId(4)]);
     }
 }

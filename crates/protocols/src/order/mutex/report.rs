@@ -3,7 +3,8 @@
 use super::monitor::Fact;
 use super::node::Node;
 use super::options::Links;
-use super::{Algorithm, ENTRIES, MESSAGES_PER_ENTRY, SECTIONS_APART, SERVED, SYNC_DELAY, WAIT};
+use super::{ENTRY_COUNT, MEAN_SYNC_DELAY, MEAN_WAIT, MESSAGES_PER_ENTRY, MutexAlgorithm, NO_STARVATION, SECTIONS_DISJOINT};
+use crate::order::costs;
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, Section};
 use quorate_engine::outcome::StopReason;
@@ -16,97 +17,99 @@ const NODES_SHOWN_MAX: usize = 100;
 const NODES_NAMED_MAX: usize = 5;
 
 /// How long the critical section may stay free while a node waits, counted from the last fault, before liveness is violated.
-const FREE_TIME_MAX: Nanos = 5 * SECOND;
+const IDLE_TIME_MAX: Nanos = 5 * SECOND;
 /// The same limit in multiples of the `resend` option; the longer limit applies. It is generous because links back off for up to
 /// sixteen intervals and may then lose the retransmission too.
-const FREE_TIME_MAX_IN_RESENDS: u64 = 50;
+const IDLE_TIME_MAX_IN_RESENDS: u64 = 50;
 
 /// The timeline of the critical section, reconstructed from the facts.
 #[derive(Default)]
-struct SectionTrace {
+struct Timeline {
     /// One element per entry into the critical section.
     sections: Vec<Section>,
     /// When each node that is still waiting made its request.
-    waiting: BTreeMap<NodeId, Time>,
+    waiting_since: BTreeMap<NodeId, Time>,
     /// The time from each request to the corresponding entry.
-    waits: Vec<Nanos>,
+    wait_durations: Vec<Nanos>,
     /// Synchronization delays: the time from an exit to the next entry, if the entering node was already waiting at the exit.
     sync_delays: Vec<Nanos>,
     /// Intervals in which the critical section was empty.
-    free_intervals: Vec<(Time, Time)>,
+    idle_intervals: Vec<(Time, Time)>,
     entry_counts: BTreeMap<NodeId, u64>,
+    /// Nodes that restarted after a crash, and therefore withdrew.
     crashed: Vec<NodeId>,
 }
 
-fn collect_trace<A: Algorithm>(run: &RunView<'_, Node<A>>, end: Time) -> SectionTrace {
-    let mut trace = SectionTrace::default();
-    // Maps each node in the critical section to its index in `trace.sections`.
+fn collect_timeline<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, end: Time) -> Timeline {
+    let mut timeline = Timeline::default();
+    // Maps each node in the critical section to its index in `timeline.sections`.
     let mut occupants: BTreeMap<NodeId, usize> = BTreeMap::new();
     let mut last_exit: Option<Time> = None;
-    let mut free_since = Time::ZERO;
+    let mut idle_since = Time::ZERO;
     for &(time, node, fact) in run.facts {
         match fact {
             Fact::Requested => {
-                trace.waiting.insert(node, time);
+                timeline.waiting_since.insert(node, time);
             }
             Fact::Entered => {
                 if occupants.is_empty() {
-                    trace.free_intervals.push((free_since, time));
+                    timeline.idle_intervals.push((idle_since, time));
                 }
-                occupants.insert(node, trace.sections.len());
-                trace.sections.push(Section { holder: u64::from(node.0), enter: time.0, leave: None });
-                *trace.entry_counts.entry(node).or_default() += 1;
-                if let Some(requested_at) = trace.waiting.remove(&node) {
-                    trace.waits.push(time.0 - requested_at.0);
-                    trace.sync_delays.extend(last_exit.filter(|exit| requested_at < *exit).map(|exit| time.0 - exit.0));
+                occupants.insert(node, timeline.sections.len());
+                timeline.sections.push(Section { holder: u64::from(node.0), enter: time.0, leave: None });
+                *timeline.entry_counts.entry(node).or_default() += 1;
+                if let Some(requested_at) = timeline.waiting_since.remove(&node) {
+                    timeline.wait_durations.push(time.0 - requested_at.0);
+                    timeline.sync_delays.extend(last_exit.filter(|exit| requested_at < *exit).map(|exit| time.0 - exit.0));
                 }
             }
             Fact::Left => {
                 if let Some(index) = occupants.remove(&node) {
-                    trace.sections[index].leave = Some(time.0);
+                    timeline.sections[index].leave = Some(time.0);
                 }
-                (last_exit, free_since) = (Some(time), time);
+                (last_exit, idle_since) = (Some(time), time);
             }
             Fact::StaysOut => {
-                trace.waiting.remove(&node);
-                trace.crashed.push(node);
+                timeline.waiting_since.remove(&node);
+                timeline.crashed.push(node);
             }
         }
     }
     if occupants.is_empty() {
-        trace.free_intervals.push((free_since, end));
+        timeline.idle_intervals.push((idle_since, end));
     }
-    trace
+    timeline
 }
 
-pub(super) fn report<A: Algorithm>(run: &RunView<'_, Node<A>>, report: &mut Report) {
-    let trace = collect_trace(run, report.outcome.ended);
-    let verdict = exclusion::judge_sections(&trace.sections);
-    report.checks.push(Check { name: SECTIONS_APART, verdict });
-    report.checks.push(Check { name: SERVED, verdict: check_served(run, report, &trace) });
-    let entry_count = trace.sections.len();
+pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut Report) {
+    let timeline = collect_timeline(run, report.outcome.ended);
+    let verdict = exclusion::judge_sections(&timeline.sections);
+    report.checks.push(Check { name: SECTIONS_DISJOINT, verdict });
+    report.checks.push(Check { name: NO_STARVATION, verdict: check_no_starvation(run, report, &timeline) });
+    let entry_count = timeline.sections.len();
     let protocol_messages = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose == MessagePurpose::Protocol);
-    let messages: u64 = protocol_messages.map(|(_, tally)| tally.sent).sum();
+    let messages: u64 = protocol_messages.map(|(_, counts)| counts.sent).sum();
     let messages_per_entry = (entry_count > 0).then(|| messages as f64 / entry_count as f64);
-    let (wait, sync_delay) = (mean_seconds(&trace.waits), mean_seconds(&trace.sync_delays));
-    report.metrics.push((ENTRIES.name, entry_count as f64));
-    let optional_metrics = [(MESSAGES_PER_ENTRY.name, messages_per_entry), (WAIT.name, wait), (SYNC_DELAY.name, sync_delay)];
-    report.metrics.extend(optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))));
+    let (wait, sync_delay) = (mean_seconds(&timeline.wait_durations), mean_seconds(&timeline.sync_delays));
+    report.metrics.push((ENTRY_COUNT.name, entry_count as f64));
+    let optional_metrics =
+        [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, wait), (MEAN_SYNC_DELAY.name, sync_delay)];
+    costs::add_optional_metrics(report, optional_metrics);
     report.evidence = run.with_evidence(|| {
-        let between_nodes = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
+        let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
         json!({
             "nodes": run.job.setup.nodes,
             "entries": entry_count,
-            "entries_by_node": json_by_node(trace.entry_counts.iter().map(|(node, count)| (*node, json!(count)))),
-            "waiting_at_end_since_sec": json_by_node(trace.waiting.iter().map(|(node, since)| (*node, json!(seconds(since.0))))),
-            "crashed_and_out": trace.crashed.iter().map(|node| node.0).collect::<Vec<u32>>(),
-            "messages": between_nodes.map(|(kind, tally)| (kind.name.to_string(), json!(tally.sent))).collect::<Map<_, _>>(),
-            "closed_form": A::closed_form(run.job.setup.nodes),
+            "entries_by_node": json_by_node(timeline.entry_counts.iter().map(|(node, count)| (*node, json!(count)))),
+            "waiting_at_end_since_sec": json_by_node(timeline.waiting_since.iter().map(|(node, since)| (*node, json!(seconds(since.0))))),
+            "crashed_and_out": timeline.crashed.iter().map(|node| node.0).collect::<Vec<u32>>(),
+            "messages": inter_node_kinds.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect::<Map<_, _>>(),
+            "closed_form": A::theoretical_cost(run.job.setup.nodes),
             "measured": {
                 "messages_per_entry": messages_per_entry,
-                "wait_sec": { "mean": wait, "most": trace.waits.iter().max().map(|wait| seconds(*wait)) },
-                "sync_delay_sec": { "mean": sync_delay, "most": trace.sync_delays.iter().max().map(|delay| seconds(*delay)) },
-                "handed_on_to_one_that_waited": trace.sync_delays.len(),
+                "wait_sec": { "mean": wait, "most": timeline.wait_durations.iter().max().map(|wait| seconds(*wait)) },
+                "sync_delay_sec": { "mean": sync_delay, "most": timeline.sync_delays.iter().max().map(|delay| seconds(*delay)) },
+                "handed_on_to_one_that_waited": timeline.sync_delays.len(),
             },
         })
     });
@@ -125,20 +128,20 @@ fn mean_seconds(durations: &[Nanos]) -> Option<f64> {
 
 /// Checks that no node waits forever while the critical section is free. A finite run reveals a violation in two ways: a node is
 /// waiting when the simulation runs out of events, or the section stays free for longer than any retransmission could take.
-fn check_served<A: Algorithm>(run: &RunView<'_, Node<A>>, report: &Report, trace: &SectionTrace) -> Verdict {
+fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &Report, timeline: &Timeline) -> Verdict {
     let outcome = &report.outcome;
-    if trace.sections.is_empty() && trace.waiting.is_empty() {
+    if timeline.sections.is_empty() && timeline.waiting_since.is_empty() {
         return Verdict::NotJudged("no node requested the critical section".to_string());
     }
     let is_down = |node: &NodeId| run.replicas[node.index()].is_none();
     let down = (0..run.job.setup.nodes).map(NodeId).filter(is_down);
-    let crashed: BTreeSet<NodeId> = down.chain(trace.crashed.iter().copied()).collect();
+    let crashed: BTreeSet<NodeId> = down.chain(timeline.crashed.iter().copied()).collect();
     if !crashed.is_empty() {
-        let waiting: Vec<(&NodeId, &Time)> = trace.waiting.iter().filter(|(node, _)| !is_down(node)).collect();
+        let waiting: Vec<(&NodeId, &Time)> = timeline.waiting_since.iter().filter(|(node, _)| !is_down(node)).collect();
         let Some((_, first_request)) = waiting.iter().min_by_key(|(_, requested_at)| **requested_at) else { return Verdict::Ok };
         return Verdict::NotJudged(format!(
             "the algorithm does not promise progress once a node has crashed, as {} did; {} at the end, the first since {first_request}",
-            list_nodes(&crashed),
+            format_nodes(&crashed),
             match waiting.len() {
                 1 => "1 node waits".to_string(),
                 count => format!("{count} nodes wait"),
@@ -149,23 +152,24 @@ fn check_served<A: Algorithm>(run: &RunView<'_, Node<A>>, report: &Report, trace
     if lost_messages > 0 && run.options.links == Links::Lossless {
         return Verdict::NotJudged(format!("the network was configured as lossless but lost {lost_messages} messages"));
     }
-    let applied_faults = outcome.strikes.iter().filter(|strike| strike.was_applied());
+    let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
     let last_fault =
-        applied_faults.flat_map(|strike| strike.applications.iter().map(|(time, _)| *time).chain(strike.first_applied)).max();
-    let free_ns_max = FREE_TIME_MAX.max(FREE_TIME_MAX_IN_RESENDS * run.options.resend);
-    for (node, requested_at) in &trace.waiting {
+        applied_faults.flat_map(|fault| fault.applications.iter().map(|(time, _)| *time).chain(fault.first_applied)).max();
+    let idle_ns_max = IDLE_TIME_MAX.max(IDLE_TIME_MAX_IN_RESENDS * run.options.resend_interval);
+    for (node, requested_at) in &timeline.waiting_since {
         let since = last_fault.unwrap_or(Time::ZERO).max(*requested_at);
-        let free_ns: Nanos = trace.free_intervals.iter().map(|(from, to)| to.0.saturating_sub(from.max(&since).0)).sum();
-        let is_stuck = outcome.stop_reason == StopReason::Quiet && trace.sections.iter().all(|section| section.leave.is_some());
-        if is_stuck {
+        let idle_ns: Nanos = timeline.idle_intervals.iter().map(|(from, to)| to.0.saturating_sub(from.max(&since).0)).sum();
+        let is_deadlocked =
+            outcome.stop_reason == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
+        if is_deadlocked {
             return Verdict::Violation(format!(
                 "{node} requested the critical section at {requested_at} and waits, but no event can happen any more"
             ));
         }
-        if free_ns > free_ns_max {
-            let free_seconds = seconds(free_ns);
+        if idle_ns > idle_ns_max {
+            let idle_seconds = seconds(idle_ns);
             let evidence = format!(
-                "{node} requested the critical section at {requested_at} and still waits at the end, although it was free for {free_seconds} s after {since}"
+                "{node} requested the critical section at {requested_at} and still waits at the end, although it was free for {idle_seconds} s after {since}"
             );
             return Verdict::Violation(evidence);
         }
@@ -174,7 +178,7 @@ fn check_served<A: Algorithm>(run: &RunView<'_, Node<A>>, report: &Report, trace
 }
 
 /// Formats a list of nodes for a verdict, abbreviating long lists.
-fn list_nodes(nodes: &BTreeSet<NodeId>) -> String {
+fn format_nodes(nodes: &BTreeSet<NodeId>) -> String {
     let names: Vec<String> = nodes.iter().take(NODES_NAMED_MAX).map(NodeId::to_string).collect();
     match nodes.len().saturating_sub(NODES_NAMED_MAX) {
         0 => names.join(", "),

@@ -8,12 +8,12 @@
 //! | `Our_Sequence_Number`, `Requesting_Critical_Section` | `own_request` |
 //! | `Highest_Sequence_Number` | `highest_sequence_number` |
 //! | `Outstanding_Reply_Count` | `outstanding_replies` |
-//! | `Reply_Deferred` | `deferred` |
-//! | `REQUEST`, `REPLY` | [`Body`] |
+//! | `Reply_Deferred` | `deferred_requesters` |
+//! | `REQUEST`, `REPLY` | [`Message`](enum@Message) |
 
 use super::monitor::MUTUAL_EXCLUSION;
 use super::options::Options;
-use super::{Algorithm, Step, Timestamp};
+use super::{AlgorithmContext, MutexAlgorithm, Timestamp};
 use quorate::prelude::*;
 use serde_json::json;
 
@@ -29,8 +29,9 @@ pub enum Mistake {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Body::forged)]
-pub enum Body {
+#[message(forge = Message::corrupt)]
+pub enum Message {
+    /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
     Links(LinkKinds),
     /// Requests the critical section, with this sequence number.
@@ -47,7 +48,7 @@ pub struct RicartAgrawala {
     highest_sequence_number: u64,
     outstanding_replies: u32,
     /// Nodes whose replies are deferred until this node leaves the critical section.
-    deferred: BTreeSet<NodeId>,
+    deferred_requesters: BTreeSet<NodeId>,
 }
 
 impl RicartAgrawala {
@@ -62,8 +63,8 @@ impl RicartAgrawala {
     }
 }
 
-impl Algorithm for RicartAgrawala {
-    type Body = Body;
+impl MutexAlgorithm for RicartAgrawala {
+    type Message = Message;
     type Mistake = Mistake;
 
     const NAME: &'static str = "ricart-agrawala";
@@ -73,7 +74,7 @@ impl Algorithm for RicartAgrawala {
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-ricart-agrawala.toml", "order/mutex-ricart-agrawala-crash.toml", "order/mutex-ricart-agrawala-swarm.toml"];
 
-    fn closed_form(node_count: u32) -> serde_json::Value {
+    fn theoretical_cost(node_count: u32) -> serde_json::Value {
         json!({ "messages_per_entry": 2 * (node_count - 1), "sync_delay_in_message_delays": 1 })
     }
 
@@ -81,24 +82,24 @@ impl Algorithm for RicartAgrawala {
         RicartAgrawala::default()
     }
 
-    fn request_entry(&mut self, step: &mut Step<'_, RicartAgrawala>) {
+    fn request_entry(&mut self, ctx: &mut AlgorithmContext<'_, RicartAgrawala>) {
         let clock = self.highest_sequence_number.saturating_add(1);
-        self.own_request = Some(Timestamp { clock, node: step.node });
-        self.outstanding_replies = step.node_count - 1;
-        step.broadcast(Body::Request(clock));
+        self.own_request = Some(Timestamp { clock, node: ctx.node });
+        self.outstanding_replies = ctx.node_count - 1;
+        ctx.broadcast(Message::Request(clock));
     }
 
-    fn handle_message(&mut self, step: &mut Step<'_, RicartAgrawala>, from: NodeId, body: Body) {
-        match body {
-            Body::Request(clock) => {
+    fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, RicartAgrawala>, from: NodeId, message: Message) {
+        match message {
+            Message::Request(clock) => {
                 self.highest_sequence_number = self.highest_sequence_number.max(clock);
-                if self.must_defer(step.options, Timestamp { clock, node: from }) {
-                    self.deferred.insert(from);
+                if self.must_defer(ctx.options, Timestamp { clock, node: from }) {
+                    self.deferred_requesters.insert(from);
                 } else {
-                    step.send(from, Body::Reply);
+                    ctx.send(from, Message::Reply);
                 }
             }
-            Body::Reply => self.outstanding_replies = self.outstanding_replies.saturating_sub(1),
+            Message::Reply => self.outstanding_replies = self.outstanding_replies.saturating_sub(1),
         }
     }
 
@@ -110,20 +111,20 @@ impl Algorithm for RicartAgrawala {
         self.is_in_critical_section = true;
     }
 
-    fn leave(&mut self, step: &mut Step<'_, RicartAgrawala>) {
+    fn leave(&mut self, ctx: &mut AlgorithmContext<'_, RicartAgrawala>) {
         self.own_request = None;
         self.is_in_critical_section = false;
-        for node in std::mem::take(&mut self.deferred) {
-            step.send(node, Body::Reply);
+        for node in std::mem::take(&mut self.deferred_requesters) {
+            ctx.send(node, Message::Reply);
         }
     }
 }
 
-impl Body {
-    /// Byzantine mutation: advances the sequence number of a request.
-    fn forged(&self, choice: u64) -> Option<Body> {
+impl Message {
+    /// Returns the message as a Byzantine node would send it: advances the sequence number of a request.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
         match self {
-            Body::Request(clock) => Some(Body::Request(clock.saturating_add(1 + choice % 1024))),
+            Message::Request(clock) => Some(Message::Request(clock.saturating_add(1 + choice % 1024))),
             _ => None,
         }
     }

@@ -4,15 +4,15 @@
 //!
 //! | Suzuki and Kasami 1985, their program | here |
 //! |---|---|
-//! | `RN`, the largest request number received from each node | `requested` |
+//! | `RN`, the largest request number received from each node | `highest_request_numbers` |
 //! | `LN`, the request of each node that was served last | [`Token::served`] |
 //! | `Q` | [`Token::queue`] |
 //! | `HavePrivilege` | `token` is present |
-//! | `REQUEST(j, n)`, `PRIVILEGE(Q, LN)` | [`Body`] |
+//! | `REQUEST(j, n)`, `PRIVILEGE(Q, LN)` | [`Message`](enum@Message) |
 
 use super::monitor::MUTUAL_EXCLUSION;
 use super::options::Options;
-use super::{Algorithm, SERVED, Step};
+use super::{AlgorithmContext, MutexAlgorithm, NO_STARVATION};
 use quorate::prelude::*;
 use serde_json::json;
 use std::collections::VecDeque;
@@ -23,7 +23,7 @@ pub enum Mistake {
     #[variant(caught_by = MUTUAL_EXCLUSION)]
     TokenDoubled,
     /// A node that leaves the critical section ignores new requests, so the token stays idle while other nodes wait.
-    #[variant("forgetful", caught_by = SERVED)]
+    #[variant("forgetful", caught_by = NO_STARVATION)]
     IgnoresNewRequests,
 }
 
@@ -37,8 +37,9 @@ pub struct Token {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Body::forged)]
-pub enum Body {
+#[message(forge = Message::corrupt)]
+pub enum Message {
+    /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
     Links(LinkKinds),
     /// Requests the token. The requests of each node are numbered.
@@ -49,7 +50,7 @@ pub enum Body {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SuzukiKasami {
     /// The highest request number seen from each node, indexed by node.
-    requested: Vec<u64>,
+    highest_request_numbers: Vec<u64>,
     token: Option<Token>,
     /// Whether this node is waiting for the critical section or is inside it.
     is_requesting: bool,
@@ -58,22 +59,22 @@ pub struct SuzukiKasami {
 impl SuzukiKasami {
     /// Whether `node`'s latest known request has not been served yet.
     fn has_unserved_request(&self, token: &Token, node: NodeId) -> bool {
-        self.requested[node.index()] == token.served[node.index()].saturating_add(1)
+        self.highest_request_numbers[node.index()] == token.served[node.index()].saturating_add(1)
     }
 
-    fn send_token(&mut self, step: &mut Step<'_, SuzukiKasami>, to: NodeId) {
-        let token = match step.options.mistake {
+    fn send_token(&mut self, ctx: &mut AlgorithmContext<'_, SuzukiKasami>, to: NodeId) {
+        let token = match ctx.options.mistake {
             Some(Mistake::TokenDoubled) => self.token.clone(),
             _ => self.token.take(),
         };
         if let Some(token) = token {
-            step.send(to, Body::Token(token));
+            ctx.send(to, Message::Token(token));
         }
     }
 }
 
-impl Algorithm for SuzukiKasami {
-    type Body = Body;
+impl MutexAlgorithm for SuzukiKasami {
+    type Message = Message;
     type Mistake = Mistake;
 
     const NAME: &'static str = "suzuki-kasami";
@@ -82,7 +83,7 @@ impl Algorithm for SuzukiKasami {
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-suzuki-kasami.toml", "order/mutex-suzuki-kasami-crash.toml", "order/mutex-suzuki-kasami-swarm.toml"];
 
-    fn closed_form(node_count: u32) -> serde_json::Value {
+    fn theoretical_cost(node_count: u32) -> serde_json::Value {
         json!({
             "messages_per_entry_of_the_holder": 0,
             "messages_per_entry_of_another": node_count,
@@ -93,31 +94,31 @@ impl Algorithm for SuzukiKasami {
     fn new(node: NodeId, node_count: u32) -> SuzukiKasami {
         let zeros = vec![0; node_count as usize];
         let token = (node == NodeId(0)).then(|| Token { queue: VecDeque::new(), served: zeros.clone() });
-        SuzukiKasami { requested: zeros, token, is_requesting: false }
+        SuzukiKasami { highest_request_numbers: zeros, token, is_requesting: false }
     }
 
-    fn request_entry(&mut self, step: &mut Step<'_, SuzukiKasami>) {
+    fn request_entry(&mut self, ctx: &mut AlgorithmContext<'_, SuzukiKasami>) {
         self.is_requesting = true;
         if self.token.is_none() {
-            let last_number = &mut self.requested[step.node.index()];
+            let last_number = &mut self.highest_request_numbers[ctx.node.index()];
             *last_number += 1;
             let number = *last_number;
-            step.broadcast(Body::Request(number));
+            ctx.broadcast(Message::Request(number));
         }
     }
 
-    fn handle_message(&mut self, step: &mut Step<'_, SuzukiKasami>, from: NodeId, body: Body) {
-        match body {
-            Body::Request(number) => {
-                let last_number = &mut self.requested[from.index()];
+    fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, SuzukiKasami>, from: NodeId, message: Message) {
+        match message {
+            Message::Request(number) => {
+                let last_number = &mut self.highest_request_numbers[from.index()];
                 *last_number = number.max(*last_number);
                 let must_pass_token =
                     !self.is_requesting && self.token.as_ref().is_some_and(|token| self.has_unserved_request(token, from));
                 if must_pass_token {
-                    self.send_token(step, from);
+                    self.send_token(ctx, from);
                 }
             }
-            Body::Token(token) => self.token = Some(token),
+            Message::Token(token) => self.token = Some(token),
         }
     }
 
@@ -125,34 +126,35 @@ impl Algorithm for SuzukiKasami {
         self.token.is_some()
     }
 
-    fn leave(&mut self, step: &mut Step<'_, SuzukiKasami>) {
+    fn leave(&mut self, ctx: &mut AlgorithmContext<'_, SuzukiKasami>) {
         self.is_requesting = false;
         let Some(mut token) = self.token.take() else { return };
-        token.served[step.node.index()] = self.requested[step.node.index()];
-        if step.options.mistake != Some(Mistake::IgnoresNewRequests) {
-            for node in (0..step.node_count).map(NodeId) {
+        token.served[ctx.node.index()] = self.highest_request_numbers[ctx.node.index()];
+        if ctx.options.mistake != Some(Mistake::IgnoresNewRequests) {
+            for node in (0..ctx.node_count).map(NodeId) {
                 if self.has_unserved_request(&token, node) && !token.queue.contains(&node) {
                     token.queue.push_back(node);
                 }
             }
         }
-        let next = token.queue.pop_front();
+        let next_holder = token.queue.pop_front();
         self.token = Some(token);
-        if let Some(next) = next {
-            self.send_token(step, next);
+        if let Some(next_holder) = next_holder {
+            self.send_token(ctx, next_holder);
         }
     }
 }
 
-impl Body {
-    /// Byzantine mutation: advances a request number, or all the served request numbers in a token.
-    fn forged(&self, choice: u64) -> Option<Body> {
+impl Message {
+    /// Returns the message as a Byzantine node would send it: advances a request number, or all the served request numbers in a
+    /// token.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
         let advance = |number: &mut u64| *number = number.saturating_add(1 + choice % 1024);
-        let mut forged = self.clone();
-        match forged {
-            Body::Request(ref mut number) => advance(number),
-            Body::Token(ref mut token) => token.served.iter_mut().for_each(advance),
+        let mut corrupted = self.clone();
+        match corrupted {
+            Message::Request(ref mut number) => advance(number),
+            Message::Token(ref mut token) => token.served.iter_mut().for_each(advance),
         }
-        Some(forged)
+        Some(corrupted)
     }
 }

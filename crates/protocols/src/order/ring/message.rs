@@ -16,7 +16,7 @@ pub struct Envelope {
 
 pub type Entry = epoch::Entry<Envelope>;
 
-/// The token's logical position. Later positions compare greater.
+/// The token's logical position: its epoch and hop count. Later positions compare greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Wire)]
 pub struct Place {
     /// Identifies the token from its creation until it is lost.
@@ -62,7 +62,7 @@ impl Token {
 /// A sequenced message, with the sender's knowledge of the token piggybacked.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct NumberedMessage {
-    /// Last known place of the token.
+    /// The token's latest position that the sender knows.
     pub place: Place,
     /// Highest number that the sender knows to be stable.
     pub stable: u64,
@@ -70,7 +70,7 @@ pub struct NumberedMessage {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged)]
+#[message(forge = Message::corrupt)]
 pub enum Message {
     /// Moving sequencer: broadcasts a message that needs a number.
     #[kind("posted")]
@@ -144,14 +144,15 @@ pub enum Message {
 }
 
 impl Message {
-    /// The first this many message kinds are all that a broadcast needs when no message is lost.
-    pub(super) const BROADCAST_KINDS: usize = 3;
+    /// Without message loss, a broadcast uses only the first three message kinds: `Data`, `Numbered` and `SequenceNumber`.
+    pub(super) const FAULT_FREE_KIND_COUNT: usize = 3;
 
-    /// Byzantine mutation: changes a payload, a sequence number, or the token's next sequence number.
-    fn forged(&self, choice: u64) -> Option<Message> {
-        let mut forged = self.clone();
+    /// Returns the message as a Byzantine node would send it: changes a payload, a sequence number, or the token's next sequence
+    /// number.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = self.clone();
         let increment = 1 + choice % 1024;
-        match &mut forged {
+        match &mut corrupted {
             Message::Data(envelope) | Message::DataAgain(envelope) => envelope.value = envelope.value.wrapping_add(increment),
             Message::Numbered(numbered) | Message::NumberedAgain(numbered) | Message::Recovered(numbered) => {
                 let value = &mut numbered.entry.envelope.value;
@@ -161,7 +162,7 @@ impl Message {
             Message::Token(token) | Message::TokenAgain(token) => token.next_number += increment,
             _ => return None,
         }
-        Some(forged)
+        Some(corrupted)
     }
 }
 

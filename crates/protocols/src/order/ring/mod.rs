@@ -9,7 +9,7 @@
 //!
 //! | paper | here |
 //! |---|---|
-//! | Totem: `token.seq` | [`message::Token::next_number`], less one |
+//! | Totem: `token.seq` | [`message::Token::next_number`] minus 1 |
 //! | Totem: `token.aru`, all received up to | [`message::Token::stable`]: by a majority instead of all |
 //! | Totem: `token.rtr`, retransmission requests | [`message::Token::missing`] |
 //! | Totem: the token's hop count | [`message::Place::hop`] |
@@ -31,22 +31,22 @@
 //! Not implemented: Totem's extended virtual synchrony, in which both sides of a partition continue, its flow control over the
 //! whole ring, multiple rings, and groups; Chang and Maxemchuk's token that travels in acknowledgements.
 
-mod accepting;
+mod data_path;
 pub mod message;
 pub mod monitor;
 pub mod node;
 pub mod options;
 mod regeneration;
 mod report;
-mod sequence;
 mod token;
+mod total_order;
 
-use super::deliveries;
+use super::checks;
 use super::request::ChannelBroadcast;
 use crate::options::OptionError;
 use crate::order::costs::metric;
 use crate::registry::{Job, concat_arrays};
-use monitor::NUMBERED_ONCE;
+use monitor::ASSIGNED_ONCE;
 use node::Process;
 use options::{Form, Options};
 use quorate::prelude::*;
@@ -80,8 +80,8 @@ impl Declaration for TokenRing {
     const SOURCE: &'static str = "Amir et al. 1995 (Totem); Défago, Schiper and Urbán 2004, §4.3";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &concat_arrays::<CheckInfo, 1, 4, 5>(
-        [CheckInfo::new(NUMBERED_ONCE, "at every step, no token has assigned one sequence number to two messages")],
-        deliveries::CHECKS,
+        [CheckInfo::new(ASSIGNED_ONCE, "at every step, no token has assigned one sequence number to two messages")],
+        checks::CHECKS,
     );
     const METRICS: &'static [MetricInfo] =
         &[TOKEN_WAIT, ROTATION_TIME, REGENERATIONS, MESSAGES_PER_BROADCAST, TOKEN_HOPS, BUSIEST_SHARE];

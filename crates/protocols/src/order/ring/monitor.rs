@@ -3,7 +3,7 @@
 
 use super::node::Process;
 use super::options::Options;
-use crate::order::deliveries::{Broadcasts, Deliveries, Delivery, NO_CREATION, NO_DUPLICATION, ORDERED, Step};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, DeliveryMonitor, NO_CREATION, NO_DUPLICATION, ORDERED};
 use crate::order::sequencer::epoch::Epoch;
 use quorate::prelude::*;
 
@@ -39,63 +39,65 @@ pub enum Fact {
     },
 }
 
-impl Broadcasts for Process {
-    fn step(fact: &Fact) -> Option<Step> {
+impl BroadcastActor for Process {
+    fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast(id) => Some(Step::Broadcast { id, channel: 0 }),
-            Fact::Delivered { number, id } => Some(Step::Delivered(Delivery { id, channel: 0, number: Some(number) })),
+            Fact::Broadcast(id) => Some(BroadcastEvent::Broadcast { id, channel: 0 }),
+            Fact::Delivered { number, id } => {
+                Some(BroadcastEvent::Delivered(Delivery { id, channel: 0, sequence_number: Some(number) }))
+            }
             Fact::RecoveredDelivery { number, id } => {
-                Some(Step::RecoveredDelivery(Delivery { id, channel: 0, number: Some(number) }))
+                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel: 0, sequence_number: Some(number) }))
             }
             _ => None,
         }
     }
 
-    fn is_excluded(&self) -> bool {
+    fn has_withdrawn(&self) -> bool {
         self.has_lost_disk
     }
 }
 
 /// Property: a token assigns each number to one message only.
-pub const NUMBERED_ONCE: &str = "numbered-once";
+pub const ASSIGNED_ONCE: &str = "numbered-once";
 
-/// Extends the shared broadcast monitor with the check [`NUMBERED_ONCE`].
+/// Extends the shared broadcast monitor with the check [`ASSIGNED_ONCE`].
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct RingMonitor {
-    deliveries: Deliveries,
+    delivery_monitor: DeliveryMonitor,
     /// The first message to which each (epoch, sequence number) was assigned.
-    pub(super) assigned: BTreeMap<(Epoch, u64), Update>,
+    pub(super) id_by_epoch_and_number: BTreeMap<(Epoch, u64), Update>,
     /// How many numbers each process assigned.
-    pub(super) assigned_by_process: BTreeMap<NodeId, u64>,
+    pub(super) assigned_counts: BTreeMap<NodeId, u64>,
     /// Total number of token passes received.
-    pub(super) hops: u64,
+    pub(super) hop_count: u64,
 }
 
-impl AsRef<Deliveries> for RingMonitor {
-    fn as_ref(&self) -> &Deliveries {
-        &self.deliveries
+impl AsRef<DeliveryMonitor> for RingMonitor {
+    fn as_ref(&self) -> &DeliveryMonitor {
+        &self.delivery_monitor
     }
 }
 
 impl Monitor<Process> for RingMonitor {
-    const PROPERTIES: &'static [&'static str] = &[NO_CREATION, NO_DUPLICATION, ORDERED, NUMBERED_ONCE];
+    const PROPERTIES: &'static [&'static str] = &[NO_CREATION, NO_DUPLICATION, ORDERED, ASSIGNED_ONCE];
 
     fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Numbered { epoch, number, id } => {
-                *self.assigned_by_process.entry(node).or_default() += 1;
-                let first_id = *self.assigned.entry((*epoch, *number)).or_insert(*id);
+                *self.assigned_counts.entry(node).or_default() += 1;
+                let first_id = *self.id_by_epoch_and_number.entry((*epoch, *number)).or_insert(*id);
                 if first_id == *id {
                     return Ok(());
                 }
                 let evidence = format!("{id} gets number {number}, which the same token gave to {first_id}");
-                Err(PropertyViolation { property: NUMBERED_ONCE, evidence })
+                Err(PropertyViolation { property: ASSIGNED_ONCE, evidence })
             }
             Fact::TokenReceived(_) => {
-                self.hops += 1;
+                self.hop_count += 1;
                 Ok(())
             }
-            _ => Monitor::<Process>::fact(&mut self.deliveries, options, node, fact),
+            _ => Monitor::<Process>::fact(&mut self.delivery_monitor, options, node, fact),
         }
     }
 }

@@ -1,13 +1,13 @@
-//! The actor's state, recovery and event dispatch. `accepting` broadcasts and delivers messages, `token` circulates the token,
+//! The actor's state, recovery and event dispatch. `data_path` broadcasts and delivers messages, `token` circulates the token,
 //! and `regeneration` replaces a lost token.
 
-use super::accepting::chain_digest;
+use super::data_path::extend_digest;
 use super::message::{Envelope, Member, Message, Place, Record, Timer};
 use super::monitor::{Fact, RingMonitor};
 use super::options::{Form, Options};
 use super::regeneration::Regeneration;
-use super::sequence::Sequence;
 use super::token::{HeldToken, PassedToken};
+use super::total_order::{Stability, TotalOrder};
 use crate::order::log::{Log, is_disk_lost};
 use crate::order::request::{Request, Response};
 use crate::order::sequencer::epoch::Epoch;
@@ -16,6 +16,7 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
+/// A member of the ring. An `Update` is the id of a message.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Process {
     pub(super) log: Log<AfterSync>,
@@ -27,43 +28,47 @@ pub struct Process {
     /// received from others.
     pub(super) undelivered: BTreeMap<Update, Envelope>,
     /// Moving sequencer only: sequence numbers that are waiting for their message bodies.
-    pub(super) numbers_without_message: BTreeMap<u64, (Epoch, Update)>,
-    pub(super) sequence: Sequence,
+    pub(super) numbers_awaiting_body: BTreeMap<u64, (Epoch, Update)>,
+    pub(super) total_order: TotalOrder,
     /// The durable deliveries. Index `i` holds sequence number `i + 1`.
     pub(super) delivered: Vec<Envelope>,
     /// The digest of `delivered`.
     pub(super) digest: u64,
     /// The highest promised epoch. Messages from earlier tokens are rejected.
-    pub(super) promised: Epoch,
-    /// Last known place of the token.
-    pub(super) last_seen: Place,
+    pub(super) promised_epoch: Epoch,
+    /// The token's latest known position (epoch and hop count).
+    pub(super) last_seen_place: Place,
     /// The token's position when this process last received it. Used to detect duplicates; reset by a restart.
-    pub(super) last_received: Option<Place>,
+    pub(super) last_received_place: Option<Place>,
     /// The token, while this process has it.
-    pub(super) held: Option<HeldToken>,
+    pub(super) held_token: Option<HeldToken>,
     /// The token that was sent on and is awaiting acknowledgement.
-    pub(super) passing: Option<PassedToken>,
+    pub(super) passed_token: Option<PassedToken>,
     /// Pending requests to join the ring: the requester's (restart count, promised epoch).
     pub(super) join_requests: BTreeMap<NodeId, (u32, Epoch)>,
     /// Whether the token was seen within the last `token-timeout`.
     pub(super) saw_token_recently: bool,
     pub(super) regeneration: Option<Regeneration>,
     /// The token's `next_number` at its previous visit. A lower number that is still missing a rotation later is presumed lost.
-    pub(super) next_at_last_visit: u64,
+    pub(super) next_number_at_last_visit: u64,
 }
 
 /// An action deferred until its log record is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
     StartBroadcast(Envelope),
-    /// (sequence number, epoch in which the message was accepted)
+    /// Mark the message with this sequence number as durable, unless a message from another epoch has replaced it.
     MarkDurable(u64, Epoch),
     ReportDelivery(u64, Envelope),
     /// Broadcast the sequence numbers assigned during this visit of the token, then pass the token on.
     BroadcastNumbers(Place),
     SendSeal(Epoch),
-    /// (requester, epoch, requester's last delivered number): reply with `Sealed` and the later entries.
-    AnswerSeal(NodeId, Epoch, u64),
+    /// Reply with `Sealed` and the entries that the requester has not delivered.
+    AnswerSeal {
+        to: NodeId,
+        epoch: Epoch,
+        delivered_upto: u64,
+    },
     StartToken(Epoch),
     /// Acknowledge the token to its sender.
     AcknowledgeToken(NodeId, Place),
@@ -72,42 +77,42 @@ pub(super) enum AfterSync {
 
 impl Process {
     /// Adopts `epoch` if it is later than the promised epoch. Discards the old epoch's token and aborts any regeneration attempt.
-    pub(super) fn promise(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch) {
-        if epoch <= self.promised {
+    pub(super) fn adopt_epoch(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch) {
+        if epoch <= self.promised_epoch {
             return;
         }
-        self.promised = epoch;
-        if self.held.take().is_some() {
+        self.promised_epoch = epoch;
+        if self.held_token.take().is_some() {
             ctx.cancel_timer(Timer::Pace);
         }
-        if self.passing.take().is_some() {
+        if self.passed_token.take().is_some() {
             ctx.cancel_timer(Timer::ResendToken);
         }
         self.join_requests.clear();
-        self.numbers_without_message.clear();
+        self.numbers_awaiting_body.clear();
         self.regeneration = None;
-        self.next_at_last_visit = 0;
+        self.next_number_at_last_visit = 0;
     }
 
     /// Delivers messages that are ready, and runs the actions whose records are durable.
     pub(super) fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
-        self.deliver(ctx);
-        self.log.force(ctx);
-        while let Some(action) = self.log.pop_durable() {
+        self.deliver_ready(ctx);
+        self.log.force_if_needed(ctx);
+        while let Some(action) = self.log.pop_ready_action() {
             match action {
                 AfterSync::StartBroadcast(envelope) => self.start_broadcast(ctx, envelope),
-                AfterSync::MarkDurable(number, epoch) => self.sequence.mark_durable(number, epoch),
+                AfterSync::MarkDurable(number, epoch) => self.total_order.mark_durable(number, epoch),
                 AfterSync::ReportDelivery(number, envelope) => self.report_delivery(ctx, number, envelope),
                 AfterSync::BroadcastNumbers(place) => self.broadcast_numbers(ctx, place),
                 AfterSync::SendSeal(epoch) => self.send_seal(ctx, epoch),
-                AfterSync::AnswerSeal(to, epoch, delivered_upto) => self.answer_seal(ctx, to, epoch, delivered_upto),
+                AfterSync::AnswerSeal { to, epoch, delivered_upto } => self.answer_seal(ctx, to, epoch, delivered_upto),
                 AfterSync::StartToken(epoch) => self.start_token(ctx, epoch),
                 AfterSync::AcknowledgeToken(from, place) => self.acknowledge_token(ctx, from, place),
                 AfterSync::SendToken(place) => self.send_logged_token(ctx, place),
             }
         }
-        self.deliver(ctx);
-        self.log.force(ctx);
+        self.deliver_ready(ctx);
+        self.log.force_if_needed(ctx);
     }
 
     /// Replays the log. Returns the last token record, if any; the token is logged only when regeneration is off.
@@ -120,16 +125,16 @@ impl Process {
                     self.undelivered.insert(envelope.id, envelope);
                 }
                 Record::Accepted { number, epoch, envelope } => {
-                    self.promised = self.promised.max(epoch);
-                    self.sequence.store(number, epoch, envelope, false);
-                    self.sequence.mark_durable(number, epoch);
+                    self.promised_epoch = self.promised_epoch.max(epoch);
+                    self.total_order.store(number, epoch, envelope, Stability::Tentative);
+                    self.total_order.mark_durable(number, epoch);
                 }
                 Record::Delivered(number) => {
-                    if let Some(envelope) = self.sequence.deliver(number) {
+                    if let Some(envelope) = self.total_order.mark_delivered(number) {
                         self.record_delivery(ctx, envelope);
                     }
                 }
-                Record::Promised(epoch) => self.promised = self.promised.max(epoch),
+                Record::Promised(epoch) => self.promised_epoch = self.promised_epoch.max(epoch),
                 Record::TokenReceived { .. } | Record::TokenPassed { .. } => token_record = Some(*record),
             }
         }
@@ -165,8 +170,8 @@ impl Actor for Process {
 
     fn summary(&self) -> StateSummary {
         StateSummary {
-            role: if self.held.is_some() { "holds the token" } else { "" },
-            is_highlighted: self.held.is_some(),
+            role: if self.held_token.is_some() { "holds the token" } else { "" },
+            is_highlighted: self.held_token.is_some(),
             values: [("delivered", self.delivered.len() as u64), ("", 0), ("", 0)],
         }
     }
@@ -182,9 +187,9 @@ impl Actor for Process {
         }
         self.log = Log::recovered(records.len());
         let token_record = self.restore(records, ctx);
-        self.last_seen.epoch = self.promised;
+        self.last_seen_place.epoch = self.promised_epoch;
         self.reannounce_after_restart(ctx);
-        self.start(ctx, token_record);
+        self.join_ring(ctx, token_record);
         self.run_durable_actions(ctx);
     }
 
@@ -203,7 +208,7 @@ impl Actor for Process {
             Message::Rejected { place, promised } => self.handle_rejected(ctx, place, promised),
             Message::Join { restarts, promised } => {
                 self.join_requests.insert(from, (restarts, promised));
-                self.use_token(ctx);
+                self.process_held_token(ctx);
             }
             Message::Probe(place) => self.handle_probe(ctx, from, place),
             Message::TokenNotSeen(place) => self.handle_token_not_seen(ctx, from, place),
@@ -232,7 +237,7 @@ impl Actor for Process {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.log.synced(upto);
+        self.log.handle_synced(upto);
         self.run_durable_actions(ctx);
     }
 
@@ -252,7 +257,7 @@ impl Actor for Process {
                 let id = Update { origin: ctx.node(), number };
                 if number == next_number {
                     let envelope = Envelope { id, operation, channel, value };
-                    self.log.append_then(ctx, Record::Broadcast(envelope), AfterSync::StartBroadcast(envelope));
+                    self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::StartBroadcast(envelope));
                     self.run_durable_actions(ctx);
                 } else if self.delivered.iter().any(|envelope| envelope.id == id) {
                     ctx.reply(operation, Response::Delivered);
@@ -262,6 +267,6 @@ impl Actor for Process {
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        (!self.has_lost_disk).then(|| self.delivered.iter().fold(0, chain_digest))
+        (!self.has_lost_disk).then(|| self.delivered.iter().fold(0, extend_digest))
     }
 }

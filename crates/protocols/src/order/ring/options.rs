@@ -1,7 +1,7 @@
-//! Options of the ring, and its planted mistakes.
+//! Options and planted mistakes of the ring protocols.
 
-use super::monitor::NUMBERED_ONCE;
-use crate::order::deliveries::ORDERED;
+use super::monitor::ASSIGNED_ONCE;
+use crate::order::checks::ORDERED;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
@@ -12,17 +12,17 @@ pub struct Options {
     #[option(default = RegenerationPolicy::Quorum)]
     pub regeneration: RegenerationPolicy,
     /// How long a process keeps the token when it has no messages to sequence. With 0ns it passes the token on at once.
-    #[option(default = "1ms", range = "0ns"..="1h")]
-    pub pace: Nanos,
+    #[option(name = "pace", default = "1ms", range = "0ns"..="1h")]
+    pub idle_hold_time: Nanos,
     /// Maximum number of sequence numbers that a process assigns before it passes the token on (Totem's flow control).
-    #[option(default = 16, range = 1..=10_000)]
-    pub window: u64,
+    #[option(name = "window", default = 16, range = 1..=10_000)]
+    pub numbers_per_visit_max: u64,
     /// How long to wait for an answer before the token, a probe or a seal is sent again.
     #[option(default = "100ms")]
     pub ack_timeout: Nanos,
     /// How many times the token is sent to an unresponsive process before that process is removed from the ring.
-    #[option(default = 5, range = 1..=100)]
-    pub tries: u64,
+    #[option(name = "tries", default = 5, range = 1..=100)]
+    pub send_attempts_max: u64,
     /// How long a process waits for the token before it considers the token lost. After a random delay of up to the same length,
     /// the process tries to create a new token.
     #[option(default = "1s")]
@@ -51,8 +51,8 @@ pub enum RegenerationPolicy {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// Token passes are not counted: a process accepts an old copy of the token.
-    #[variant(caught_by = NUMBERED_ONCE)]
-    TokenDoubled,
+    #[variant("token-doubled", caught_by = ASSIGNED_ONCE)]
+    AcceptsDuplicateToken,
     /// A new token continues from the last sequence number that its creator accepted, even if a majority has accepted higher
     /// ones.
     #[variant(caught_by = ORDERED)]
@@ -61,18 +61,18 @@ pub enum Mistake {
     #[variant(caught_by = ORDERED)]
     DeliversUnstable,
     /// A process delivers stable messages although earlier ones are missing.
-    #[variant(caught_by = ORDERED)]
-    DropsGap,
+    #[variant("drops-gap", caught_by = ORDERED)]
+    SkipsGaps,
 }
 
 impl Options {
     /// Whether a lost token is replaced.
-    pub(super) fn regenerates(&self) -> bool {
+    pub(super) fn regenerates_token(&self) -> bool {
         self.regeneration == RegenerationPolicy::Quorum
     }
 
     /// Whether a message is delivered only once a majority has accepted it.
     pub(super) fn waits_for_majority(&self) -> bool {
-        self.regenerates() && self.mistake != Some(Mistake::DeliversUnstable)
+        self.regenerates_token() && self.mistake != Some(Mistake::DeliversUnstable)
     }
 }

@@ -6,7 +6,7 @@ use super::node::Process;
 use super::options::Form;
 use super::{BUSIEST_SHARE, MESSAGES_PER_BROADCAST, REGENERATIONS, ROTATION_TIME, TOKEN_HOPS, TOKEN_WAIT};
 use crate::order::sequencer::epoch::Epoch;
-use crate::order::{deliveries, request};
+use crate::order::{checks, costs, request};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ struct Timeline {
     /// When each message became durable at its sender.
     durable_at: BTreeMap<Update, Time>,
     /// Per message: (time at which it was first sequenced, number of times it was sequenced).
-    numbered: BTreeMap<Update, (Time, u64)>,
+    sequenced: BTreeMap<Update, (Time, u64)>,
     /// Per token epoch: samples of (arrival time at the ring's first member, rotation count).
     rotations: BTreeMap<Epoch, Vec<(Time, u64)>>,
     /// One JSON description per regenerated token, for the report's evidence.
@@ -28,9 +28,9 @@ struct Timeline {
 
 impl Timeline {
     /// The mean duration of one rotation of the token, in seconds.
-    fn mean_rotation(&self) -> Option<f64> {
+    fn mean_rotation_sec(&self) -> Option<f64> {
         let (mut total_ns, mut rotation_count) = (0, 0);
-        for pair in self.rotations.values().flat_map(|times| times.windows(2)) {
+        for pair in self.rotations.values().flat_map(|samples| samples.windows(2)) {
             let ((start, start_count), (end, end_count)) = (pair[0], pair[1]);
             // Skip pairs whose count did not increase: a planted mistake can duplicate the token within an epoch.
             if end_count > start_count {
@@ -43,33 +43,34 @@ impl Timeline {
 }
 
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
-    deliveries::report(run, report);
+    checks::add_to_report(run, report);
     let timeline = collect_timeline(run);
-    let waits: Vec<f64> = timeline
-        .numbered
+    let token_waits_sec: Vec<f64> = timeline
+        .sequenced
         .iter()
-        .filter_map(|(id, (numbered_at, _))| Some(seconds(numbered_at.0 - timeline.durable_at.get(id)?.0)))
+        .filter_map(|(id, (sequenced_at, _))| Some(seconds(sequenced_at.0 - timeline.durable_at.get(id)?.0)))
         .collect();
-    let rotation = timeline.mean_rotation();
+    let mean_rotation_sec = timeline.mean_rotation_sec();
     let mean = |values: &[f64]| (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64);
     let maximum = |values: &[f64]| values.iter().copied().reduce(f64::max);
-    let assigned_total: u64 = run.monitor.assigned_by_process.values().sum();
-    let busiest_share = run.monitor.assigned_by_process.values().max().map(|count| *count as f64 / assigned_total as f64);
-    let sent: u64 = report.outcome.ledger.by_kind().take(Message::BROADCAST_KINDS).map(|(_, tally)| tally.sent).sum();
-    let numbered = run.monitor.assigned.values().collect::<BTreeSet<&Update>>().len();
-    let messages_per_broadcast = (numbered > 0).then(|| sent as f64 / numbered as f64);
+    let assigned_total: u64 = run.monitor.assigned_counts.values().sum();
+    let busiest_share = run.monitor.assigned_counts.values().max().map(|count| *count as f64 / assigned_total as f64);
+    let sent_count: u64 =
+        report.outcome.ledger.by_kind().take(Message::FAULT_FREE_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
+    let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&Update>>().len();
+    let messages_per_broadcast = (sequenced_count > 0).then(|| sent_count as f64 / sequenced_count as f64);
     let optional_metrics = [
-        (TOKEN_WAIT.name, mean(&waits)),
-        (ROTATION_TIME.name, rotation),
+        (TOKEN_WAIT.name, mean(&token_waits_sec)),
+        (ROTATION_TIME.name, mean_rotation_sec),
         (MESSAGES_PER_BROADCAST.name, messages_per_broadcast),
         (BUSIEST_SHARE.name, busiest_share),
     ];
-    report.metrics.extend(optional_metrics.into_iter().filter_map(|(name, value)| value.map(|value| (name, value))));
+    costs::add_optional_metrics(report, optional_metrics);
     report
         .metrics
-        .extend([(REGENERATIONS.name, timeline.regenerations.len() as f64), (TOKEN_HOPS.name, run.monitor.hops as f64)]);
+        .extend([(REGENERATIONS.name, timeline.regenerations.len() as f64), (TOKEN_HOPS.name, run.monitor.hop_count as f64)]);
     let delivered_count = |(_, process): (u32, &Process)| process.delivered.len();
-    let last_place = run.live().map(|(_, process)| process.last_seen).max();
+    let last_place = run.live().map(|(_, process)| process.last_seen_place).max();
     report.evidence = run.with_evidence(|| json!({
         "order": match run.options.form {
             Form::Privilege => "privilege-based: the token holder sequences its own messages",
@@ -79,20 +80,20 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         "messages": {
             "asked_by_clients": request::count_broadcast_requests(run),
             "broadcast": timeline.durable_at.len(),
-            "numbered": numbered,
-            "numbered_again_by_a_later_token": timeline.numbered.values().filter(|(_, times)| *times > 1).count(),
+            "numbered": sequenced_count,
+            "numbered_again_by_a_later_token": timeline.sequenced.values().filter(|(_, sequencing_count)| *sequencing_count > 1).count(),
             "delivered_most": run.live().map(delivered_count).max(),
             "delivered_least": run.live().filter(|(_, process)| !process.has_lost_disk).map(delivered_count).min(),
         },
-        "wait_for_a_number_sec": { "mean": mean(&waits), "most": maximum(&waits) },
+        "wait_for_a_number_sec": { "mean": mean(&token_waits_sec), "most": maximum(&token_waits_sec) },
         "token": {
-            "hops": run.monitor.hops,
-            "rotation_sec": rotation,
+            "hops": run.monitor.hop_count,
+            "rotation_sec": mean_rotation_sec,
             "generations": timeline.rotations.len(),
             "last": last_place.map(|place| json!({ "round": place.epoch.round, "made_by": place.epoch.node.0, "hop": place.hop })),
             "made_anew": timeline.regenerations.iter().take(TOKENS_SHOWN_MAX).collect::<Vec<_>>(),
         },
-        "numbers_given": run.monitor.assigned_by_process.iter().map(|(node, count)| (node.to_string(), json!(count))).collect::<serde_json::Map<_, _>>(),
+        "numbers_given": run.monitor.assigned_counts.iter().map(|(node, count)| (node.to_string(), json!(count))).collect::<serde_json::Map<_, _>>(),
         "out": run.live().filter(|(_, process)| process.has_lost_disk).map(|(node, _)| node).collect::<Vec<u32>>(),
     }));
 }
@@ -102,7 +103,7 @@ fn collect_timeline(run: &RunView<'_, Process>) -> Timeline {
     for (time, node, fact) in run.facts {
         match *fact {
             Fact::Broadcast(id) => drop(timeline.durable_at.entry(id).or_insert(*time)),
-            Fact::Numbered { id, .. } => timeline.numbered.entry(id).or_insert((*time, 0)).1 += 1,
+            Fact::Numbered { id, .. } => timeline.sequenced.entry(id).or_insert((*time, 0)).1 += 1,
             Fact::Rotated { epoch, rounds } => timeline.rotations.entry(epoch).or_default().push((*time, rounds)),
             Fact::Regenerated { epoch, first_number, unstable } => timeline.regenerations.push(json!({
                 "at_sec": seconds(time.0),

@@ -4,6 +4,7 @@ use super::message::{Envelope, Member, Message, Place, Record, Timer, Token};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Form, Mistake};
+use super::total_order::Stability;
 use crate::order::sequencer::epoch::Epoch;
 use quorate_engine::NodeId;
 
@@ -20,14 +21,14 @@ pub(super) struct HeldToken {
     /// Sequence numbers assigned during this visit whose records are not durable yet.
     unsynced_numbers: Vec<u64>,
     /// Whether the token must wait until a record is durable.
-    awaits_disk: bool,
+    is_waiting_for_disk: bool,
     /// Whether the token is parked here because there is nothing to sequence.
     is_idle: bool,
 }
 
 impl HeldToken {
     fn new(token: Token) -> HeldToken {
-        HeldToken { token, unsynced_numbers: Vec::new(), awaits_disk: false, is_idle: false }
+        HeldToken { token, unsynced_numbers: Vec::new(), is_waiting_for_disk: false, is_idle: false }
     }
 }
 
@@ -36,17 +37,17 @@ impl HeldToken {
 pub(super) struct PassedToken {
     pub(super) token: Token,
     to: NodeId,
-    tries: u64,
+    send_attempts: u64,
 }
 
 impl Process {
-    /// Joins the ring at startup, and resumes holding or passing the token if `token_record`, the last logged token record, says
-    /// so.
-    pub(super) fn start(&mut self, ctx: &mut Ctx<'_>, token_record: Option<Record>) {
-        let regenerates = ctx.options().regenerates();
-        if regenerates {
+    /// Joins the ring at startup. `token_record` is the last token record in the log, and tells whether this process was holding
+    /// or passing the token when it crashed.
+    pub(super) fn join_ring(&mut self, ctx: &mut Ctx<'_>, token_record: Option<Record>) {
+        let regenerates_token = ctx.options().regenerates_token();
+        if regenerates_token {
             if ctx.restarts() > 0 {
-                ctx.broadcast(Message::Join { restarts: ctx.restarts(), promised: self.promised });
+                ctx.broadcast(Message::Join { restarts: ctx.restarts(), promised: self.promised_epoch });
             }
             self.reset_token_timeout(ctx);
         }
@@ -57,41 +58,44 @@ impl Process {
                 token.place.hop = hop;
                 // Continue after the numbers that this process assigned before the crash. No other process has assigned any
                 // since.
-                let last_assigned = self.sequence.entries_after(next_number - 1).last().map(|entry| entry.number);
+                let last_assigned = self.total_order.entries_after(next_number - 1).last().map(|entry| entry.number);
                 token.next_number = last_assigned.map_or(next_number, |number| number + 1);
-                self.last_received = Some(token.place);
+                self.last_received_place = Some(token.place);
                 self.hold_token(ctx, token);
             }
             Some(Record::TokenPassed { hop, next_number }) => {
                 (token.place.hop, token.next_number) = (hop, next_number);
-                self.last_received = Some(Place { hop: hop - 1, ..token.place });
+                self.last_received_place = Some(Place { hop: hop - 1, ..token.place });
                 self.send_token(ctx, token);
             }
             // Node 0 holds the initial token. Without regeneration, every pass is logged first, so a restarted node 0 with no
             // token record still holds the token.
-            _ if ctx.node() == NodeId(0) && (ctx.restarts() == 0 || !regenerates) => self.receive_token(ctx, NodeId(0), token),
+            _ if ctx.node() == NodeId(0) && (ctx.restarts() == 0 || !regenerates_token) => {
+                self.receive_token(ctx, NodeId(0), token)
+            }
             _ => {}
         }
     }
 
     /// Handles the token, or a retransmitted copy of it.
     pub(super) fn handle_token(&mut self, ctx: &mut Ctx<'_>, from: NodeId, token: Token) {
-        let (place, regenerates) = (token.place, ctx.options().regenerates());
+        let (place, regenerates_token) = (token.place, ctx.options().regenerates_token());
         let this_process = Member { node: ctx.node(), restarts: ctx.restarts() };
-        if place.epoch < self.promised || (regenerates && !token.ring.contains(&this_process)) {
-            return ctx.send(from, Message::Rejected { place, promised: self.promised });
+        if place.epoch < self.promised_epoch || (regenerates_token && !token.ring.contains(&this_process)) {
+            return ctx.send(from, Message::Rejected { place, promised: self.promised_epoch });
         }
-        let is_duplicate = if ctx.options().mistake == Some(Mistake::TokenDoubled) {
-            self.held.is_some() || self.passing.is_some()
+        let is_duplicate = if ctx.options().mistake == Some(Mistake::AcceptsDuplicateToken) {
+            self.held_token.is_some() || self.passed_token.is_some()
         } else {
-            self.last_received.is_some_and(|last_received| last_received >= place)
+            self.last_received_place.is_some_and(|last_received_place| last_received_place >= place)
         };
         if !is_duplicate {
-            self.promise(ctx, place.epoch);
+            self.adopt_epoch(ctx, place.epoch);
             return self.receive_token(ctx, from, token);
         }
         // Acknowledge the duplicate, unless the receipt is still being logged: the sender must keep the token until then.
-        if regenerates || self.held.as_ref().is_none_or(|held| held.token.place != place || !held.awaits_disk) {
+        if regenerates_token || self.held_token.as_ref().is_none_or(|held| held.token.place != place || !held.is_waiting_for_disk)
+        {
             ctx.send(from, Message::TokenAck(place));
         }
     }
@@ -99,17 +103,17 @@ impl Process {
     /// Accepts the token. Without regeneration, the receipt is logged before the token is used and acknowledged.
     fn receive_token(&mut self, ctx: &mut Ctx<'_>, from: NodeId, token: Token) {
         let place = token.place;
-        self.last_received = Some(place);
+        self.last_received_place = Some(place);
         self.observe_token(ctx, place);
-        if ctx.options().regenerates() {
+        if ctx.options().regenerates_token() {
             if from != ctx.node() {
                 ctx.send(from, Message::TokenAck(place));
             }
             self.hold_token(ctx, token);
         } else {
             let record = Record::TokenReceived { hop: place.hop, next_number: token.next_number };
-            self.log.append_then(ctx, record, AfterSync::AcknowledgeToken(from, place));
-            self.held = Some(HeldToken { awaits_disk: true, ..HeldToken::new(token) });
+            self.log.append_and_defer(ctx, record, AfterSync::AcknowledgeToken(from, place));
+            self.held_token = Some(HeldToken { is_waiting_for_disk: true, ..HeldToken::new(token) });
         }
     }
 
@@ -118,12 +122,12 @@ impl Process {
         if from != ctx.node() {
             ctx.send(from, Message::TokenAck(place));
         }
-        if let Some(held) = self.held.take_if(|held| held.token.place == place) {
+        if let Some(held) = self.held_token.take_if(|held| held.token.place == place) {
             self.hold_token(ctx, held.token);
         }
     }
 
-    /// Becomes the holder of the token.
+    /// Becomes the holder of the token, and counts a rotation if this process is the ring's first member.
     pub(super) fn hold_token(&mut self, ctx: &mut Ctx<'_>, mut token: Token) {
         let epoch = token.place.epoch;
         ctx.fact(Fact::TokenReceived(epoch));
@@ -133,14 +137,14 @@ impl Process {
                 ctx.fact(Fact::Rotated { epoch, rounds: token.rounds });
             }
         }
-        self.held = Some(HeldToken::new(token));
-        self.use_token(ctx);
+        self.held_token = Some(HeldToken::new(token));
+        self.process_held_token(ctx);
     }
 
     /// If this process holds the token: admits new members, assigns sequence numbers, and passes the token on. Also called when a
     /// message or a join request arrives while the token is idle here.
-    pub(super) fn use_token(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(mut held) = self.held.take_if(|held| !held.awaits_disk) else { return };
+    pub(super) fn process_held_token(&mut self, ctx: &mut Ctx<'_>) {
+        let Some(mut held) = self.held_token.take_if(|held| !held.is_waiting_for_disk) else { return };
         if let Some(promised) = self.admit_members(ctx, &mut held.token) {
             return self.start_epoch(ctx, promised);
         }
@@ -149,16 +153,17 @@ impl Process {
             self.handle_retransmissions(ctx, &mut held.token);
         }
         let numbers = self.assign_numbers(ctx, &mut held.token);
-        let (place, is_alone, has_assigned) = (held.token.place, held.token.ring.len() < 2, !numbers.is_empty());
-        let is_idle = !has_assigned && (ctx.options().pace > 0 || is_alone);
+        let (place, is_only_member, has_assigned_numbers) = (held.token.place, held.token.ring.len() < 2, !numbers.is_empty());
+        let is_idle = !has_assigned_numbers && (ctx.options().idle_hold_time > 0 || is_only_member);
         let becomes_idle = is_idle && !held.is_idle;
-        self.held = Some(HeldToken { unsynced_numbers: numbers, awaits_disk: has_assigned, is_idle, token: held.token });
-        if has_assigned {
-            self.log.when_durable(AfterSync::BroadcastNumbers(place));
+        self.held_token =
+            Some(HeldToken { unsynced_numbers: numbers, is_waiting_for_disk: has_assigned_numbers, is_idle, token: held.token });
+        if has_assigned_numbers {
+            self.log.defer_until_durable(AfterSync::BroadcastNumbers(place));
         } else if !is_idle {
             self.pass_token(ctx);
-        } else if becomes_idle && !is_alone {
-            ctx.set_timer(Timer::Pace, ctx.options().pace);
+        } else if becomes_idle && !is_only_member {
+            ctx.set_timer(Timer::Pace, ctx.options().idle_hold_time);
         }
     }
 
@@ -180,7 +185,7 @@ impl Process {
         }
         debug_assert!(
             token.ring.iter().any(|member| member.node == ctx.node()),
-            "the holder is missing in the ring of its token"
+            "the token's holder must be a member of its ring"
         );
         None
     }
@@ -188,32 +193,32 @@ impl Process {
     /// Advances the token's stable sequence number to what a majority has accepted (Totem requires all members), and delivers up
     /// to it.
     fn update_stable(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
-        if !ctx.options().regenerates() {
+        if !ctx.options().regenerates_token() {
             return;
         }
         let epoch = token.place.epoch;
-        token.accepted[ctx.node().index()] = self.sequence.durable_upto(epoch);
-        let mut accepted = token.accepted.clone();
-        accepted.sort_unstable_by(|left, right| right.cmp(left));
+        token.accepted[ctx.node().index()] = self.total_order.durable_upto(epoch);
+        let mut accepted_upto = token.accepted.clone();
+        accepted_upto.sort_unstable_by(|left, right| right.cmp(left));
         // The median is the highest sequence number that a majority has accepted.
-        token.stable = token.stable.max(accepted[accepted.len() / 2]);
-        self.sequence.mark_stable(epoch, token.stable);
-        self.deliver(ctx);
+        token.stable = token.stable.max(accepted_upto[accepted_upto.len() / 2]);
+        self.total_order.mark_stable(epoch, token.stable);
+        self.deliver_ready(ctx);
     }
 
     /// Serves the retransmission requests on the token, and adds requests for the messages that are missing locally.
     fn handle_retransmissions(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
         let (me, epoch) = (ctx.node(), token.place.epoch);
         for (node, number) in std::mem::take(&mut token.missing) {
-            match self.sequence.entry(number, epoch) {
+            match self.total_order.entry(number, epoch) {
                 _ if node == me => {}
                 Some(entry) => ctx.send(node, Message::NumberedAgain(self.to_numbered_message(entry))),
                 None => token.missing.push((node, number)),
             }
         }
-        let missing_here = self.sequence.missing_numbers(epoch, self.next_at_last_visit.max(token.first_number));
-        token.missing.extend(missing_here.take(RETRANSMIT_REQUESTS_MAX).map(|number| (me, number)));
-        self.next_at_last_visit = token.next_number;
+        let locally_missing = self.total_order.missing_numbers(epoch, self.next_number_at_last_visit.max(token.first_number));
+        token.missing.extend(locally_missing.take(RETRANSMIT_REQUESTS_MAX).map(|number| (me, number)));
+        self.next_number_at_last_visit = token.next_number;
     }
 
     /// Assigns sequence numbers to the waiting messages and returns the numbers. Assigns none while the local order has a gap
@@ -226,16 +231,17 @@ impl Process {
             Form::Privilege => token.first_number,
             Form::MovingSequencer => token.next_number,
         };
-        if self.undelivered.is_empty() || self.sequence.missing_numbers(epoch, complete_below).next().is_some() {
+        if self.undelivered.is_empty() || self.total_order.missing_numbers(epoch, complete_below).next().is_some() {
             return Vec::new();
         }
-        let numbered_ids = self.sequence.undelivered_ids(epoch);
-        let needs_number = |message: &&Envelope| !numbered_ids.contains(&message.id) && !self.sequence.is_delivered(message.id);
-        let waiting: Vec<Envelope> =
-            self.undelivered.values().filter(needs_number).take(options.window as usize).copied().collect();
+        let sequenced_ids = self.total_order.undelivered_ids(epoch);
+        let needs_number =
+            |message: &&Envelope| !sequenced_ids.contains(&message.id) && !self.total_order.is_delivered(message.id);
+        let unsequenced: Vec<Envelope> =
+            self.undelivered.values().filter(needs_number).take(options.numbers_per_visit_max as usize).copied().collect();
         let first = token.next_number;
-        for envelope in waiting {
-            self.accept(ctx, token.next_number, epoch, envelope, false);
+        for envelope in unsequenced {
+            self.accept_message(ctx, token.next_number, epoch, envelope, Stability::Tentative);
             token.next_number += 1;
         }
         (first..token.next_number).collect()
@@ -243,71 +249,73 @@ impl Process {
 
     /// Broadcasts the assigned sequence numbers once they are durable, then passes the token on.
     pub(super) fn broadcast_numbers(&mut self, ctx: &mut Ctx<'_>, place: Place) {
-        let Some(mut held) = self.held.take_if(|held| held.token.place == place) else { return };
-        held.awaits_disk = false;
+        let Some(mut held) = self.held_token.take_if(|held| held.token.place == place) else { return };
+        held.is_waiting_for_disk = false;
         for number in std::mem::take(&mut held.unsynced_numbers) {
-            let Some(entry) = self.sequence.entry(number, place.epoch) else { continue };
+            let Some(entry) = self.total_order.entry(number, place.epoch) else { continue };
             let Envelope { id, operation, .. } = entry.envelope;
             ctx.add_cause(operation);
             ctx.fact(Fact::Numbered { epoch: place.epoch, number, id });
             ctx.broadcast(match ctx.options().form {
                 Form::Privilege => Message::Numbered(self.to_numbered_message(entry)),
-                Form::MovingSequencer => Message::SequenceNumber { place, stable: self.sequence.stable(), number, id },
+                Form::MovingSequencer => Message::SequenceNumber { place, stable: self.total_order.highest_stable(), number, id },
             });
         }
         self.update_stable(ctx, &mut held.token);
-        self.held = Some(held);
+        self.held_token = Some(held);
         self.pass_token(ctx);
     }
 
     /// Passes the token to the next member. The only member of a ring keeps the token.
     pub(super) fn pass_token(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(HeldToken { mut token, .. }) = self.held.take_if(|held| !held.awaits_disk && held.token.ring.len() > 1) else {
+        let Some(HeldToken { mut token, .. }) =
+            self.held_token.take_if(|held| !held.is_waiting_for_disk && held.token.ring.len() > 1)
+        else {
             return;
         };
         ctx.cancel_timer(Timer::Pace);
         token.place.hop += 1;
-        if ctx.options().regenerates() {
+        if ctx.options().regenerates_token() {
             return self.send_token(ctx, token);
         }
         let record = Record::TokenPassed { hop: token.place.hop, next_number: token.next_number };
-        self.log.append_then(ctx, record, AfterSync::SendToken(token.place));
-        self.held = Some(HeldToken { awaits_disk: true, ..HeldToken::new(token) });
+        self.log.append_and_defer(ctx, record, AfterSync::SendToken(token.place));
+        self.held_token = Some(HeldToken { is_waiting_for_disk: true, ..HeldToken::new(token) });
     }
 
     /// Without regeneration: sends the token once its `TokenPassed` record is durable.
     pub(super) fn send_logged_token(&mut self, ctx: &mut Ctx<'_>, place: Place) {
-        if let Some(held) = self.held.take_if(|held| held.token.place == place) {
+        if let Some(held) = self.held_token.take_if(|held| held.token.place == place) {
             self.send_token(ctx, held.token);
         }
     }
 
     /// Sends the token to the next member of the ring, and waits for the acknowledgement.
     fn send_token(&mut self, ctx: &mut Ctx<'_>, token: Token) {
-        let next = token.ring.iter().find(|member| member.node > ctx.node()).or(token.ring.first());
-        let Some(to) = next.map(|member| member.node) else { return };
+        let successor = token.ring.iter().find(|member| member.node > ctx.node()).or(token.ring.first());
+        let Some(to) = successor.map(|member| member.node) else { return };
         ctx.send(to, Message::Token(token.clone()));
         ctx.set_timer(Timer::ResendToken, ctx.options().ack_timeout);
-        self.passing = Some(PassedToken { token, to, tries: 1 });
+        self.passed_token = Some(PassedToken { token, to, send_attempts: 1 });
     }
 
     /// Retransmits an unacknowledged token, or starts a probe after too many tries.
     pub(super) fn resend_token(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(passing) = &mut self.passing else { return };
-        if ctx.options().regenerates() && passing.tries >= ctx.options().tries {
+        let Some(passed_token) = &mut self.passed_token else { return };
+        if ctx.options().regenerates_token() && passed_token.send_attempts >= ctx.options().send_attempts_max {
             // The token may have arrived after all, so it cannot be passed to another member. Only regeneration is safe.
-            self.passing = None;
+            self.passed_token = None;
             ctx.fact(Fact::TokenUnacknowledged);
             return self.start_probe(ctx);
         }
-        passing.tries += 1;
-        ctx.send(passing.to, Message::TokenAgain(passing.token.clone()));
+        passed_token.send_attempts += 1;
+        ctx.send(passed_token.to, Message::TokenAgain(passed_token.token.clone()));
         ctx.set_timer(Timer::ResendToken, ctx.options().ack_timeout);
     }
 
     /// Stops retransmitting the token. Called for `TokenAck` and for any other evidence that the token reached `place`.
     pub(super) fn handle_token_ack(&mut self, ctx: &mut Ctx<'_>, place: Place) {
-        if self.passing.take_if(|passing| passing.token.place <= place).is_some() {
+        if self.passed_token.take_if(|passed_token| passed_token.token.place <= place).is_some() {
             ctx.cancel_timer(Timer::ResendToken);
         }
     }

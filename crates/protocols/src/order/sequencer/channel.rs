@@ -4,6 +4,7 @@ use super::epoch::Epoch;
 use super::message::{Entry, Envelope, Progress};
 use quorate::prelude::*;
 
+/// One process's view of a channel. An `Update` is the id of a message.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Channel {
     /// The current epoch; `epoch.node` is the sequencer. Messages from earlier epochs are rejected.
@@ -11,13 +12,13 @@ pub(super) struct Channel {
     /// Delivered (sequence number, message) pairs in ascending order. The last few may not be durable yet.
     pub(super) deliveries: Vec<(u64, Envelope)>,
     /// Length of the prefix of `deliveries` that is durable and has been reported as facts.
-    pub(super) reported_count: usize,
+    pub(super) durable_delivery_count: usize,
     /// Messages accepted but not yet delivered, by sequence number.
     pub(super) accepted: BTreeMap<u64, Accepted>,
     /// The sequence number of every delivered or accepted message.
-    pub(super) numbers: BTreeMap<Update, u64>,
+    pub(super) number_by_id: BTreeMap<Update, u64>,
     /// The commit point: a majority stores every message up to this sequence number.
-    pub(super) stable: u64,
+    pub(super) stable_upto: u64,
     /// The highest sequence number known to have been assigned in this epoch.
     pub(super) highest_known: u64,
     /// Highest sequence number requested for retransmission in the current heartbeat interval. Suppresses repeated requests.
@@ -25,9 +26,9 @@ pub(super) struct Channel {
     /// Highest sequence number that was locally durable without gaps when the sequencer's last heartbeat arrived.
     pub(super) durable_at_last_heartbeat: u64,
     /// Message bodies that are waiting for their sequence numbers.
-    pub(super) messages_without_number: BTreeMap<Update, Envelope>,
+    pub(super) unsequenced_bodies: BTreeMap<Update, Envelope>,
     /// Sequence numbers that are waiting for their message bodies.
-    pub(super) numbers_without_message: BTreeMap<u64, Update>,
+    pub(super) numbers_awaiting_body: BTreeMap<u64, Update>,
     /// Heartbeat intervals since the last message from the sequencer.
     pub(super) missed_heartbeats: u32,
     pub(super) role: Role,
@@ -50,15 +51,17 @@ pub(super) enum Role {
     Sequencer(Box<SequencerState>),
 }
 
+/// The state of a candidate that wants to become the sequencer of `epoch`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Takeover {
     pub(super) epoch: Epoch,
     /// The entries that each node reported with its promise.
     pub(super) promises: BTreeMap<NodeId, Vec<Entry>>,
     /// Heartbeat intervals since the takeover began.
-    pub(super) intervals: u32,
+    pub(super) elapsed_intervals: u32,
 }
 
+/// The state that only the channel's current sequencer keeps.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct SequencerState {
     /// The first sequence number assigned in this epoch.
@@ -67,12 +70,21 @@ pub(super) struct SequencerState {
     /// The highest sequence number that each replica has acknowledged (cumulative).
     pub(super) acked_upto: BTreeMap<NodeId, u64>,
     /// Messages that wait for the batch to fill, and their ids.
-    pub(super) pending: Vec<Envelope>,
-    pub(super) pending_ids: BTreeSet<Update>,
+    pub(super) batch: Vec<Envelope>,
+    pub(super) batch_ids: BTreeSet<Update>,
     /// Sequence numbers granted to senders whose messages have not arrived yet.
-    pub(super) granted: BTreeMap<Update, u64>,
-    /// The first sequence number whose message is missing, and for how many heartbeat intervals it has been missing.
-    pub(super) stalled: (u64, u32),
+    pub(super) open_grants: BTreeMap<Update, u64>,
+    /// The first sequence number whose message was missing at the last heartbeat.
+    pub(super) stalled_number: u64,
+    /// For how many heartbeat intervals that message has been missing.
+    pub(super) stalled_intervals: u32,
+}
+
+/// What delivery does when the next sequence number is missing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OnGap {
+    Stop,
+    Skip,
 }
 
 impl SequencerState {
@@ -82,7 +94,7 @@ impl SequencerState {
 
     /// Reserves `number` for the message `id`.
     pub(super) fn record_grant(&mut self, id: Update, number: u64) {
-        self.granted.insert(id, number);
+        self.open_grants.insert(id, number);
         self.next_number = self.next_number.max(number + 1);
     }
 }
@@ -93,8 +105,8 @@ impl Channel {
     }
 
     /// The durable deliveries, as (sequence number, message).
-    pub(super) fn delivered(&self) -> &[(u64, Envelope)] {
-        &self.deliveries[..self.reported_count]
+    pub(super) fn durable_deliveries(&self) -> &[(u64, Envelope)] {
+        &self.deliveries[..self.durable_delivery_count]
     }
 
     /// The highest delivered sequence number, including deliveries that are still being logged.
@@ -103,16 +115,16 @@ impl Channel {
     }
 
     /// The highest sequence number up to which every message is delivered or was accepted in `epoch`.
-    pub(super) fn accepted_up_to(&self, epoch: Epoch) -> u64 {
-        self.contiguous_up_to(|accepted| accepted.epoch == epoch)
+    pub(super) fn accepted_upto(&self, epoch: Epoch) -> u64 {
+        self.contiguous_upto(|accepted| accepted.epoch == epoch)
     }
 
-    /// Like [`Channel::accepted_up_to`], but counts only durable messages.
+    /// Like [`Channel::accepted_upto`], but counts only durable messages.
     pub(super) fn durable_upto(&self, epoch: Epoch) -> u64 {
-        self.contiguous_up_to(|accepted| accepted.epoch == epoch && accepted.is_durable)
+        self.contiguous_upto(|accepted| accepted.epoch == epoch && accepted.is_durable)
     }
 
-    fn contiguous_up_to(&self, is_included: impl Fn(&Accepted) -> bool) -> u64 {
+    fn contiguous_upto(&self, is_included: impl Fn(&Accepted) -> bool) -> u64 {
         let mut upto = self.last_delivered();
         while self.accepted.get(&(upto + 1)).is_some_and(&is_included) {
             upto += 1;
@@ -122,7 +134,7 @@ impl Channel {
 
     /// Builds the progress report for this channel. `channel` is the channel's own index.
     pub(super) fn progress(&self, channel: u32) -> Progress {
-        Progress { channel, epoch: self.epoch, last: self.durable_upto(self.epoch), stable: self.stable }
+        Progress { channel, epoch: self.epoch, last: self.durable_upto(self.epoch), stable: self.stable_upto }
     }
 
     /// Whether `number` is still undelivered and has no message from `epoch` or a later epoch.
@@ -133,38 +145,38 @@ impl Channel {
     /// Stores an accepted message, replacing any message that an earlier epoch put at the same sequence number.
     pub(super) fn insert_accepted(&mut self, number: u64, accepted: Accepted) {
         self.discard_accepted(number);
-        self.numbers.insert(accepted.envelope.id, number);
-        self.messages_without_number.remove(&accepted.envelope.id);
-        self.numbers_without_message.remove(&number);
+        self.number_by_id.insert(accepted.envelope.id, number);
+        self.unsequenced_bodies.remove(&accepted.envelope.id);
+        self.numbers_awaiting_body.remove(&number);
         self.highest_known = self.highest_known.max(number);
-        if let Some(sequencer) = self.sequencer_state() {
-            sequencer.granted.remove(&accepted.envelope.id);
+        if let Some(sequencer) = self.sequencer_state_mut() {
+            sequencer.open_grants.remove(&accepted.envelope.id);
         }
         self.accepted.insert(number, accepted);
     }
 
     /// Discards the accepted message at `number`, so that the number can be reassigned.
     pub(super) fn discard_accepted(&mut self, number: u64) {
-        if let Some(old) = self.accepted.remove(&number)
-            && self.numbers.get(&old.envelope.id) == Some(&number)
+        if let Some(discarded) = self.accepted.remove(&number)
+            && self.number_by_id.get(&discarded.envelope.id) == Some(&number)
         {
-            self.numbers.remove(&old.envelope.id);
+            self.number_by_id.remove(&discarded.envelope.id);
         }
     }
 
     /// The message with this number, if it is delivered or was accepted in the current epoch.
-    pub(super) fn message(&self, number: u64) -> Option<Envelope> {
+    pub(super) fn message_at(&self, number: u64) -> Option<Envelope> {
         let delivered = self.deliveries.binary_search_by_key(&number, |(number, _)| *number).ok();
         let accepted = self.accepted.get(&number).filter(|accepted| accepted.epoch == self.epoch);
         delivered.map(|index| self.deliveries[index].1).or(accepted.map(|accepted| accepted.envelope))
     }
 
-    /// Moves accepted messages to `deliveries` in sequence order while `may_deliver` allows. Stops at the first gap unless
-    /// `skips_gaps` is set. Returns whether any message was moved.
-    pub(super) fn deliver_accepted(&mut self, skips_gaps: bool, may_deliver: impl Fn(u64, &Accepted) -> bool) -> bool {
+    /// Moves accepted messages to `deliveries` in sequence order while `may_deliver` allows. Returns whether any message was
+    /// moved.
+    pub(super) fn deliver_accepted(&mut self, on_gap: OnGap, may_deliver: impl Fn(u64, &Accepted) -> bool) -> bool {
         let length_before = self.deliveries.len();
         while let Some((number, accepted)) = self.accepted.first_key_value().map(|(number, accepted)| (*number, *accepted)) {
-            if (number != self.last_delivered() + 1 && !skips_gaps) || !may_deliver(number, &accepted) {
+            if (number != self.last_delivered() + 1 && on_gap == OnGap::Stop) || !may_deliver(number, &accepted) {
                 break;
             }
             self.accepted.remove(&number);
@@ -179,8 +191,8 @@ impl Channel {
         let delivered = self.deliveries[first..].iter().map(|(number, envelope)| (number, None, envelope));
         let accepted = self.accepted.range(number + 1..);
         let accepted = accepted.map(|(number, accepted)| (number, Some(accepted.epoch), &accepted.envelope));
-        let all = delivered.chain(accepted);
-        all.map(|(number, epoch, envelope)| Entry { number: *number, epoch, envelope: *envelope }).collect()
+        let entries = delivered.chain(accepted);
+        entries.map(|(number, epoch, envelope)| Entry { number: *number, epoch, envelope: *envelope }).collect()
     }
 
     /// Becomes a follower in a later epoch and resets the per-epoch state.
@@ -191,10 +203,10 @@ impl Channel {
         self.requested_upto = 0;
         self.durable_at_last_heartbeat = 0;
         self.highest_known = self.last_delivered();
-        self.numbers_without_message.clear();
+        self.numbers_awaiting_body.clear();
     }
 
-    pub(super) fn sequencer_state(&mut self) -> Option<&mut SequencerState> {
+    pub(super) fn sequencer_state_mut(&mut self) -> Option<&mut SequencerState> {
         match &mut self.role {
             Role::Sequencer(sequencer) => Some(sequencer),
             _ => None,

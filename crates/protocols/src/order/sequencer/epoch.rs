@@ -2,8 +2,8 @@
 
 use quorate::prelude::*;
 
-/// The period in which one sequencer, or one token, assigns numbers. A later epoch supersedes all earlier ones. The term is CORFU's
-/// (Balakrishnan et al., "CORFU", NSDI 2012).
+/// The period in which one sequencer, or one token, assigns numbers. A later epoch supersedes all earlier ones. The term is
+/// CORFU's (Balakrishnan et al., "CORFU", NSDI 2012).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Epoch {
     /// One more than the highest round that `node` had seen.
@@ -29,34 +29,35 @@ impl From<Epoch> for u128 {
 /// A message with its sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Entry<E> {
-    /// Starts at 1.
+    /// The sequence number, starting at 1.
     pub number: u64,
     /// The epoch in which the message was accepted. `None` if it is stable and cannot be replaced.
     pub epoch: Option<Epoch>,
     pub envelope: E,
 }
 
-/// Computes the entries with which a new epoch starts. `delivered` holds the messages up to sequence number `upto`, and
-/// `accepted` holds the entries that a majority reported. As in Paxos, each sequence number keeps its stable message, or else the
-/// message accepted in the latest epoch. The result ends at the first gap, because nothing after a gap can be stable. It also
-/// ends at a message that already has a lower number, because the higher number cannot be stable. Senders retransmit the omitted
-/// messages.
+/// Computes the entries with which a new epoch starts. `delivered_ids` are the messages up to sequence number `delivered_upto`,
+/// and `reported` are the entries of a majority. As in Paxos, each sequence number keeps its stable message, or else the message
+/// accepted in the latest epoch.
+///
+/// The result ends at the first gap, because nothing after a gap can be stable. It also ends at a message that already has a
+/// lower number, because the higher number cannot be stable. Senders retransmit the omitted messages.
 pub fn recover_order<'a, E: Copy + 'a>(
-    upto: u64,
-    mut delivered: BTreeSet<Update>,
-    accepted: impl Iterator<Item = &'a Entry<E>>,
+    delivered_upto: u64,
+    mut delivered_ids: BTreeSet<Update>,
+    reported: impl Iterator<Item = &'a Entry<E>>,
     id_of: fn(&E) -> Update,
 ) -> Vec<Entry<E>> {
-    let mut best_by_number: BTreeMap<u64, Entry<E>> = BTreeMap::new();
-    for entry in accepted.filter(|entry| entry.number > upto) {
-        let rank = |entry: &Entry<E>| (entry.epoch.is_none(), entry.epoch);
-        let best = best_by_number.entry(entry.number).or_insert(*entry);
-        if rank(entry) > rank(best) {
-            *best = *entry;
+    let mut winner_by_number: BTreeMap<u64, Entry<E>> = BTreeMap::new();
+    for entry in reported.filter(|entry| entry.number > delivered_upto) {
+        let precedence = |entry: &Entry<E>| (entry.epoch.is_none(), entry.epoch);
+        let winner = winner_by_number.entry(entry.number).or_insert(*entry);
+        if precedence(entry) > precedence(winner) {
+            *winner = *entry;
         }
     }
-    let contiguous = (upto + 1..).map_while(|number| best_by_number.remove(&number));
-    contiguous.take_while(|entry| delivered.insert(id_of(&entry.envelope))).collect()
+    let contiguous = (delivered_upto + 1..).map_while(|number| winner_by_number.remove(&number));
+    contiguous.take_while(|entry| delivered_ids.insert(id_of(&entry.envelope))).collect()
 }
 
 #[cfg(test)]
@@ -64,7 +65,7 @@ mod tests {
     use super::*;
 
     /// `accepted` holds (sequence number, epoch round or `None` if stable, message).
-    fn check(upto: u64, accepted: &[(u64, Option<u32>, u32)], expected: &[u32]) {
+    fn assert_recovers(delivered_upto: u64, accepted: &[(u64, Option<u32>, u32)], expected: &[u32]) {
         let epoch = |round| Epoch { round, node: NodeId(1) };
         let entries = accepted.iter().map(|(number, round, message)| Entry {
             number: *number,
@@ -73,34 +74,34 @@ mod tests {
         });
         let entries: Vec<Entry<u32>> = entries.collect();
         let id = |message: &u32| Update { origin: NodeId(0), number: *message };
-        let order = recover_order(upto, BTreeSet::new(), entries.iter(), id);
+        let order = recover_order(delivered_upto, BTreeSet::new(), entries.iter(), id);
         let messages: Vec<u32> = order.iter().map(|entry| entry.envelope).collect();
-        assert_eq!(messages, expected, "of {accepted:?} after {upto}");
+        assert_eq!(messages, expected, "wrong order recovered from {accepted:?} after number {delivered_upto}");
     }
 
     #[test]
     fn an_epoch_begins_with_all_messages_that_may_be_stable() {
-        check(0, &[], &[]);
-        check(0, &[(1, Some(1), 7), (2, Some(1), 8)], &[7, 8]);
+        assert_recovers(0, &[], &[]);
+        assert_recovers(0, &[(1, Some(1), 7), (2, Some(1), 8)], &[7, 8]);
         // The latest epoch wins, unless a message is stable.
-        check(0, &[(1, Some(1), 7), (1, Some(2), 8)], &[8]);
-        check(0, &[(1, Some(0), 7), (1, Some(2), 8), (1, Some(1), 9)], &[8]);
-        check(0, &[(1, None, 7), (1, Some(2), 8)], &[7]);
-        check(0, &[(1, Some(2), 8), (1, None, 7)], &[7]);
+        assert_recovers(0, &[(1, Some(1), 7), (1, Some(2), 8)], &[8]);
+        assert_recovers(0, &[(1, Some(0), 7), (1, Some(2), 8), (1, Some(1), 9)], &[8]);
+        assert_recovers(0, &[(1, None, 7), (1, Some(2), 8)], &[7]);
+        assert_recovers(0, &[(1, Some(2), 8), (1, None, 7)], &[7]);
     }
 
     #[test]
     fn an_epoch_begins_with_the_messages_before_the_first_gap() {
-        check(0, &[(1, Some(1), 7), (3, Some(1), 9)], &[7]);
-        check(0, &[(2, Some(1), 8)], &[]);
-        check(2, &[(1, None, 1), (3, Some(0), 3), (5, Some(0), 5)], &[3]);
-        check(2, &[(4, Some(0), 4)], &[]);
+        assert_recovers(0, &[(1, Some(1), 7), (3, Some(1), 9)], &[7]);
+        assert_recovers(0, &[(2, Some(1), 8)], &[]);
+        assert_recovers(2, &[(1, None, 1), (3, Some(0), 3), (5, Some(0), 5)], &[3]);
+        assert_recovers(2, &[(4, Some(0), 4)], &[]);
     }
 
     #[test]
     fn a_message_with_two_numbers_keeps_the_lower_one() {
-        check(0, &[(1, Some(2), 7), (2, Some(2), 8), (3, Some(1), 7), (4, Some(1), 9)], &[7, 8]);
-        check(0, &[(1, Some(1), 7), (2, Some(2), 7)], &[7]);
-        check(0, &[(1, Some(1), 5), (2, Some(0), 5), (3, Some(1), 6)], &[5]);
+        assert_recovers(0, &[(1, Some(2), 7), (2, Some(2), 8), (3, Some(1), 7), (4, Some(1), 9)], &[7, 8]);
+        assert_recovers(0, &[(1, Some(1), 7), (2, Some(2), 7)], &[7]);
+        assert_recovers(0, &[(1, Some(1), 5), (2, Some(0), 5), (3, Some(1), 6)], &[5]);
     }
 }

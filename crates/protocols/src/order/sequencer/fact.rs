@@ -4,7 +4,7 @@ use super::epoch::Epoch;
 use super::message::Envelope;
 use super::node::Process;
 use super::options::Options;
-use crate::order::deliveries::{Broadcasts, Delivery, Step};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery};
 use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
@@ -25,15 +25,15 @@ pub enum Fact {
     RecoveredDelivery { number: u64, envelope: Envelope },
 }
 
-impl Broadcasts for Process {
-    fn step(fact: &Fact) -> Option<Step> {
+impl BroadcastActor for Process {
+    fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast(Envelope { id, channel, .. }) => Some(Step::Broadcast { id, channel }),
+            Fact::Broadcast(Envelope { id, channel, .. }) => Some(BroadcastEvent::Broadcast { id, channel }),
             Fact::Delivered { number, envelope: Envelope { id, channel, .. } } => {
-                Some(Step::Delivered(Delivery { id, channel, number: Some(number) }))
+                Some(BroadcastEvent::Delivered(Delivery { id, channel, sequence_number: Some(number) }))
             }
             Fact::RecoveredDelivery { number, envelope: Envelope { id, channel, .. } } => {
-                Some(Step::RecoveredDelivery(Delivery { id, channel, number: Some(number) }))
+                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: Some(number) }))
             }
             Fact::Sequences { .. } | Fact::Seals { .. } => None,
         }
@@ -43,7 +43,7 @@ impl Broadcasts for Process {
         options.placement.is_receiver(channel, node)
     }
 
-    fn is_excluded(&self) -> bool {
+    fn has_withdrawn(&self) -> bool {
         self.has_lost_disk
     }
 }

@@ -1,6 +1,6 @@
 //! The receiver role, which every process plays: accepts sequence numbers, requests missing messages, and delivers in order.
 
-use super::channel::Accepted;
+use super::channel::{Accepted, OnGap};
 use super::epoch::Epoch;
 use super::message::{Envelope, Message, Progress, Record};
 use super::node::{AfterSync, Ctx, Process};
@@ -10,20 +10,20 @@ use quorate_engine::{NodeId, Update};
 impl Process {
     /// Returns whether a message from `epoch` should be handled. Adopts a later epoch; answers an earlier one with
     /// `OutdatedEpoch`.
-    pub(super) fn accept_epoch(&mut self, ctx: Ctx<'_, '_>, from: NodeId, channel: u32, epoch: Epoch) -> bool {
-        let state = self.channel(channel);
-        if epoch < state.epoch {
-            if ctx.options().mistake == Some(Mistake::NoSeal) {
+    pub(super) fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch) -> bool {
+        let channel_state = self.channel_mut(channel);
+        if epoch < channel_state.epoch {
+            if ctx.options().mistake == Some(Mistake::SkipsSeal) {
                 return true;
             }
-            let epoch = state.epoch;
+            let epoch = channel_state.epoch;
             if from != ctx.node() {
                 ctx.send(from, Message::OutdatedEpoch { channel, epoch });
             }
             return false;
         }
-        if epoch > state.epoch {
-            state.follow_epoch(epoch);
+        if epoch > channel_state.epoch {
+            channel_state.follow_epoch(epoch);
         }
         true
     }
@@ -31,22 +31,22 @@ impl Process {
     /// Accepts `messages` under consecutive sequence numbers starting at `first`.
     pub(super) fn handle_order(
         &mut self,
-        ctx: Ctx<'_, '_>,
+        ctx: &mut Ctx<'_>,
         from: NodeId,
         channel: u32,
         epoch: Epoch,
         first: u64,
         messages: &[Envelope],
     ) {
-        if !self.accept_epoch(ctx, from, channel, epoch) {
+        if !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
         }
         if from == epoch.node {
-            self.channel(channel).missed_heartbeats = 0;
+            self.channel_mut(channel).missed_heartbeats = 0;
         }
         for (number, envelope) in (first..).zip(messages) {
-            if self.channel(channel).can_accept(number, epoch) {
-                self.accept(ctx, number, epoch, *envelope);
+            if self.channel_mut(channel).can_accept(number, epoch) {
+                self.accept_message(ctx, number, epoch, *envelope);
             }
         }
         self.request_missing(ctx, channel);
@@ -55,136 +55,136 @@ impl Process {
     /// Matches sequence numbers, starting at `first`, with the message bodies that their senders broadcast separately.
     pub(super) fn handle_numbers(
         &mut self,
-        ctx: Ctx<'_, '_>,
+        ctx: &mut Ctx<'_>,
         from: NodeId,
         channel: u32,
         epoch: Epoch,
         first: u64,
         ids: &[Update],
     ) {
-        if !self.accept_epoch(ctx, from, channel, epoch) {
+        if !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
         }
-        let state = self.channel(channel);
-        state.missed_heartbeats = 0;
+        let channel_state = self.channel_mut(channel);
+        channel_state.missed_heartbeats = 0;
         let mut matched = Vec::new();
         for (number, id) in (first..).zip(ids) {
-            if state.can_accept(number, epoch) {
-                match state.messages_without_number.get(id) {
+            if channel_state.can_accept(number, epoch) {
+                match channel_state.unsequenced_bodies.get(id) {
                     Some(envelope) => matched.push((number, *envelope)),
                     // The body may still be in flight. If it never arrives, `request_missing` fetches it.
-                    None => drop(state.numbers_without_message.insert(number, *id)),
+                    None => drop(channel_state.numbers_awaiting_body.insert(number, *id)),
                 }
             }
         }
-        matched.into_iter().for_each(|(number, envelope)| self.accept(ctx, number, epoch, envelope));
+        matched.into_iter().for_each(|(number, envelope)| self.accept_message(ctx, number, epoch, envelope));
         self.request_missing(ctx, channel);
     }
 
     /// Handles a message body, which may arrive before or after its sequence number.
-    pub(super) fn handle_body(&mut self, ctx: Ctx<'_, '_>, envelope: Envelope) {
-        if self.channel(envelope.channel).is_sequencer() {
-            return self.assign_number(ctx, envelope);
+    pub(super) fn handle_body(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        if self.channel_mut(envelope.channel).is_sequencer() {
+            return self.sequence_message(ctx, envelope);
         }
-        let state = self.channel(envelope.channel);
-        if state.numbers.contains_key(&envelope.id) {
+        let channel_state = self.channel_mut(envelope.channel);
+        if channel_state.number_by_id.contains_key(&envelope.id) {
             return;
         }
-        let epoch = state.epoch;
-        let number = state.numbers_without_message.iter().find(|(_, id)| **id == envelope.id).map(|(number, _)| *number);
+        let epoch = channel_state.epoch;
+        let number = channel_state.numbers_awaiting_body.iter().find(|(_, id)| **id == envelope.id).map(|(number, _)| *number);
         match number {
-            Some(number) => self.accept(ctx, number, epoch, envelope),
-            None => drop(state.messages_without_number.insert(envelope.id, envelope)),
+            Some(number) => self.accept_message(ctx, number, epoch, envelope),
+            None => drop(channel_state.unsequenced_bodies.insert(envelope.id, envelope)),
         }
     }
 
     /// Broadcasts one of this process's messages under the sequence number that the sequencer granted.
-    pub(super) fn handle_grant(&mut self, ctx: Ctx<'_, '_>, from: NodeId, channel: u32, epoch: Epoch, number: u64, id: Update) {
-        let own_message = self.outstanding.get(&id).map(|(envelope, _)| *envelope);
-        let stored_message = || self.channels[channel as usize].message(number).filter(|envelope| envelope.id == id);
+    pub(super) fn handle_grant(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch, number: u64, id: Update) {
+        let own_message = self.own_undelivered.get(&id).map(|own| own.envelope);
+        let stored_message = || self.channels[channel as usize].message_at(number).filter(|envelope| envelope.id == id);
         let Some(envelope) = own_message.or_else(stored_message) else { return };
-        if !self.accept_epoch(ctx, from, channel, epoch) {
+        if !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
         }
         // The sequencer repeats a grant if it has not received the message.
-        let is_retry = !self.channel(channel).can_accept(number, epoch);
+        let is_retry = !self.channel_mut(channel).can_accept(number, epoch);
         let order = Message::Order { channel, epoch, first: number, messages: [envelope].into(), is_retry };
         Process::send_to_channel(ctx, channel, order);
         if !is_retry {
-            self.accept(ctx, number, epoch, envelope);
+            self.accept_message(ctx, number, epoch, envelope);
         }
     }
 
     /// Handles the sequencer's heartbeat for one channel.
-    pub(super) fn handle_progress(&mut self, ctx: Ctx<'_, '_>, from: NodeId, progress: Progress) {
+    pub(super) fn handle_progress(&mut self, ctx: &mut Ctx<'_>, from: NodeId, progress: Progress) {
         let Progress { channel, epoch, last, .. } = progress;
-        if !ctx.options().placement.is_receiver(channel, ctx.node()) || !self.accept_epoch(ctx, from, channel, epoch) {
+        if !ctx.options().placement.is_receiver(channel, ctx.node()) || !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
         }
-        let state = self.channel(channel);
-        state.highest_known = state.highest_known.max(last);
-        let durable = state.durable_upto(epoch);
-        let durable_before = std::mem::replace(&mut state.durable_at_last_heartbeat, durable);
+        let channel_state = self.channel_mut(channel);
+        channel_state.highest_known = channel_state.highest_known.max(last);
+        let durable_upto = channel_state.durable_upto(epoch);
+        let previously_durable_upto = std::mem::replace(&mut channel_state.durable_at_last_heartbeat, durable_upto);
         self.handle_stable(ctx, from, progress);
         // Messages that were durable a whole heartbeat ago are still not stable, so the acknowledgement may have been lost.
-        if progress.stable < durable_before {
+        if progress.stable < previously_durable_upto {
             self.acknowledge(ctx, channel);
         }
         self.request_missing(ctx, channel);
     }
 
     /// Advances the stable sequence number and delivers the messages up to it.
-    pub(super) fn handle_stable(&mut self, ctx: Ctx<'_, '_>, from: NodeId, progress: Progress) {
+    pub(super) fn handle_stable(&mut self, ctx: &mut Ctx<'_>, from: NodeId, progress: Progress) {
         let Progress { channel, epoch, last, stable } = progress;
-        if !self.accept_epoch(ctx, from, channel, epoch) {
+        if !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
         }
-        let state = self.channel(channel);
-        state.missed_heartbeats = 0;
-        state.highest_known = state.highest_known.max(last);
-        state.stable = state.stable.max(stable);
-        self.deliver(ctx, channel, epoch);
+        let channel_state = self.channel_mut(channel);
+        channel_state.missed_heartbeats = 0;
+        channel_state.highest_known = channel_state.highest_known.max(last);
+        channel_state.stable_upto = channel_state.stable_upto.max(stable);
+        self.deliver_ready(ctx, channel, epoch);
     }
 
     /// Requests missing messages from the sequencer, at most once per heartbeat interval.
-    pub(super) fn request_missing(&mut self, ctx: Ctx<'_, '_>, channel: u32) {
-        let state = self.channel(channel);
-        let (epoch, highest_known) = (state.epoch, state.highest_known);
-        let first_missing = state.accepted_up_to(epoch) + 1;
+    pub(super) fn request_missing(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
+        let channel_state = self.channel_mut(channel);
+        let (epoch, highest_known) = (channel_state.epoch, channel_state.highest_known);
+        let first_missing = channel_state.accepted_upto(epoch) + 1;
         // A message counts as missing only if a later message has arrived or the sequencer has announced its number. Otherwise it
         // may still be in flight.
-        let next_accepted = state.accepted.range(first_missing..).find(|(_, accepted)| accepted.epoch == epoch);
-        let end = next_accepted.map_or(highest_known + 1, |(number, _)| *number);
-        let last_missing = end.min(highest_known + 1) - 1;
-        if epoch.node == ctx.node() || last_missing < first_missing || state.requested_upto >= last_missing {
+        let next_accepted = channel_state.accepted.range(first_missing..).find(|(_, accepted)| accepted.epoch == epoch);
+        let gap_end = next_accepted.map_or(highest_known + 1, |(number, _)| *number);
+        let last_missing = gap_end.min(highest_known + 1) - 1;
+        if epoch.node == ctx.node() || last_missing < first_missing || channel_state.requested_upto >= last_missing {
             return;
         }
-        state.requested_upto = last_missing;
+        channel_state.requested_upto = last_missing;
         ctx.send(epoch.node, Message::RequestMissing { channel, first: first_missing, upto: last_missing });
     }
 
     /// Sends the sequencer a cumulative acknowledgement of the durable messages, then delivers any that are ready.
-    pub(super) fn acknowledge(&mut self, ctx: Ctx<'_, '_>, channel: u32) {
+    pub(super) fn acknowledge(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
         let (me, options) = (ctx.node(), ctx.options());
-        let state = self.channel(channel);
-        let epoch = state.epoch;
+        let channel_state = self.channel_mut(channel);
+        let epoch = channel_state.epoch;
         if options.allows_takeover() && options.placement.replicas(channel).contains(&me) {
-            let upto = state.durable_upto(epoch);
-            if state.is_sequencer() {
+            let upto = channel_state.durable_upto(epoch);
+            if channel_state.is_sequencer() {
                 self.handle_ack(ctx, me, channel, epoch, upto);
             } else if epoch.node != me {
                 ctx.send(epoch.node, Message::Ack { channel, epoch, upto });
             }
         }
-        self.deliver(ctx, channel, epoch);
+        self.deliver_ready(ctx, channel, epoch);
     }
 
     /// Delivers the messages accepted in `epoch` that have become final.
-    pub(super) fn deliver(&mut self, ctx: Ctx<'_, '_>, channel: u32, epoch: Epoch) {
+    pub(super) fn deliver_ready(&mut self, ctx: &mut Ctx<'_>, channel: u32, epoch: Epoch) {
         let (allows_takeover, mistake) = (ctx.options().allows_takeover(), ctx.options().mistake);
         let needs_majority = allows_takeover && mistake != Some(Mistake::DeliversUnstable);
-        let state = self.channel(channel);
-        let stable = state.stable;
+        let channel_state = self.channel_mut(channel);
+        let stable = channel_state.stable_upto;
         let may_deliver = |number: u64, accepted: &Accepted| {
             if needs_majority {
                 number <= stable && accepted.epoch == epoch
@@ -193,16 +193,21 @@ impl Process {
                 accepted.is_durable
             }
         };
-        if !state.deliver_accepted(mistake == Some(Mistake::DropsGap), may_deliver) {
+        let on_gap = if mistake == Some(Mistake::SkipsGaps) { OnGap::Skip } else { OnGap::Stop };
+        if !channel_state.deliver_accepted(on_gap, may_deliver) {
             return;
         }
-        let (count, upto) = (state.deliveries.len(), state.last_delivered());
+        let (delivery_count, upto) = (channel_state.deliveries.len(), channel_state.last_delivered());
         // Without takeovers, recovery can redo the delivery from the `Accepted` record, so no further record is needed.
         if allows_takeover {
-            self.log.append_then(ctx, Record::Delivered { channel, upto }, AfterSync::ReportDeliveries(channel, count));
-            self.log.force(ctx);
+            self.log.append_and_defer(
+                ctx,
+                Record::Delivered { channel, upto },
+                AfterSync::ReportDeliveries { channel, delivery_count },
+            );
+            self.log.force_if_needed(ctx);
         } else {
-            self.report_deliveries(ctx, channel, count);
+            self.report_deliveries(ctx, channel, delivery_count);
         }
     }
 }

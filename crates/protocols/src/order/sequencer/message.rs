@@ -14,7 +14,7 @@ pub struct Envelope {
 
 pub type Entry = epoch::Entry<Envelope>;
 
-/// How far a channel's sequencer has got. Sent in heartbeats and in `Stable`.
+/// The replication progress of a channel, which its sequencer sends in heartbeats and in `Stable`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Progress {
     pub channel: u32,
@@ -26,7 +26,7 @@ pub struct Progress {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged)]
+#[message(forge = Message::corrupt)]
 pub enum Message {
     /// Asks the sequencer to number and broadcast a message.
     #[kind("submit")]
@@ -113,10 +113,11 @@ pub enum Message {
 }
 
 impl Message {
-    /// Byzantine mutation: changes a payload or a sequence number, or overstates how many messages are stored.
-    fn forged(&self, choice: u64) -> Option<Message> {
-        let mut forged = self.clone();
-        match &mut forged {
+    /// Returns the message as a Byzantine node would send it: changes a payload or a sequence number, or overstates how many
+    /// messages are stored.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = self.clone();
+        match &mut corrupted {
             Message::Submit { envelope, .. } | Message::Body { envelope, .. } => envelope.value ^= 1 + choice % 1024,
             Message::Grant { number, .. } => *number += 1 + choice % 4,
             Message::Order { first, .. } | Message::Numbers { first, .. } => *first += 1 + choice % 4,
@@ -124,7 +125,7 @@ impl Message {
             Message::Stable(progress) => progress.stable += 1 + choice % 4,
             _ => return None,
         }
-        Some(forged)
+        Some(corrupted)
     }
 }
 

@@ -19,7 +19,7 @@
 //! | papers | here |
 //! |---|---|
 //! | epoch, seal (CORFU) | [`epoch::Epoch`], [`message::Message::Seal`] |
-//! | consistent hashing with bounded loads | [`placement`], `successor` in [`takeover`] |
+//! | consistent hashing with bounded loads | [`placement`], `candidate_for_attempt` in [`takeover`] |
 //!
 //! A process logs a message before sending it, an accepted message before acknowledging it, and a delivery before reporting it.
 
@@ -36,8 +36,8 @@ mod recovery;
 mod report;
 mod takeover;
 
+use super::checks;
 use super::costs;
-use super::deliveries;
 use super::request::ChannelBroadcast;
 use crate::options::{Field, OptionError, Options as _};
 use crate::registry::{Job, concat_arrays};
@@ -63,7 +63,7 @@ impl Declaration for FixedSequencer {
         "total order by one node that numbers all messages; if it fails, another seals a majority and takes over";
     const SOURCE: &'static str = "Défago, Schiper and Urbán 2004, §4.1; Balakrishnan et al. 2012 (CORFU)";
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = &deliveries::CHECKS;
+    const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
     const METRICS: &'static [MetricInfo] = &concat_arrays::<MetricInfo, 7, 5, 12>(costs::METRICS, report::METRICS);
     const SCENARIOS: &'static [&'static str] = &[
         "order/fixed-sequencer.toml",
@@ -100,8 +100,8 @@ impl Declaration for SequencerPerChannel {
     const OPTIONS: &'static [Field] = PerChannelOptions::FIELDS;
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let PerChannelOptions { shape, options } = PerChannelOptions::from_job(job)?;
-        Ok(Options { placement: Rc::new(Placement::new(shape)), ..options })
+        let PerChannelOptions { placement_options, common } = PerChannelOptions::from_job(job)?;
+        Ok(Options { placement: Rc::new(Placement::new(placement_options)), ..common })
     }
 
     fn converges(options: &Options) -> bool {

@@ -6,14 +6,14 @@ use super::epoch::Epoch;
 use super::fact::Fact;
 use super::message::{Envelope, Message, Progress, Record, Timer};
 use super::options::{Form, Options};
-use crate::order::deliveries::Deliveries;
+use crate::order::checks::DeliveryMonitor;
 use crate::order::log::Log;
 use crate::order::request::{Request, Response};
 use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 use std::rc::Rc;
 
-pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Process>;
+pub(super) type Ctx<'a> = Context<'a, Process>;
 
 /// A process that broadcasts and delivers messages, and may also be the sequencer of some channels.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
@@ -24,10 +24,9 @@ pub struct Process {
     /// Indexed by channel. Channels that this process does not receive stay in their initial state.
     pub(super) channels: Vec<Channel>,
     /// Number of messages that this process has broadcast.
-    pub(super) sent_count: u32,
-    /// Own messages not yet delivered locally. The flag is set if the message was first sent during the current resend interval,
-    /// in which case the next resend skips it.
-    pub(super) outstanding: BTreeMap<Update, (Envelope, bool)>,
+    pub(super) broadcast_count: u32,
+    /// Messages that this process has broadcast but not yet delivered.
+    pub(super) own_undelivered: BTreeMap<Update, OwnMessage>,
     /// The message of each client operation that is awaiting delivery.
     message_by_operation: BTreeMap<OpId, Update>,
     /// The inverse of `message_by_operation`.
@@ -43,6 +42,14 @@ pub struct Process {
     channel_digests: Vec<u64>,
 }
 
+/// A message that this process resubmits until it is delivered.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct OwnMessage {
+    pub(super) envelope: Envelope,
+    /// Set if the message was first sent during the current resend interval, so that the next resend skips it.
+    pub(super) was_sent_recently: bool,
+}
+
 /// An action deferred until its log record is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
@@ -50,27 +57,39 @@ pub(super) enum AfterSync {
     Submit(Envelope, OpId),
     Send(NodeId, Message),
     SendToChannel(u32, Message),
-    /// (channel, sequence number, epoch in which the message was accepted)
-    MarkDurable(u32, u64, Epoch),
-    /// (channel, number of deliveries that are now durable)
-    ReportDeliveries(u32, usize),
-    /// (candidate, channel, epoch, candidate's last delivered number): reply with `Sealed` and the later entries.
-    AnswerSeal(NodeId, u32, Epoch, u64),
+    /// Mark an accepted message as durable, unless a message from another epoch has replaced it.
+    MarkDurable {
+        channel: u32,
+        number: u64,
+        epoch: Epoch,
+    },
+    /// Report the channel's first `delivery_count` deliveries.
+    ReportDeliveries {
+        channel: u32,
+        delivery_count: usize,
+    },
+    /// Reply with `Sealed` and the entries that the candidate has not delivered.
+    AnswerSeal {
+        candidate: NodeId,
+        channel: u32,
+        epoch: Epoch,
+        delivered_upto: u64,
+    },
 }
 
 impl Process {
-    pub(super) fn channel(&mut self, channel: u32) -> &mut Channel {
+    pub(super) fn channel_mut(&mut self, channel: u32) -> &mut Channel {
         &mut self.channels[channel as usize]
     }
 
     /// Sends to all other receivers of a channel.
-    pub(super) fn send_to_channel(ctx: Ctx<'_, '_>, channel: u32, message: Message) {
+    pub(super) fn send_to_channel(ctx: &mut Ctx<'_>, channel: u32, message: Message) {
         let (me, receivers) = (ctx.node(), ctx.options().placement.receivers(channel));
         ctx.multicast(receivers.iter().copied().filter(|node| *node != me), message);
     }
 
     /// Sends a message, or handles it immediately if it is addressed to this process.
-    pub(super) fn send(&mut self, ctx: Ctx<'_, '_>, to: NodeId, message: Message) {
+    pub(super) fn send_or_handle(&mut self, ctx: &mut Ctx<'_>, to: NodeId, message: Message) {
         if to == ctx.node() {
             self.message(ctx, to, message);
         } else {
@@ -78,7 +97,8 @@ impl Process {
         }
     }
 
-    fn broadcast(&mut self, ctx: Ctx<'_, '_>, operation: OpId, channel: u32, value: u64) {
+    /// Handles a client's broadcast request: logs the message, and submits it once it is durable.
+    fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
         let me = ctx.node();
         let placement = &ctx.options().placement;
         if !placement.is_receiver(channel, me) {
@@ -90,31 +110,34 @@ impl Process {
         if self.message_by_operation.contains_key(&operation) {
             return;
         }
-        self.sent_count += 1;
-        let id = Update { origin: me, number: self.sent_count };
+        self.broadcast_count += 1;
+        let id = Update { origin: me, number: self.broadcast_count };
         let envelope = Envelope { id, channel, value };
         self.message_by_operation.insert(operation, id);
         self.operation_by_message.insert(id, operation);
-        self.log.append_then(ctx, Record::Sent(envelope), AfterSync::Submit(envelope, operation));
+        self.log.append_and_defer(ctx, Record::Sent(envelope), AfterSync::Submit(envelope, operation));
         self.run_durable_actions(ctx);
     }
 
     /// Submits one of this process's messages for sequencing, by the route that the `form` option selects.
-    pub(super) fn submit(&mut self, ctx: Ctx<'_, '_>, envelope: Envelope, is_retry: bool) {
+    pub(super) fn submit(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, is_retry: bool) {
         let (channel, id) = (envelope.channel, envelope.id);
-        let sequencer = self.channel(channel).epoch.node;
+        let sequencer = self.channel_mut(channel).epoch.node;
         match ctx.options().form {
-            Form::UnicastBroadcast => self.send(ctx, sequencer, Message::Submit { envelope, is_retry }),
+            Form::UnicastBroadcast => self.send_or_handle(ctx, sequencer, Message::Submit { envelope, is_retry }),
             Form::BroadcastBroadcast => {
                 Process::send_to_channel(ctx, channel, Message::Body { envelope, is_retry });
                 self.handle_body(ctx, envelope);
             }
-            Form::UnicastUnicastBroadcast => self.send(ctx, sequencer, Message::RequestNumber { channel, id, is_retry }),
+            Form::UnicastUnicastBroadcast => {
+                self.send_or_handle(ctx, sequencer, Message::RequestNumber { channel, id, is_retry })
+            }
         }
     }
 
-    pub(super) fn run_durable_actions(&mut self, ctx: Ctx<'_, '_>) {
-        while let Some(action) = self.log.pop_durable() {
+    /// Runs the actions whose records are durable, and acknowledges the messages that have become durable.
+    pub(super) fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
+        while let Some(action) = self.log.pop_ready_action() {
             match action {
                 AfterSync::Submit(envelope, operation) => {
                     ctx.add_cause(operation);
@@ -122,40 +145,40 @@ impl Process {
                         ctx.accept(operation, envelope.id);
                     }
                     ctx.fact(Fact::Broadcast(envelope));
-                    self.outstanding.insert(envelope.id, (envelope, true));
+                    self.own_undelivered.insert(envelope.id, OwnMessage { envelope, was_sent_recently: true });
                     self.submit(ctx, envelope, false);
                 }
-                AfterSync::Send(to, message) => self.send(ctx, to, message),
+                AfterSync::Send(to, message) => self.send_or_handle(ctx, to, message),
                 AfterSync::SendToChannel(channel, message) => Process::send_to_channel(ctx, channel, message),
-                AfterSync::MarkDurable(channel, number, epoch) => {
-                    let accepted = self.channel(channel).accepted.get_mut(&number);
+                AfterSync::MarkDurable { channel, number, epoch } => {
+                    let accepted = self.channel_mut(channel).accepted.get_mut(&number);
                     if let Some(accepted) = accepted.filter(|accepted| accepted.epoch == epoch) {
                         accepted.is_durable = true;
                         self.unacknowledged_channels.insert(channel);
                     }
                 }
-                AfterSync::ReportDeliveries(channel, count) => self.report_deliveries(ctx, channel, count),
-                AfterSync::AnswerSeal(to, channel, epoch, delivered_upto) => {
-                    let entries = self.channel(channel).entries_after(delivered_upto).into();
-                    ctx.send(to, Message::Sealed { channel, epoch, entries });
+                AfterSync::ReportDeliveries { channel, delivery_count } => self.report_deliveries(ctx, channel, delivery_count),
+                AfterSync::AnswerSeal { candidate, channel, epoch, delivered_upto } => {
+                    let entries = self.channel_mut(channel).entries_after(delivered_upto).into();
+                    ctx.send(candidate, Message::Sealed { channel, epoch, entries });
                 }
             }
         }
         while let Some(channel) = self.unacknowledged_channels.pop_first() {
             self.acknowledge(ctx, channel);
         }
-        self.log.force(ctx);
+        self.log.force_if_needed(ctx);
     }
 
-    /// Reports the channel's first `count` deliveries, which are now durable, and replies to the waiting clients.
-    pub(super) fn report_deliveries(&mut self, ctx: Ctx<'_, '_>, channel: u32, count: usize) {
-        while self.channel(channel).reported_count < count {
-            let state = self.channel(channel);
-            let (number, envelope) = state.deliveries[state.reported_count];
-            state.reported_count += 1;
+    /// Reports the channel's first `delivery_count` deliveries, which are now durable, and replies to the waiting clients.
+    pub(super) fn report_deliveries(&mut self, ctx: &mut Ctx<'_>, channel: u32, delivery_count: usize) {
+        while self.channel_mut(channel).durable_delivery_count < delivery_count {
+            let channel_state = self.channel_mut(channel);
+            let (number, envelope) = channel_state.deliveries[channel_state.durable_delivery_count];
+            channel_state.durable_delivery_count += 1;
             self.add_to_digest(envelope);
             ctx.fact(Fact::Delivered { number, envelope });
-            self.outstanding.remove(&envelope.id);
+            self.own_undelivered.remove(&envelope.id);
             if ctx.options().placement.all_nodes_deliver() {
                 ctx.holds(envelope.id);
             }
@@ -173,15 +196,15 @@ impl Process {
     pub(super) fn add_to_digest(&mut self, envelope: Envelope) {
         let channel_digest = &mut self.channel_digests[envelope.channel as usize];
         self.digest ^= *channel_digest;
-        *channel_digest = chain_digest(*channel_digest, &envelope);
+        *channel_digest = extend_digest(*channel_digest, &envelope);
         self.digest ^= *channel_digest;
     }
 
     /// Sends a heartbeat, requests missing messages, and checks for failed sequencers.
-    fn handle_heartbeat_timer(&mut self, ctx: Ctx<'_, '_>) {
+    fn handle_heartbeat_timer(&mut self, ctx: &mut Ctx<'_>) {
         let me = ctx.node();
-        let sequenced = (0..).zip(&self.channels).filter(|(_, channel)| channel.is_sequencer());
-        let progress: Rc<[Progress]> = sequenced.map(|(index, channel)| channel.progress(index)).collect();
+        let led_channels = (0..).zip(&self.channels).filter(|(_, channel)| channel.is_sequencer());
+        let progress: Rc<[Progress]> = led_channels.map(|(index, channel)| channel.progress(index)).collect();
         let may_sequence = ctx.options().placement.may_sequence(me);
         if !progress.is_empty() || may_sequence && ctx.options().allows_takeover() {
             ctx.broadcast(Message::Heartbeat(progress));
@@ -189,31 +212,31 @@ impl Process {
         self.missed_heartbeats.iter_mut().for_each(|missed| *missed = missed.saturating_add(1));
         for channel in 0..self.channels.len() as u32 {
             if ctx.options().placement.is_receiver(channel, me) {
-                self.channel(channel).requested_upto = 0;
+                self.channel_mut(channel).requested_upto = 0;
                 self.request_missing(ctx, channel);
-                self.check_granted_numbers(ctx, channel);
+                self.resend_stalled_grants(ctx, channel);
                 if ctx.options().allows_takeover() && ctx.options().placement.replicas(channel).contains(&me) {
-                    self.check_sequencer(ctx, channel);
+                    self.check_sequencer_timeout(ctx, channel);
                 }
             }
         }
-        ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
+        ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
     }
 
     /// Resubmits own messages that have stayed undelivered for a whole resend interval.
-    fn handle_resend_timer(&mut self, ctx: Ctx<'_, '_>) {
-        let messages = self.outstanding.values_mut();
-        let stale =
-            messages.filter_map(|(envelope, was_sent_recently)| (!std::mem::take(was_sent_recently)).then_some(*envelope));
-        let stale: Vec<Envelope> = stale.collect();
-        stale.into_iter().for_each(|envelope| self.submit(ctx, envelope, true));
+    fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
+        let messages = self.own_undelivered.values_mut();
+        let overdue = messages.filter_map(|own| (!std::mem::take(&mut own.was_sent_recently)).then_some(own.envelope));
+        let overdue: Vec<Envelope> = overdue.collect();
+        overdue.into_iter().for_each(|envelope| self.submit(ctx, envelope, true));
         self.run_durable_actions(ctx);
-        ctx.set_timer(Timer::Resend, ctx.options().resend);
+        ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
     }
 }
 
-fn chain_digest(chain: u64, envelope: &Envelope) -> u64 {
-    (chain, *envelope).wire_digest()
+/// Extends the order-dependent digest of a channel by one delivery.
+fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
+    (digest, *envelope).wire_digest()
 }
 
 impl Actor for Process {
@@ -224,12 +247,12 @@ impl Actor for Process {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = Deliveries;
+    type Monitor = DeliveryMonitor;
 
     fn summary(&self) -> StateSummary {
         let is_sequencer = self.channels.iter().any(Channel::is_sequencer);
         let epoch = self.channels.iter().map(|channel| u64::from(channel.epoch.round)).max().unwrap_or(0);
-        let delivered = self.channels.iter().map(|channel| channel.reported_count as u64).sum();
+        let delivered = self.channels.iter().map(|channel| channel.durable_delivery_count as u64).sum();
         StateSummary {
             role: if is_sequencer { "sequencer" } else { "" },
             is_highlighted: is_sequencer,
@@ -238,7 +261,7 @@ impl Actor for Process {
     }
 
     fn new(_: NodeId, nodes: u32, options: &Options) -> Process {
-        let channels = options.placement.channels();
+        let channels = options.placement.channel_count();
         Process {
             channels: (0..channels).map(|channel| Channel::new(options.placement.replicas(channel)[0])).collect(),
             missed_heartbeats: vec![0; nodes as usize],
@@ -247,22 +270,22 @@ impl Actor for Process {
         }
     }
 
-    fn recover(&mut self, ctx: &mut Context<'_, Process>, records: &[Record]) {
+    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         if ctx.disk_is_new() {
             self.has_lost_disk = true;
             return ctx.withdraw();
         }
         self.restore(ctx, records);
-        ctx.set_timer_within(Timer::Heartbeat, 0, ctx.options().heartbeat);
-        ctx.set_timer(Timer::Resend, ctx.options().resend);
+        ctx.set_timer_within(Timer::Heartbeat, 0, ctx.options().heartbeat_interval);
+        ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
     }
 
-    fn message(&mut self, ctx: &mut Context<'_, Process>, from: NodeId, message: Message) {
+    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         if self.has_lost_disk {
             return;
         }
         match message {
-            Message::Submit { envelope, .. } => self.assign_number(ctx, envelope),
+            Message::Submit { envelope, .. } => self.sequence_message(ctx, envelope),
             Message::Body { envelope, .. } => self.handle_body(ctx, envelope),
             Message::RequestNumber { channel, id, .. } => self.handle_request_number(ctx, from, channel, id),
             Message::Grant { channel, epoch, number, id } => self.handle_grant(ctx, from, channel, epoch, number, id),
@@ -272,11 +295,11 @@ impl Actor for Process {
             Message::Numbers { channel, epoch, first, ids } => self.handle_numbers(ctx, from, channel, epoch, first, &ids),
             Message::Ack { channel, epoch, upto } => self.handle_ack(ctx, from, channel, epoch, upto),
             Message::Stable(progress) => self.handle_stable(ctx, from, progress),
-            Message::RequestMissing { channel, first, upto } => self.resend_missing(ctx, from, channel, first, upto),
+            Message::RequestMissing { channel, first, upto } => self.retransmit(ctx, from, channel, first, upto),
             Message::Seal { channel, epoch, delivered_upto } => self.handle_seal(ctx, from, channel, epoch, delivered_upto),
             Message::Sealed { channel, epoch, entries } => self.handle_sealed(ctx, from, channel, epoch, &entries),
             // Called only for its side effect of adopting the later epoch.
-            Message::OutdatedEpoch { channel, epoch } => drop(self.accept_epoch(ctx, from, channel, epoch)),
+            Message::OutdatedEpoch { channel, epoch } => drop(self.check_message_epoch(ctx, from, channel, epoch)),
             Message::Heartbeat(channels) => {
                 self.missed_heartbeats[from.index()] = 0;
                 channels.iter().for_each(|progress| self.handle_progress(ctx, from, *progress));
@@ -285,39 +308,42 @@ impl Actor for Process {
         self.run_durable_actions(ctx);
     }
 
-    fn timer(&mut self, ctx: &mut Context<'_, Process>, timer: Timer) {
+    fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
             Timer::Heartbeat => self.handle_heartbeat_timer(ctx),
             Timer::Resend => self.handle_resend_timer(ctx),
             Timer::Linger => {
                 self.is_linger_timer_set = false;
-                (0..self.channels.len() as u32).for_each(|channel| self.flush(ctx, channel));
+                (0..self.channels.len() as u32).for_each(|channel| self.flush_batch(ctx, channel));
             }
         }
         self.run_durable_actions(ctx);
     }
 
-    fn synced(&mut self, ctx: &mut Context<'_, Process>, upto: u64) {
-        self.log.synced(upto);
+    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        self.log.handle_synced(upto);
         self.run_durable_actions(ctx);
     }
 
-    fn request(&mut self, ctx: &mut Context<'_, Process>, operation: OpId, request: Request) {
+    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         if self.has_lost_disk {
             return ctx.refuse(operation);
         }
         match request {
-            Request::Broadcast { channel, value } => self.broadcast(ctx, operation, ctx.options().channel(channel), value),
+            Request::Broadcast { channel, value } => {
+                self.broadcast(ctx, operation, ctx.options().channel_for_key(channel), value)
+            }
             Request::Read { channel } => {
-                let channel = ctx.options().channel(channel);
-                let values = self.channel(channel).delivered().iter().map(|(_, envelope)| envelope.value).collect();
+                let channel = ctx.options().channel_for_key(channel);
+                let values = self.channel_mut(channel).durable_deliveries().iter().map(|(_, envelope)| envelope.value).collect();
                 ctx.reply(operation, Response::Values(values));
             }
         }
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        let chain = |channel: &Channel| channel.delivered().iter().fold(0, |chain, (_, envelope)| chain_digest(chain, envelope));
-        (!self.has_lost_disk).then(|| self.channels.iter().map(chain).fold(0, |digest, chain| digest ^ chain))
+        let channel_digest =
+            |channel: &Channel| channel.durable_deliveries().iter().map(|(_, envelope)| envelope).fold(0, extend_digest);
+        (!self.has_lost_disk).then(|| self.channels.iter().map(channel_digest).fold(0, |combined, digest| combined ^ digest))
     }
 }

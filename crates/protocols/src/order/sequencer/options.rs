@@ -1,8 +1,8 @@
-//! Options of sequencers, and their planted mistakes.
+//! Options and planted mistakes of the sequencer protocols.
 
-use super::placement::{Placement, Shape};
+use super::placement::{Placement, PlacementOptions};
 use crate::options::OptionError;
-use crate::order::deliveries::{NO_DUPLICATION, ORDERED};
+use crate::order::checks::{NO_DUPLICATION, ORDERED};
 use crate::registry::Job;
 use quorate::prelude::*;
 use std::rc::Rc;
@@ -17,21 +17,21 @@ pub struct Options {
     #[option(default = TakeoverPolicy::Quorum)]
     pub takeover: TakeoverPolicy,
     /// Number of messages that are numbered together in one broadcast.
-    #[option(default = 1, range = 1..=10_000)]
-    pub batch: u32,
+    #[option(name = "batch", default = 1, range = 1..=10_000)]
+    pub batch_size: u32,
     /// How long the first message of a batch waits for others. Only with a batch above 1.
-    #[option(default = "5ms")]
-    pub linger: Nanos,
+    #[option(name = "linger", default = "5ms")]
+    pub batch_linger: Nanos,
     /// How long a sender waits for its own message to be delivered before it resends the message.
-    #[option(default = "400ms")]
-    pub resend: Nanos,
+    #[option(name = "resend", default = "400ms")]
+    pub resend_interval: Nanos,
     /// Time between two heartbeats of a sequencer. They contain the progress of its channels, so that other nodes can request
     /// missing messages.
-    #[option(default = "100ms")]
-    pub heartbeat: Nanos,
+    #[option(name = "heartbeat", default = "100ms")]
+    pub heartbeat_interval: Nanos,
     /// Number of missed heartbeats after which another node takes over a channel.
-    #[option(default = 5, range = 2..=1_000)]
-    pub patience: u32,
+    #[option(name = "patience", default = 5, range = 2..=1_000)]
+    pub missed_heartbeats_max: u32,
     /// Which nodes sequence, store and deliver each channel.
     #[option(computed)]
     pub placement: Rc<Placement>,
@@ -39,12 +39,13 @@ pub struct Options {
     pub mistake: Option<Mistake>,
 }
 
+/// The options of `sequencer-per-channel`: the placement of the channels, followed by the options of `fixed-sequencer`.
 #[derive(Clone, Options)]
 pub struct PerChannelOptions {
     #[option(group)]
-    pub shape: Shape,
+    pub placement_options: PlacementOptions,
     #[option(group)]
-    pub options: Options,
+    pub common: Options,
 }
 
 /// How a message and its number reach all nodes (Défago, Schiper and Urbán 2004, §4.1).
@@ -60,7 +61,8 @@ pub enum Form {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum TakeoverPolicy {
-    /// Another node seals a majority and continues from the highest number there; messages are delivered once a majority has them.
+    /// Another node seals a majority and continues from the highest number there; messages are delivered once a majority has
+    /// them.
     Quorum,
     /// All wait until the sequencer is back with its log; messages are delivered on arrival.
     None,
@@ -70,33 +72,33 @@ pub enum TakeoverPolicy {
 pub enum Mistake {
     /// A new sequencer continues from its own highest number, even if a majority has accepted more.
     #[variant("sequencer-failover", caught_by = ORDERED)]
-    OwnCounter,
+    ContinuesFromOwnCounter,
     /// Nodes still accept messages of the old sequencer after a takeover.
-    #[variant(caught_by = ORDERED)]
-    NoSeal,
+    #[variant("no-seal", caught_by = ORDERED)]
+    SkipsSeal,
     /// After a takeover, a message that is sent again gets a second number.
-    #[variant(caught_by = NO_DUPLICATION)]
-    NumbersAgain,
+    #[variant("numbers-again", caught_by = NO_DUPLICATION)]
+    SequencesTwice,
     /// Messages are delivered in order before a majority has them, although another node may take over.
     #[variant(caught_by = ORDERED)]
     DeliversUnstable,
     /// A node skips a missing sequence number instead of waiting for it.
-    #[variant(caught_by = ORDERED)]
-    DropsGap,
+    #[variant("drops-gap", caught_by = ORDERED)]
+    SkipsGaps,
 }
 
 impl Options {
     /// The default placement: a single channel that every node replicates.
     fn place_single_channel(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let nodes = job.setup.nodes;
-        let shape = Shape { channels: 1, sequencers: nodes, replicas: nodes, members: 0, slack: 0, nodes };
-        self.placement = Rc::new(Placement::new(shape));
+        let placement_options = PlacementOptions { channels: 1, sequencers: nodes, replicas: nodes, members: 0, slack: 0, nodes };
+        self.placement = Rc::new(Placement::new(placement_options));
         Ok(())
     }
 
     /// Maps a workload key to its channel.
-    pub(super) fn channel(&self, key: u32) -> u32 {
-        key % self.placement.channels()
+    pub(super) fn channel_for_key(&self, key: u32) -> u32 {
+        key % self.placement.channel_count()
     }
 
     /// Whether another node takes over when a sequencer fails. If so, a message is delivered only once a majority stores it.

@@ -7,8 +7,8 @@ use crate::registry::Job;
 use quorate::prelude::*;
 use quorate_engine::random::mix;
 
-/// Points of each sequencer on the hash ring (virtual nodes).
-const VIRTUAL_NODES: u64 = 64;
+/// How many points each node has on the hash ring. More points spread the channels more evenly.
+const VIRTUAL_NODES_PER_NODE: u64 = 64;
 
 /// The initial assignment of channels to nodes, by consistent hashing with bounded loads.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -17,13 +17,13 @@ pub struct Placement {
     replicas: Vec<Vec<NodeId>>,
     /// The nodes that deliver each channel's messages, in ascending order. Includes the channel's replicas.
     receivers: Vec<Vec<NodeId>>,
-    pub(super) shape: Shape,
+    pub(super) options: PlacementOptions,
 }
 
 /// The options that determine a [`Placement`].
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Options)]
-#[options(complete = Shape::adapt_to_nodes)]
-pub struct Shape {
+#[options(complete = PlacementOptions::fit_to_node_count)]
+pub struct PlacementOptions {
     /// Number of channels. Each key of the workload is one channel.
     #[option(default = 16, range = 1..=4_096)]
     pub channels: u32,
@@ -44,8 +44,8 @@ pub struct Shape {
     pub nodes: u32,
 }
 
-impl Shape {
-    fn adapt_to_nodes(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+impl PlacementOptions {
+    fn fit_to_node_count(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
         self.sequencers = if self.sequencers == 0 { self.nodes } else { self.sequencers.min(self.nodes) };
         self.replicas = self.replicas.min(self.sequencers);
@@ -60,42 +60,42 @@ impl Shape {
 
     /// Maximum number of channels per sequencer when `sequencers` nodes share the load.
     pub(super) fn capacity(&self, sequencers: u32) -> u32 {
-        let with_slack = u64::from(100 + self.slack) * u64::from(self.channels);
-        u32::try_from(with_slack.div_ceil(100 * u64::from(sequencers.max(1)))).unwrap_or(u32::MAX)
+        let load_with_slack_percent = u64::from(100 + self.slack) * u64::from(self.channels);
+        u32::try_from(load_with_slack_percent.div_ceil(100 * u64::from(sequencers.max(1)))).unwrap_or(u32::MAX)
     }
 }
 
 impl Placement {
-    pub fn new(shape: Shape) -> Placement {
-        let all_nodes: Vec<NodeId> = (0..shape.nodes).map(NodeId).collect();
-        if shape.channels == 1 && shape.replicas == shape.nodes {
+    pub fn new(options: PlacementOptions) -> Placement {
+        let all_nodes: Vec<NodeId> = (0..options.nodes).map(NodeId).collect();
+        if options.channels == 1 && options.replicas == options.nodes {
             // With one fully replicated channel, node 0 is the sequencer and the other nodes succeed it in id order.
-            return Placement { replicas: vec![all_nodes.clone()], receivers: vec![all_nodes], shape };
+            return Placement { replicas: vec![all_nodes.clone()], receivers: vec![all_nodes], options };
         }
-        let sequencers = build_hash_ring(0..shape.sequencers);
-        let members = if shape.members > 0 { build_hash_ring(shape.sequencers..shape.nodes) } else { BTreeMap::new() };
-        let capacity = shape.capacity(shape.sequencers);
-        let mut loads = vec![0; shape.sequencers as usize];
+        let sequencer_ring = build_hash_ring(0..options.sequencers);
+        let member_ring = if options.members > 0 { build_hash_ring(options.sequencers..options.nodes) } else { BTreeMap::new() };
+        let capacity = options.capacity(options.sequencers);
+        let mut loads = vec![0; options.sequencers as usize];
         let (mut replicas, mut receivers) = (Vec::new(), Vec::new());
-        for channel in 0..shape.channels {
+        for channel in 0..options.channels {
             // The first argument of `mix` is a domain separator: 1 for channels, 2 for nodes.
             let position = mix(1, u64::from(channel));
-            let mut channel_replicas = nodes_clockwise(&sequencers, position, shape.sequencers);
+            let mut channel_replicas = nodes_clockwise(&sequencer_ring, position, options.sequencers);
             // The first node with spare capacity becomes the sequencer and moves to the front.
             let owner_index = channel_replicas.iter().position(|node| loads[node.index()] < capacity).unwrap_or(0);
             channel_replicas[..=owner_index].rotate_right(1);
             loads[channel_replicas[0].index()] += 1;
-            channel_replicas.truncate(shape.replicas as usize);
+            channel_replicas.truncate(options.replicas as usize);
             let subscribers =
-                if shape.members > 0 { nodes_clockwise(&members, position, shape.members) } else { all_nodes.clone() };
+                if options.members > 0 { nodes_clockwise(&member_ring, position, options.members) } else { all_nodes.clone() };
             let channel_receivers: BTreeSet<NodeId> = subscribers.iter().chain(&channel_replicas).copied().collect();
             replicas.push(channel_replicas);
             receivers.push(channel_receivers.into_iter().collect());
         }
-        Placement { replicas, receivers, shape }
+        Placement { replicas, receivers, options }
     }
 
-    pub fn channels(&self) -> u32 {
+    pub fn channel_count(&self) -> u32 {
         self.replicas.len() as u32
     }
 
@@ -110,16 +110,16 @@ impl Placement {
     }
 
     pub fn sequencers(&self) -> impl Iterator<Item = NodeId> {
-        (0..self.shape.sequencers).map(NodeId)
+        (0..self.options.sequencers).map(NodeId)
     }
 
     pub fn may_sequence(&self, node: NodeId) -> bool {
-        node.0 < self.shape.sequencers
+        node.0 < self.options.sequencers
     }
 
     /// Whether every node delivers the messages of every channel.
     pub fn all_nodes_deliver(&self) -> bool {
-        self.shape.members == 0
+        self.options.members == 0
     }
 
     pub fn is_receiver(&self, channel: u32, node: NodeId) -> bool {
@@ -129,7 +129,9 @@ impl Placement {
 
 /// Builds a hash ring that maps the position of each virtual node to its owner.
 fn build_hash_ring(nodes: std::ops::Range<u32>) -> BTreeMap<u64, NodeId> {
-    nodes.flat_map(|node| (0..VIRTUAL_NODES).map(move |point| (mix(2, u64::from(node) << 32 | point), NodeId(node)))).collect()
+    nodes
+        .flat_map(|node| (0..VIRTUAL_NODES_PER_NODE).map(move |point| (mix(2, u64::from(node) << 32 | point), NodeId(node))))
+        .collect()
 }
 
 /// Walks the ring clockwise from `position` and returns up to `nodes_max` distinct nodes.
@@ -150,40 +152,41 @@ fn nodes_clockwise(ring: &BTreeMap<u64, NodeId>, position: u64, nodes_max: u32) 
 mod tests {
     use super::*;
 
-    const SHAPE: Shape = Shape { channels: 256, sequencers: 16, replicas: 3, members: 4, slack: 25, nodes: 48 };
+    const OPTIONS: PlacementOptions =
+        PlacementOptions { channels: 256, sequencers: 16, replicas: 3, members: 4, slack: 25, nodes: 48 };
 
     #[test]
     fn no_sequencer_exceeds_its_capacity() {
         for (channels, sequencers) in [(1, 1), (7, 3), (256, 16), (1_000, 7)] {
-            let placement = Placement::new(Shape { channels, sequencers, ..SHAPE });
+            let placement = Placement::new(PlacementOptions { channels, sequencers, ..OPTIONS });
             let mut loads = vec![0; sequencers as usize];
             (0..channels).for_each(|channel| loads[placement.replicas(channel)[0].index()] += 1);
             assert!(
-                loads.iter().all(|load| *load <= placement.shape.capacity(sequencers)),
+                loads.iter().all(|load| *load <= placement.options.capacity(sequencers)),
                 "{channels} on {sequencers}: {loads:?}"
             );
-            assert_eq!(placement.shape.capacity(sequencers), (channels * 5).div_ceil(sequencers * 4));
+            assert_eq!(placement.options.capacity(sequencers), (channels * 5).div_ceil(sequencers * 4));
         }
     }
 
     #[test]
     fn replicas_of_a_channel_are_distinct_and_receive_it() {
-        let placement = Placement::new(SHAPE);
-        for channel in 0..SHAPE.channels {
+        let placement = Placement::new(OPTIONS);
+        for channel in 0..OPTIONS.channels {
             let replicas = placement.replicas(channel);
             assert!(replicas.len() == 3 && replicas.iter().all(|node| node.0 < 16 && placement.is_receiver(channel, *node)));
             assert!(replicas[0] != replicas[1] && replicas[1] != replicas[2] && replicas[0] != replicas[2]);
             assert_eq!(placement.receivers(channel).len(), 7);
         }
-        let without_members = Placement::new(Shape { members: 0, ..SHAPE });
+        let without_members = Placement::new(PlacementOptions { members: 0, ..OPTIONS });
         assert_eq!(without_members.receivers(9).len(), 48);
     }
 
     #[test]
     fn removing_a_sequencer_moves_few_channels_of_the_others() {
-        let (original, reduced) = (Placement::new(SHAPE), Placement::new(Shape { sequencers: 15, ..SHAPE }));
-        let owners = (0..SHAPE.channels).map(|channel| (original.replicas(channel)[0], reduced.replicas(channel)[0]));
+        let (original, reduced) = (Placement::new(OPTIONS), Placement::new(PlacementOptions { sequencers: 15, ..OPTIONS }));
+        let owners = (0..OPTIONS.channels).map(|channel| (original.replicas(channel)[0], reduced.replicas(channel)[0]));
         let moved = owners.filter(|(before, after)| before.0 != 15 && before != after).count();
-        assert!(moved < 60, "{moved} of 256 channels moved that had no need to");
+        assert!(moved < 60, "{moved} of 256 channels moved although their sequencer was not removed");
     }
 }

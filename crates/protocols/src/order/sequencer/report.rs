@@ -1,12 +1,13 @@
 //! Reports how sequencing load is spread over the nodes, and how takeovers delay deliveries.
 
+use super::channel::Channel;
 use super::epoch::Epoch;
 use super::fact::Fact;
 use super::message::Envelope;
 use super::node::Process;
 use crate::harness::CONVERGES;
-use crate::order::costs::{MessageTraces, metric};
-use crate::order::{deliveries, request};
+use crate::order::costs::{MessageTimelines, metric};
+use crate::order::{checks, request};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
@@ -19,15 +20,16 @@ const BUSIEST_SHARE: MetricInfo = metric(
     "ratio",
     "Share of all sequence numbers that the busiest node assigned: 1 with a single sequencer",
 );
-const LONGEST_WAIT: MetricInfo =
+const DELIVERY_WAIT_MAX: MetricInfo =
     metric("sequencer.longest_wait", "s", "Longest time over all channels from a broadcast until the first delivery");
-const UNMOVED_WAIT: MetricInfo = metric(
+const DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER: MetricInfo = metric(
     "sequencer.wait_unmoved",
     "s",
     "Longest time from a broadcast until the first delivery, over channels without a takeover",
 );
 
-pub(super) const METRICS: [MetricInfo; 5] = [TAKEOVERS, MOVED_CHANNELS, BUSIEST_SHARE, LONGEST_WAIT, UNMOVED_WAIT];
+pub(super) const METRICS: [MetricInfo; 5] =
+    [TAKEOVERS, MOVED_CHANNELS, BUSIEST_SHARE, DELIVERY_WAIT_MAX, DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER];
 
 const ENTRIES_SHOWN_MAX: usize = 20;
 
@@ -36,29 +38,29 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         let verdict = Verdict::NotJudged("each channel is delivered by its members only; see agreement".to_string());
         report.checks.push(Check { name: CONVERGES.name, verdict });
     }
-    deliveries::report(run, report);
-    MessageTraces::collect(run).add_metrics(run, &[], report);
+    checks::add_to_report(run, report);
+    MessageTimelines::collect(run).add_metrics(run, &[], report);
     let placement = &run.options.placement;
-    let first_sequencer = |channel: u32| placement.replicas(channel)[0];
-    let mut sequencers: Vec<NodeId> = (0..placement.channels()).map(first_sequencer).collect();
-    // Channel, time and new epoch of each takeover.
+    let initial_sequencer = |channel: u32| placement.replicas(channel)[0];
+    let mut current_sequencers: Vec<NodeId> = (0..placement.channel_count()).map(initial_sequencer).collect();
+    // Each takeover as (channel, time, new epoch).
     let mut takeovers: Vec<(u32, Time, Epoch)> = Vec::new();
     // Per message: (channel, broadcast time, time of first delivery).
     let mut broadcasts: BTreeMap<Update, (u32, Time, Option<Time>)> = BTreeMap::new();
     // Number of sequence numbers assigned, per (channel, sequencer).
-    let mut assigned: BTreeMap<(u32, NodeId), u64> = BTreeMap::new();
-    let mut numbered: BTreeSet<Update> = BTreeSet::new();
+    let mut assigned_counts: BTreeMap<(u32, NodeId), u64> = BTreeMap::new();
+    let mut delivered_ids: BTreeSet<Update> = BTreeSet::new();
     for (time, _, fact) in run.facts {
         match *fact {
             Fact::Sequences { channel, epoch } => {
-                sequencers[channel as usize] = epoch.node;
+                current_sequencers[channel as usize] = epoch.node;
                 takeovers.extend((epoch.round > 0).then_some((channel, *time, epoch)));
             }
             Fact::Broadcast(Envelope { id, channel, .. }) => drop(broadcasts.entry(id).or_insert((channel, *time, None))),
             Fact::Delivered { envelope: Envelope { id, channel, .. }, .. }
             | Fact::RecoveredDelivery { envelope: Envelope { id, channel, .. }, .. } => {
-                if numbered.insert(id) {
-                    *assigned.entry((channel, sequencers[channel as usize])).or_default() += 1;
+                if delivered_ids.insert(id) {
+                    *assigned_counts.entry((channel, current_sequencers[channel as usize])).or_default() += 1;
                     if let Some((.., delivered_at)) = broadcasts.get_mut(&id) {
                         delivered_at.get_or_insert(*time);
                     }
@@ -68,31 +70,33 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         }
     }
     takeovers.sort_by_key(|(channel, ..)| *channel);
-    let moved = (0..).zip(&sequencers).filter(|(channel, sequencer)| **sequencer != first_sequencer(*channel)).count();
-    let assigned_by_node = count_assigned_numbers(run, &assigned, &takeovers);
+    let moved_channel_count =
+        (0..).zip(&current_sequencers).filter(|(channel, sequencer)| **sequencer != initial_sequencer(*channel)).count();
+    let assigned_by_node = count_assigned_numbers(run, &assigned_counts, &takeovers);
     let highest_count = assigned_by_node.values().copied().max().unwrap_or(0);
-    let total: u64 = assigned_by_node.values().sum();
-    let wait = |(_, sent_at, delivered_at): &(u32, Time, Option<Time>)| Some(delivered_at.as_ref()?.since(*sent_at));
-    let longest_wait = broadcasts.values().filter_map(wait).max();
-    let is_unmoved = |channel: u32| takeovers.iter().all(|(taken_over, ..)| *taken_over != channel);
-    let longest_unmoved_wait = broadcasts.values().filter(|(channel, ..)| is_unmoved(*channel)).filter_map(wait).max();
+    let assigned_total: u64 = assigned_by_node.values().sum();
+    let delivery_wait = |(_, sent_at, delivered_at): &(u32, Time, Option<Time>)| Some(delivered_at.as_ref()?.since(*sent_at));
+    let longest_wait = broadcasts.values().filter_map(delivery_wait).max();
+    let has_no_takeover = |channel: u32| takeovers.iter().all(|(taken_over, ..)| *taken_over != channel);
+    let longest_wait_without_takeover =
+        broadcasts.values().filter(|(channel, ..)| has_no_takeover(*channel)).filter_map(delivery_wait).max();
     report.metrics.extend([
         (TAKEOVERS.name, takeovers.len() as f64),
-        (MOVED_CHANNELS.name, moved as f64),
-        (BUSIEST_SHARE.name, if total == 0 { 0.0 } else { highest_count as f64 / total as f64 }),
-        (LONGEST_WAIT.name, longest_wait.map_or(0.0, seconds)),
-        (UNMOVED_WAIT.name, longest_unmoved_wait.map_or(0.0, seconds)),
+        (MOVED_CHANNELS.name, moved_channel_count as f64),
+        (BUSIEST_SHARE.name, if assigned_total == 0 { 0.0 } else { highest_count as f64 / assigned_total as f64 }),
+        (DELIVERY_WAIT_MAX.name, longest_wait.map_or(0.0, seconds)),
+        (DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER.name, longest_wait_without_takeover.map_or(0.0, seconds)),
     ]);
     let describe_takeover = |(channel, at, epoch): &(u32, Time, Epoch)| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });
     report.evidence = run.with_evidence(|| json!({
-        "channels": placement.channels(),
+        "channels": placement.channel_count(),
         "sequencers": placement.sequencers().count(),
-        "most_channels_for_one": placement.shape.capacity(placement.sequencers().count() as u32),
+        "most_channels_for_one": placement.options.capacity(placement.sequencers().count() as u32),
         "broadcasts": request::count_broadcast_requests(run),
         "numbers_given_by": assigned_by_node.iter().take(ENTRIES_SHOWN_MAX).map(|(node, count)| json!({ "node": node.0, "numbers": count })).collect::<Vec<Value>>(),
         "takeovers": takeovers.iter().take(ENTRIES_SHOWN_MAX).map(describe_takeover).collect::<Vec<Value>>(),
-        "channels_moved": moved,
-        "behind_at_the_end": lagging_nodes(run).take(ENTRIES_SHOWN_MAX).collect::<Vec<Value>>(),
+        "channels_moved": moved_channel_count,
+        "behind_at_the_end": describe_lagging_nodes(run).take(ENTRIES_SHOWN_MAX).collect::<Vec<Value>>(),
     }));
 }
 
@@ -100,17 +104,17 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
 /// is complete even if a long run's facts were truncated.
 fn count_assigned_numbers(
     run: &RunView<'_, Process>,
-    assigned: &BTreeMap<(u32, NodeId), u64>,
+    assigned_counts: &BTreeMap<(u32, NodeId), u64>,
     takeovers: &[(u32, Time, Epoch)],
 ) -> BTreeMap<NodeId, u64> {
     let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
-    for channel in 0..run.options.placement.channels() {
+    for channel in 0..run.options.placement.channel_count() {
         if takeovers.iter().any(|(taken_over, ..)| *taken_over == channel) {
-            for ((_, node), numbers) in assigned.range((channel, NodeId(0))..=(channel, NodeId(u32::MAX))) {
+            for ((_, node), numbers) in assigned_counts.range((channel, NodeId(0))..=(channel, NodeId(u32::MAX))) {
                 *by_node.entry(*node).or_default() += numbers;
             }
         } else {
-            let delivered = run.live().map(|(_, process)| process.channels[channel as usize].delivered().len()).max();
+            let delivered = run.live().map(|(_, process)| process.channels[channel as usize].durable_deliveries().len()).max();
             let node = run.options.placement.replicas(channel)[0];
             *by_node.entry(node).or_default() += delivered.unwrap_or(0) as u64;
         }
@@ -120,18 +124,25 @@ fn count_assigned_numbers(
 }
 
 /// Describes each receiver that lags behind another receiver of the same channel.
-fn lagging_nodes<'a>(run: &'a RunView<'_, Process>) -> impl Iterator<Item = Value> + 'a {
+fn describe_lagging_nodes<'a>(run: &'a RunView<'_, Process>) -> impl Iterator<Item = Value> + 'a {
     let placement = &run.options.placement;
     let receivers = move |channel: u32| {
         let is_receiver =
             move |(node, process): &(u32, &Process)| placement.is_receiver(channel, NodeId(*node)) && !process.has_lost_disk;
         run.live().filter(is_receiver).map(move |(node, process)| (node, &process.channels[channel as usize]))
     };
-    (0..placement.channels()).flat_map(move |channel| {
-        let highest_count = receivers(channel).map(|(_, state)| state.delivered().len()).max().unwrap_or(0);
-        receivers(channel).filter(move |(_, state)| state.delivered().len() < highest_count).map(move |(node, state)| {
-            let (delivered, Epoch { round, node: sequencer }) = (state.delivered().len(), state.epoch);
-            json!({ "node": node, "channel": channel, "delivered": delivered, "of": highest_count, "sequencer": sequencer.0, "epoch": round })
+    (0..placement.channel_count()).flat_map(move |channel| {
+        let delivered_count = |view: &Channel| view.durable_deliveries().len();
+        let highest_count = receivers(channel).map(|(_, view)| delivered_count(view)).max().unwrap_or(0);
+        receivers(channel).filter(move |(_, view)| delivered_count(view) < highest_count).map(move |(node, view)| {
+            json!({
+                "node": node,
+                "channel": channel,
+                "delivered": delivered_count(view),
+                "of": highest_count,
+                "sequencer": view.epoch.node.0,
+                "epoch": view.epoch.round,
+            })
         })
     })
 }

@@ -1,12 +1,12 @@
 //! Embeds a Raft server in the broadcast process by wrapping Raft's messages, timers and records. The embedded server has no
 //! clients: the process reads committed messages directly from Raft's state machine.
 
+use super::fact::Fact;
 use super::message::{Message, Record, Timer};
-use super::monitor::Fact;
 use super::node::Process;
 use super::options::Options;
 use crate::consensus::raft::message as raft;
-use crate::consensus::raft::monitor as facts;
+use crate::consensus::raft::monitor as raft_facts;
 use crate::consensus::raft::options::Options as RaftOptions;
 use crate::consensus::raft::server::Raft;
 use crate::order::request::Response;
@@ -32,10 +32,10 @@ impl Embeds<Raft> for Process {
         Record::Raft(inner)
     }
 
-    fn wrap_fact(inner: facts::Fact) -> Option<Fact> {
+    fn wrap_fact(inner: raft_facts::Fact) -> Option<Fact> {
         match inner {
-            facts::Fact::Elected(term) => Some(Fact::Elected(term)),
-            facts::Fact::Deposed(_) => Some(Fact::Deposed),
+            raft_facts::Fact::Elected(term) => Some(Fact::Elected(term)),
+            raft_facts::Fact::Deposed(_) => Some(Fact::Deposed),
             _ => None,
         }
     }

@@ -4,20 +4,28 @@ use super::message::{Entry, Envelope, Message, NumberedMessage, Place, Record};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Form, Mistake};
+use super::total_order::Stability;
 use crate::order::request::Response;
 use crate::order::sequencer::epoch::Epoch;
 use quorate_engine::{Update, Wire};
 
 impl Process {
     /// Stores a message under its sequence number, and logs the entry if it is new.
-    pub(super) fn accept(&mut self, ctx: &mut Ctx<'_>, number: u64, epoch: Epoch, envelope: Envelope, is_stable: bool) {
-        if self.sequence.store(number, epoch, envelope, is_stable) {
-            self.log.append_then(ctx, Record::Accepted { number, epoch, envelope }, AfterSync::MarkDurable(number, epoch));
+    pub(super) fn accept_message(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        number: u64,
+        epoch: Epoch,
+        envelope: Envelope,
+        stability: Stability,
+    ) {
+        if self.total_order.store(number, epoch, envelope, stability) {
+            self.log.append_and_defer(ctx, Record::Accepted { number, epoch, envelope }, AfterSync::MarkDurable(number, epoch));
         }
     }
 
-    /// Called once an own message is durable. With a moving sequencer the message is sent to all processes now; otherwise it
-    /// waits for the token.
+    /// Starts to broadcast one of this process's messages, which has become durable. With a moving sequencer the message is sent
+    /// to all processes now; otherwise it waits for the token.
     pub(super) fn start_broadcast(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         ctx.accept(envelope.operation, envelope.id);
         ctx.fact(Fact::Broadcast(envelope.id));
@@ -25,74 +33,75 @@ impl Process {
         if ctx.options().form == Form::MovingSequencer {
             ctx.broadcast(Message::Data(envelope));
         }
-        self.use_token(ctx);
+        self.process_held_token(ctx);
     }
 
     /// Moving sequencer only: handles a message body, which may arrive after its sequence number.
     pub(super) fn handle_data(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
-        if self.sequence.is_delivered(envelope.id) {
+        if self.total_order.is_delivered(envelope.id) {
             return;
         }
         self.undelivered.insert(envelope.id, envelope);
-        let numbered = self.numbers_without_message.iter().find(|(_, (_, id))| *id == envelope.id);
-        if let Some((number, (epoch, _))) = numbered.map(|(number, numbered)| (*number, *numbered)) {
-            self.numbers_without_message.remove(&number);
-            self.accept(ctx, number, epoch, envelope, false);
+        let assignment = self.numbers_awaiting_body.iter().find(|(_, (_, id))| *id == envelope.id);
+        if let Some((number, (epoch, _))) = assignment.map(|(number, epoch_and_id)| (*number, *epoch_and_id)) {
+            self.numbers_awaiting_body.remove(&number);
+            self.accept_message(ctx, number, epoch, envelope, Stability::Tentative);
         }
-        self.use_token(ctx);
+        self.process_held_token(ctx);
     }
 
     /// Returns whether a message from `place.epoch` should be handled. If so, records the token position and the stable sequence
     /// number that the message carries.
-    fn accept_epoch(&mut self, ctx: &mut Ctx<'_>, place: Place, stable: u64) -> bool {
-        if place.epoch < self.promised {
+    fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, place: Place, stable: u64) -> bool {
+        if place.epoch < self.promised_epoch {
             return false;
         }
-        self.promise(ctx, place.epoch);
+        self.adopt_epoch(ctx, place.epoch);
         self.observe_token(ctx, place);
-        self.sequence.mark_stable(place.epoch, stable);
+        self.total_order.mark_stable(place.epoch, stable);
         true
     }
 
     /// Accepts a message with its sequence number. A stable message is final, so it is accepted even from an outdated epoch.
     pub(super) fn handle_numbered(&mut self, ctx: &mut Ctx<'_>, message: NumberedMessage) {
         let NumberedMessage { place, stable, entry } = message;
-        let is_current = self.accept_epoch(ctx, place, stable);
-        let is_stable = entry.epoch.is_none();
-        if is_current || is_stable {
-            self.numbers_without_message.remove(&entry.number);
-            self.accept(ctx, entry.number, place.epoch, entry.envelope, is_stable);
+        let is_current_epoch = self.check_message_epoch(ctx, place, stable);
+        let stability = Stability::of(&entry);
+        if is_current_epoch || stability == Stability::Stable {
+            self.numbers_awaiting_body.remove(&entry.number);
+            self.accept_message(ctx, entry.number, place.epoch, entry.envelope, stability);
         }
         self.run_durable_actions(ctx);
     }
 
     /// Moving sequencer only: handles a sequence number, which may arrive before the message body.
     pub(super) fn handle_sequence_number(&mut self, ctx: &mut Ctx<'_>, place: Place, stable: u64, number: u64, id: Update) {
-        if !self.accept_epoch(ctx, place, stable) {
+        if !self.check_message_epoch(ctx, place, stable) {
             return;
         }
         match self.undelivered.get(&id).copied() {
-            Some(envelope) => self.accept(ctx, number, place.epoch, envelope, false),
-            None if self.sequence.is_delivered(id) => {}
-            None => drop(self.numbers_without_message.insert(number, (place.epoch, id))),
+            Some(envelope) => self.accept_message(ctx, number, place.epoch, envelope, Stability::Tentative),
+            None if self.total_order.is_delivered(id) => {}
+            None => drop(self.numbers_awaiting_body.insert(number, (place.epoch, id))),
         }
         self.run_durable_actions(ctx);
     }
 
     /// Wraps an entry for sending, piggybacking the token's last known position and the stable sequence number.
     pub(super) fn to_numbered_message(&self, entry: Entry) -> NumberedMessage {
-        let place = Place { epoch: self.promised, hop: self.last_seen.hop };
-        NumberedMessage { place, stable: self.sequence.stable(), entry }
+        let place = Place { epoch: self.promised_epoch, hop: self.last_seen_place.hop };
+        NumberedMessage { place, stable: self.total_order.highest_stable(), entry }
     }
 
     /// Delivers the messages that are ready. Each delivery is logged before it is reported.
-    pub(super) fn deliver(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn deliver_ready(&mut self, ctx: &mut Ctx<'_>) {
         let options = ctx.options();
-        let skips_gaps = options.mistake == Some(Mistake::DropsGap);
-        while let Some((number, envelope)) = self.sequence.next_delivery(self.promised, options.waits_for_majority(), skips_gaps)
+        let skips_gaps = options.mistake == Some(Mistake::SkipsGaps);
+        while let Some((number, envelope)) =
+            self.total_order.next_delivery(self.promised_epoch, options.waits_for_majority(), skips_gaps)
         {
-            self.sequence.deliver(number);
-            self.log.append_then(ctx, Record::Delivered(number), AfterSync::ReportDelivery(number, envelope));
+            self.total_order.mark_delivered(number);
+            self.log.append_and_defer(ctx, Record::Delivered(number), AfterSync::ReportDelivery(number, envelope));
         }
     }
 
@@ -107,14 +116,16 @@ impl Process {
         }
     }
 
+    /// Applies a durable delivery to the in-memory state.
     pub(super) fn record_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         self.delivered.push(envelope);
-        self.digest = chain_digest(self.digest, &envelope);
+        self.digest = extend_digest(self.digest, &envelope);
         self.undelivered.remove(&envelope.id);
         ctx.holds(envelope.id);
     }
 }
 
-pub(super) fn chain_digest(digest: u64, envelope: &Envelope) -> u64 {
+/// Extends the order-dependent digest of the deliveries by one message.
+pub(super) fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
     (digest, *envelope).wire_digest()
 }

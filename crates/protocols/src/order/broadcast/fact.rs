@@ -1,8 +1,8 @@
-//! The facts that processes emit. The shared broadcast monitor, [`crate::order::deliveries::Deliveries`], checks them.
+//! The facts that processes emit. The shared broadcast monitor, [`crate::order::checks::DeliveryMonitor`], checks them.
 
 use super::node::Process;
 use super::options::{Guarantee, Options};
-use crate::order::deliveries::{Broadcasts, Delivery, Guarantees, Order, Step};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, Guarantees, Order};
 use quorate::prelude::*;
 use quorate_check::order::Scope;
 
@@ -22,9 +22,9 @@ pub enum Fact {
     Suspected(NodeId),
 }
 
-impl Broadcasts for Process {
+impl BroadcastActor for Process {
     fn guarantees(options: &Options) -> Guarantees {
-        let (order, agreement) = match options.guarantee {
+        let (order, agreement_scope) = match options.guarantee {
             Guarantee::BestEffort => (Order::Any, None),
             Guarantee::Reliable => (Order::Any, Some(Scope::Correct)),
             Guarantee::Uniform => (Order::Any, Some(Scope::All)),
@@ -32,19 +32,21 @@ impl Broadcasts for Process {
             Guarantee::Causal => (Order::Causal, Some(Scope::Correct)),
             Guarantee::Total => (Order::Total, Some(Scope::All)),
         };
-        Guarantees { no_duplicates: true, order, agreement }
+        Guarantees { forbids_duplicates: true, order, agreement_scope }
     }
 
-    fn step(fact: &Fact) -> Option<Step> {
+    fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast { id, channel } => Some(Step::Broadcast { id, channel }),
-            Fact::Delivered { id, channel } => Some(Step::Delivered(Delivery { id, channel, number: None })),
-            Fact::RecoveredDelivery { id, channel } => Some(Step::RecoveredDelivery(Delivery { id, channel, number: None })),
+            Fact::Broadcast { id, channel } => Some(BroadcastEvent::Broadcast { id, channel }),
+            Fact::Delivered { id, channel } => Some(BroadcastEvent::Delivered(Delivery { id, channel, sequence_number: None })),
+            Fact::RecoveredDelivery { id, channel } => {
+                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: None }))
+            }
             Fact::Held(_) | Fact::Suspected(_) => None,
         }
     }
 
-    fn is_excluded(&self) -> bool {
+    fn has_withdrawn(&self) -> bool {
         self.has_lost_disk
     }
 }

@@ -1,9 +1,9 @@
-//! The facts that nodes emit. The shared broadcast monitor, [`crate::order::deliveries::Deliveries`], checks them by treating a
+//! The facts that nodes emit. The shared broadcast monitor, [`crate::order::checks::DeliveryMonitor`], checks them by treating a
 //! point-to-point message as a broadcast on a channel that only the receiver subscribes to.
 
 use super::node::Node;
 use super::options::{Guarantee, Options};
-use crate::order::deliveries::{Broadcasts, Delivery, Guarantees, Order, Step};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, Guarantees, Order};
 use quorate::prelude::*;
 
 /// `to` is the receiver of the message.
@@ -23,16 +23,18 @@ pub enum Fact {
     Confirmed(Update),
 }
 
-impl Broadcasts for Node {
+impl BroadcastActor for Node {
     fn guarantees(options: &Options) -> Guarantees {
-        Guarantees { no_duplicates: options.guarantee == Guarantee::ExactlyOnce, order: Order::Any, agreement: None }
+        Guarantees { forbids_duplicates: options.guarantee == Guarantee::ExactlyOnce, order: Order::Any, agreement_scope: None }
     }
 
-    fn step(fact: &Fact) -> Option<Step> {
+    fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Sent { id, to } => Some(Step::Broadcast { id, channel: to.0 }),
-            Fact::Delivered { id, to } => Some(Step::Delivered(Delivery { id, channel: to.0, number: None })),
-            Fact::RecoveredDelivery { id, to } => Some(Step::RecoveredDelivery(Delivery { id, channel: to.0, number: None })),
+            Fact::Sent { id, to } => Some(BroadcastEvent::Broadcast { id, channel: to.0 }),
+            Fact::Delivered { id, to } => Some(BroadcastEvent::Delivered(Delivery { id, channel: to.0, sequence_number: None })),
+            Fact::RecoveredDelivery { id, to } => {
+                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel: to.0, sequence_number: None }))
+            }
             Fact::DuplicateDropped(_) | Fact::Confirmed(_) => None,
         }
     }
@@ -41,7 +43,7 @@ impl Broadcasts for Node {
         node.0 == channel
     }
 
-    fn is_excluded(&self) -> bool {
+    fn has_withdrawn(&self) -> bool {
         self.has_lost_disk
     }
 }

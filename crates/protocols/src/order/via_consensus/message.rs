@@ -14,9 +14,10 @@ pub struct Envelope {
     pub value: u64,
 }
 
-/// Field widths in a packed envelope. The remaining 12 of the 64 bits hold the origin.
+/// Field widths in a packed envelope, from the least significant bits upwards.
 const VALUE_BITS: u32 = 32;
 const NUMBER_BITS: u32 = 20;
+const ORIGIN_BITS: u32 = u64::BITS - NUMBER_BITS - VALUE_BITS;
 
 impl Envelope {
     pub(super) fn operation(&self) -> OpId {
@@ -31,7 +32,7 @@ impl Envelope {
     pub(super) fn pack(&self) -> u64 {
         let Update { origin, number } = self.id;
         assert!(
-            number < 1 << NUMBER_BITS && origin.0 < 1 << 12 && self.value < 1 << VALUE_BITS,
+            number < 1 << NUMBER_BITS && origin.0 < 1 << ORIGIN_BITS && self.value < 1 << VALUE_BITS,
             "{self:?} does not fit into 64 bits"
         );
         u64::from(origin.0) << (NUMBER_BITS + VALUE_BITS) | u64::from(number) << VALUE_BITS | self.value
@@ -45,7 +46,7 @@ impl Envelope {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged)]
+#[message(forge = Message::corrupt)]
 pub enum Message {
     #[kind(embedded)]
     Raft(raft::Message),
@@ -74,15 +75,16 @@ pub enum Timer {
 }
 
 impl Message {
-    /// Byzantine mutation: changes the channel, so that the message appears in a channel to which no client sent it.
-    fn forged(&self, choice: u64) -> Option<Message> {
-        let mut forged = self.clone();
-        match &mut forged {
+    /// Returns the message as a Byzantine node would send it: changes the channel, so that the message appears in a channel to
+    /// which no client sent it.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = self.clone();
+        match &mut corrupted {
             Message::Raft(inner) => return inner.forge(choice).map(Message::Raft),
             Message::Propose(envelope) | Message::ProposeAgain(envelope) => {
                 envelope.channel = envelope.channel.wrapping_add(1 + (choice % 8) as u32)
             }
         }
-        Some(forged)
+        Some(corrupted)
     }
 }

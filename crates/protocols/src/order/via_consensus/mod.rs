@@ -5,22 +5,22 @@
 //! | Cachin, Guerraoui and Rodrigues 2011, Algorithm 6.1 | here |
 //! |---|---|
 //! | to-broadcast | `broadcast` of [`node::Process`]: logged, then proposed until it is delivered |
-//! | `unordered` | `undelivered` of [`node::Process`] |
+//! | `unordered` | `own_undelivered` of [`node::Process`] |
 //! | the consensus of a round | an entry of Raft's log |
-//! | to-deliver | `deliver` of [`node::Process`], once the entry is committed |
+//! | to-deliver | `deliver_committed` of [`node::Process`], once the entry is committed |
 //!
 //! A message's sequence number within its channel never changes. A process that loses its disk withdraws and stops voting, so a
 //! majority of the processes must keep their disks.
 
 mod embedding;
+pub mod fact;
 mod log;
 pub mod message;
-pub mod monitor;
 pub mod node;
 pub mod options;
 
-use crate::order::costs::{self, MessageTraces};
-use crate::order::deliveries;
+use crate::order::checks;
+use crate::order::costs::{self, MessageTimelines};
 use crate::order::request::{self, ChannelBroadcast};
 use node::Process;
 use quorate::prelude::*;
@@ -40,24 +40,24 @@ impl Declaration for Process {
     const SUMMARY: &'static str = "all processes deliver messages in the order of a replicated log; a majority is enough";
     const SOURCE: &'static str = "Chandra and Toueg 1996, §7; Hadzilacos and Toueg 1994; Ongaro and Ousterhout 2014";
     const CONVERGES: bool = true;
-    const CHECKS: &'static [CheckInfo] = &deliveries::CHECKS;
+    const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
     const METRICS: &'static [MetricInfo] = &costs::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["order/broadcast-consensus.toml", "order/broadcast-consensus-cost.toml", "order/consensus-swarm.toml"];
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
-        deliveries::report(run, report);
-        let traces = MessageTraces::collect(run);
-        traces.add_metrics(run, &ELECTION_KINDS, report);
-        let nodes = run.job.setup.nodes;
+        checks::add_to_report(run, report);
+        let timelines = MessageTimelines::collect(run);
+        timelines.add_metrics(run, &ELECTION_KINDS, report);
+        let node_count = run.job.setup.nodes;
         report.evidence = run.with_evidence(|| {
             json!({
                 "promised": "all deliver the same in one order, as long as a majority stays",
                 "asked_by_clients": request::count_broadcast_requests(run),
-                "not_everywhere": traces.missing_deliveries(run),
+                "not_everywhere": timelines.describe_missing_deliveries(run),
                 "processes": costs::describe_processes(run, |process| process.delivered.iter().map(|envelope| envelope.id).collect()),
                 "sent": costs::sent_by_kind(report),
-                "closed_form": { "messages": 2 * (nodes - 1), "messages_when_another_leads": 2 * (nodes - 1) + 1 },
+                "closed_form": { "messages": 2 * (node_count - 1), "messages_when_another_leads": 2 * (node_count - 1) + 1 },
                 "measured": costs::metrics_by_name(report),
             })
         });

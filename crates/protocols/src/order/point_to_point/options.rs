@@ -1,6 +1,6 @@
 //! Options: the delivery guarantee, retransmission, and deduplication.
 
-use crate::order::deliveries::NO_DUPLICATION;
+use crate::order::checks::NO_DUPLICATION;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
@@ -9,16 +9,16 @@ pub struct Options {
     #[option(default = Guarantee::ExactlyOnce)]
     pub guarantee: Guarantee,
     /// How long a sender waits for an acknowledgement before it repeats a message.
-    #[option(default = "200ms")]
-    pub resend: Nanos,
+    #[option(name = "resend", default = "200ms")]
+    pub resend_interval: Nanos,
     /// Maximum number of unacknowledged messages to one receiver; further messages wait. A receiver remembers the same number of
     /// messages per sender.
-    #[option(default = 64, range = 1..=65_536)]
-    pub window: u32,
+    #[option(name = "window", default = 64, range = 1..=65_536)]
+    pub window_size: u32,
     /// How long a receiver remembers a delivered message. This must be longer than retries and delayed messages can keep
     /// arriving.
-    #[option(default = "24h", range = "1ms"..="8760h")]
-    pub remember: Nanos,
+    #[option(name = "remember", default = "24h", range = "1ms"..="8760h")]
+    pub dedup_retention: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -39,8 +39,8 @@ pub enum Mistake {
     #[variant(caught_by = NO_DUPLICATION)]
     NoDedup,
     /// The receiver forgets deliveries after half of the first retry interval, before the last duplicate arrives.
-    #[variant(caught_by = NO_DUPLICATION)]
-    Expiry,
+    #[variant("expiry", caught_by = NO_DUPLICATION)]
+    ExpiresEarly,
 }
 
 impl Options {
@@ -48,8 +48,8 @@ impl Options {
     pub(super) fn dedup_ttl(&self) -> Option<Nanos> {
         match (self.guarantee, self.mistake) {
             (Guarantee::FireAndForget | Guarantee::Acknowledged, _) | (_, Some(Mistake::NoDedup)) => None,
-            (_, Some(Mistake::Expiry)) => Some(self.resend / 2),
-            (_, None) => Some(self.remember),
+            (_, Some(Mistake::ExpiresEarly)) => Some(self.resend_interval / 2),
+            (_, None) => Some(self.dedup_retention),
         }
     }
 

@@ -5,34 +5,34 @@ use super::options::{Guarantee, Mistake, Options};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Undelivered {
+pub(super) struct HoldBackQueue {
     /// (Lamport timestamp, id), sorted by timestamp, sender and message number. The timestamp is 0 except under total order.
-    waiting: BTreeSet<(u64, Update)>,
+    queue: BTreeSet<(u64, Update)>,
     /// Number of delivered messages per sender.
     delivered_counts: BTreeMap<NodeId, u32>,
     /// Per process: the timestamp up to which all its messages, past and future, have arrived.
     complete_upto: BTreeMap<NodeId, u64>,
     /// Per process: (highest announced timestamp, number of messages broadcast by then). Moves to `complete_upto` once all those
     /// messages have arrived.
-    announced: BTreeMap<NodeId, (u64, u32)>,
+    pending_announcements: BTreeMap<NodeId, (u64, u32)>,
 }
 
-impl Undelivered {
+impl HoldBackQueue {
     pub(super) fn insert(&mut self, envelope: &Envelope) {
-        self.waiting.insert((envelope.timestamp, envelope.id));
+        self.queue.insert((envelope.timestamp, envelope.id));
     }
 
     pub(super) fn remove_delivered(&mut self, envelope: &Envelope) {
-        self.waiting.remove(&(envelope.timestamp, envelope.id));
+        self.queue.remove(&(envelope.timestamp, envelope.id));
         *self.delivered_counts.entry(envelope.id.origin).or_default() += 1;
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.waiting.is_empty()
+        self.queue.is_empty()
     }
 
     pub(super) fn contains(&self, envelope: &Envelope) -> bool {
-        self.waiting.contains(&(envelope.timestamp, envelope.id))
+        self.queue.contains(&(envelope.timestamp, envelope.id))
     }
 
     /// The vector clock for a new broadcast: how many messages from each process have been delivered locally.
@@ -45,23 +45,29 @@ impl Undelivered {
     }
 
     /// Records `from`'s announcement that it has broadcast `broadcast_count` messages and that its future timestamps will exceed
-    /// `timestamp` (Lamport 1978). `received_count` of those messages have arrived without a gap.
-    pub(super) fn record_timestamp(&mut self, from: NodeId, timestamp: u64, broadcast_count: u32, received_count: u32) {
-        let announcement = self.announced.entry(from).or_default();
+    /// `timestamp` (Lamport 1978). `contiguous_count` of those messages have arrived without a gap.
+    pub(super) fn record_clock_announcement(
+        &mut self,
+        from: NodeId,
+        timestamp: u64,
+        broadcast_count: u32,
+        contiguous_count: u32,
+    ) {
+        let announcement = self.pending_announcements.entry(from).or_default();
         if timestamp > announcement.0 {
             *announcement = (timestamp, broadcast_count);
         }
         let (timestamp, broadcast_count) = *announcement;
-        if received_count >= broadcast_count {
+        if contiguous_count >= broadcast_count {
             let complete_upto = self.complete_upto.entry(from).or_default();
             *complete_upto = timestamp.max(*complete_upto);
-            self.announced.remove(&from);
+            self.pending_announcements.remove(&from);
         }
     }
 
     /// The processes that block the oldest waiting message, because they are not yet complete up to its timestamp.
-    pub(super) fn awaited_processes(&self, others: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
-        let Some((timestamp, _)) = self.waiting.first().copied() else { return Vec::new() };
+    pub(super) fn blocking_processes(&self, others: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
+        let Some((timestamp, _)) = self.queue.first().copied() else { return Vec::new() };
         others.filter(|node| !self.is_complete_upto(*node, timestamp)).collect()
     }
 
@@ -79,24 +85,28 @@ impl Undelivered {
         envelope_of: impl Fn(Update) -> &'a Envelope,
         holder_count: impl Fn(Update) -> u32,
     ) -> Option<Update> {
-        let mut waiting = self.waiting.iter().map(|(_, id)| *id);
+        let mut queue = self.queue.iter().map(|(_, id)| *id);
         match options.guarantee {
-            Guarantee::BestEffort | Guarantee::Reliable => waiting.next(),
-            Guarantee::Uniform if options.mistake == Some(Mistake::DeliversBeforeMajority) => waiting.next(),
+            Guarantee::BestEffort | Guarantee::Reliable => queue.next(),
+            Guarantee::Uniform if options.mistake == Some(Mistake::DeliversBeforeMajority) => queue.next(),
             // This process counts towards the majority.
-            Guarantee::Uniform => waiting.find(|id| 1 + holder_count(*id) >= majority(node_count)),
-            Guarantee::Fifo if options.mistake == Some(Mistake::FifoNoHold) => waiting.next(),
-            Guarantee::Fifo => waiting.find(|id| id.number == self.delivered_count(id.origin) + 1),
-            Guarantee::Causal => waiting.find(|id| {
-                let is_compared = |node: &NodeId| *node == id.origin || options.mistake != Some(Mistake::CausalNoWait);
-                let clock = &envelope_of(*id).vector_clock;
-                (0..node_count).map(NodeId).filter(is_compared).all(|node| self.delivered_count(node) >= clock[node.index()])
+            Guarantee::Uniform => queue.find(|id| 1 + holder_count(*id) >= majority(node_count)),
+            Guarantee::Fifo if options.mistake == Some(Mistake::FifoSkipsHoldBack) => queue.next(),
+            Guarantee::Fifo => queue.find(|id| id.number == self.delivered_count(id.origin) + 1),
+            Guarantee::Causal => queue.find(|id| {
+                let is_compared =
+                    |node: &NodeId| *node == id.origin || options.mistake != Some(Mistake::CausalIgnoresOtherSenders);
+                let vector_clock = &envelope_of(*id).vector_clock;
+                (0..node_count)
+                    .map(NodeId)
+                    .filter(is_compared)
+                    .all(|node| self.delivered_count(node) >= vector_clock[node.index()])
             }),
-            Guarantee::Total => self.waiting.first().and_then(|(timestamp, id)| {
+            Guarantee::Total => self.queue.first().and_then(|(timestamp, id)| {
                 let mut others = (0..node_count).map(NodeId).filter(|node| *node != me);
                 // Once all other processes have announced this timestamp or a higher one, no earlier message can arrive.
-                let is_deliverable =
-                    options.mistake == Some(Mistake::LamportNoWait) || others.all(|node| self.is_complete_upto(node, *timestamp));
+                let is_deliverable = options.mistake == Some(Mistake::LamportSkipsWait)
+                    || others.all(|node| self.is_complete_upto(node, *timestamp));
                 is_deliverable.then_some(*id)
             }),
         }

@@ -1,7 +1,7 @@
-//! The facts that processes emit. The shared broadcast monitor, [`crate::order::deliveries::Deliveries`], checks them.
+//! The facts that processes emit. The shared broadcast monitor, [`crate::order::checks::DeliveryMonitor`], checks them.
 
 use super::node::Process;
-use crate::order::deliveries::{Broadcasts, Delivery, Step};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery};
 use quorate::prelude::*;
 
 /// A process emits broadcast and delivery facts only once they are durable. `number` is the sequence number in the channel.
@@ -22,19 +22,21 @@ pub enum Fact {
     Deposed,
 }
 
-impl Broadcasts for Process {
-    fn step(fact: &Fact) -> Option<Step> {
+impl BroadcastActor for Process {
+    fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast { id, channel } => Some(Step::Broadcast { id, channel }),
-            Fact::Delivered { id, channel, number } => Some(Step::Delivered(Delivery { id, channel, number: Some(number) })),
+            Fact::Broadcast { id, channel } => Some(BroadcastEvent::Broadcast { id, channel }),
+            Fact::Delivered { id, channel, number } => {
+                Some(BroadcastEvent::Delivered(Delivery { id, channel, sequence_number: Some(number) }))
+            }
             Fact::RecoveredDelivery { id, channel, number } => {
-                Some(Step::RecoveredDelivery(Delivery { id, channel, number: Some(number) }))
+                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: Some(number) }))
             }
             Fact::Elected(_) | Fact::Deposed => None,
         }
     }
 
-    fn is_excluded(&self) -> bool {
+    fn has_withdrawn(&self) -> bool {
         self.has_lost_disk
     }
 }

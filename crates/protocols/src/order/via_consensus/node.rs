@@ -1,11 +1,11 @@
 //! The actor: proposes client messages to an embedded Raft server and delivers them in commit order.
 
-use super::log::{AfterSync, Log};
+use super::fact::Fact;
+use super::log::{AfterSync, SharedLog};
 use super::message::{Envelope, Message, Record, Timer};
-use super::monitor::Fact;
 use super::options::{Mistake, Options};
 use crate::consensus::raft::server::Raft;
-use crate::order::deliveries::Deliveries;
+use crate::order::checks::DeliveryMonitor;
 use crate::order::log::detect_lost_disk;
 use crate::order::request::{Request, Response};
 use crate::replication::machine;
@@ -14,50 +14,51 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
+/// A process that orders its broadcasts through its embedded Raft server.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Process {
     /// A process that has lost its disk withdraws from the protocol.
     pub(super) has_lost_disk: bool,
-    log: Log,
+    log: SharedLog,
     raft: Raft,
     /// Digest of Raft's state machine at the last check. A different digest means that new entries were applied.
-    applied_digest: u64,
+    last_machine_digest: u64,
     /// This process's own broadcasts, used to recognise client retries.
     envelope_by_operation: BTreeMap<OpId, Envelope>,
     /// Own messages that are durable but not yet delivered locally, keyed by `id.number`.
-    undelivered: BTreeMap<u32, Envelope>,
+    own_undelivered: BTreeMap<u32, Envelope>,
     /// Operations that have not been answered yet.
     waiting_clients: BTreeSet<OpId>,
     /// Number of deliveries appended to the log per channel, including those not yet durable.
-    logged_counts: BTreeMap<u32, usize>,
-    /// Ids of the messages counted in `logged_counts`.
-    logged_ids: BTreeSet<Update>,
+    logged_delivery_counts: BTreeMap<u32, usize>,
+    /// Ids of the messages counted in `logged_delivery_counts`.
+    logged_delivery_ids: BTreeSet<Update>,
     /// Durable deliveries in order.
     pub(super) delivered: Vec<Envelope>,
     /// Per channel: (count, running digest) of the durable deliveries.
-    digests: BTreeMap<u32, (u64, u64)>,
+    digest_by_channel: BTreeMap<u32, (u64, u64)>,
     is_retry_timer_set: bool,
 }
 
 impl Process {
     /// Runs a handler of the embedded Raft, then delivers what Raft has committed.
-    fn run_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
+    fn with_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
         let records_before = self.raft.records();
         ctx.embed(|ctx| handler(&mut self.raft, ctx));
-        self.log.track_raft(self.raft.records() - records_before);
+        self.log.record_raft_appends(self.raft.records() - records_before);
         let digest = self.raft.machine().digest();
-        if digest != self.applied_digest {
-            self.applied_digest = digest;
-            self.deliver(ctx);
+        if digest != self.last_machine_digest {
+            self.last_machine_digest = digest;
+            self.deliver_committed(ctx);
         }
     }
 
     /// Delivers the messages that Raft has committed since the last call.
-    fn deliver(&mut self, ctx: &mut Ctx<'_>) {
-        let logged_counts = &self.logged_counts;
-        let new_envelopes = self.raft.machine().lists().flat_map(|(channel, values)| {
-            let logged_count = logged_counts.get(&channel).copied().unwrap_or(0).min(values.len());
-            values[logged_count..].iter().map(move |packed| Envelope::unpack(channel, *packed))
+    fn deliver_committed(&mut self, ctx: &mut Ctx<'_>) {
+        let logged_delivery_counts = &self.logged_delivery_counts;
+        let new_envelopes = self.raft.machine().lists().flat_map(|(channel, committed)| {
+            let logged_count = logged_delivery_counts.get(&channel).copied().unwrap_or(0).min(committed.len());
+            committed[logged_count..].iter().map(move |packed| Envelope::unpack(channel, *packed))
         });
         for envelope in new_envelopes.collect::<Vec<Envelope>>() {
             self.log_delivery(ctx, envelope);
@@ -66,18 +67,18 @@ impl Process {
 
     /// Appends the next delivery of the message's channel to the log.
     fn log_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
-        *self.logged_counts.entry(envelope.channel).or_default() += 1;
-        self.logged_ids.insert(envelope.id);
-        self.log.append_then(ctx, Record::Delivered(envelope), AfterSync::Deliver(envelope));
+        *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
+        self.logged_delivery_ids.insert(envelope.id);
+        self.log.append_and_defer(ctx, Record::Delivered(envelope), AfterSync::Deliver(envelope));
     }
 
     /// Applies a durable delivery to the in-memory state. Returns its sequence number in the channel.
-    fn record_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) -> u64 {
+    fn apply_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) -> u64 {
         self.delivered.push(envelope);
         if envelope.id.origin == ctx.node() {
-            self.undelivered.remove(&envelope.id.number);
+            self.own_undelivered.remove(&envelope.id.number);
         }
-        let (count, digest) = self.digests.entry(envelope.channel).or_default();
+        let (count, digest) = self.digest_by_channel.entry(envelope.channel).or_default();
         *count += 1;
         *digest = (*digest, envelope).wire_digest();
         let number = *count;
@@ -85,24 +86,25 @@ impl Process {
         number
     }
 
-    /// The combined digest of all channels.
-    fn digest(&self) -> u64 {
-        let channel_digests = self.digests.iter().map(|(channel, (_, digest))| (*channel, *digest).wire_digest());
+    /// Sums the digests of all channels. The result does not depend on how deliveries of different channels interleave.
+    fn combined_digest(&self) -> u64 {
+        let channel_digests = self.digest_by_channel.iter().map(|(channel, (_, digest))| (*channel, *digest).wire_digest());
         channel_digests.fold(0, u64::wrapping_add)
     }
 
+    /// Handles a client's broadcast request. A retry of a known operation only waits for the original message.
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
         self.waiting_clients.insert(operation);
         if let Some(envelope) = self.envelope_by_operation.get(&operation) {
-            if self.logged_ids.contains(&envelope.id) {
-                self.log.own.when_durable(AfterSync::Reply(operation));
+            if self.logged_delivery_ids.contains(&envelope.id) {
+                self.log.broadcast_log.defer_until_durable(AfterSync::Reply(operation));
             }
             return;
         }
         let id = Update { origin: ctx.node(), number: self.envelope_by_operation.len() as u32 + 1 };
         let envelope = Envelope { id, channel, value };
         self.envelope_by_operation.insert(operation, envelope);
-        self.log.append_then(ctx, Record::Broadcast(envelope), AfterSync::Propose(envelope));
+        self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Propose(envelope));
     }
 
     /// Forwards one of this process's messages to the Raft leader. `to_message` is `Message::Propose` or `Message::ProposeAgain`.
@@ -117,16 +119,16 @@ impl Process {
 
     /// Submits the message to Raft if this process is the leader. Idempotent: Raft deduplicates repeated proposals.
     fn submit_to_raft(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
-        if self.raft.leading_term().is_none() || self.logged_ids.contains(&envelope.id) {
+        if self.raft.leading_term().is_none() || self.logged_delivery_ids.contains(&envelope.id) {
             return;
         }
-        if ctx.options().mistake == Some(Mistake::BeforeCommit) {
+        if ctx.options().mistake == Some(Mistake::DeliversBeforeCommit) {
             self.log_delivery(ctx, envelope);
         }
         let Update { origin, number } = envelope.id;
-        // Unique for each message, so that Raft recognises repeated proposals.
+        // Raft deduplicates by operation id, so derive a unique one from the message id.
         let raft_operation = OpId(number * ctx.nodes() + origin.0);
-        self.run_raft(ctx, |raft, ctx| {
+        self.with_raft(ctx, |raft, ctx| {
             raft.request(ctx, raft_operation, machine::Request::Write(envelope.channel, envelope.pack()))
         });
     }
@@ -140,26 +142,26 @@ impl Process {
 
     /// Runs the actions whose records are durable, and sets the retry timer if messages are undelivered.
     fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some(action) = self.log.own.pop_durable() {
+        while let Some(action) = self.log.broadcast_log.pop_ready_action() {
             match action {
                 AfterSync::Propose(envelope) => {
                     ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
-                    self.undelivered.insert(envelope.id.number, envelope);
+                    self.own_undelivered.insert(envelope.id.number, envelope);
                     self.propose(ctx, envelope, Message::Propose);
                 }
                 AfterSync::Deliver(envelope) => {
-                    let number = self.record_delivery(ctx, envelope);
+                    let number = self.apply_delivery(ctx, envelope);
                     ctx.fact(Fact::Delivered { id: envelope.id, channel: envelope.channel, number });
-                    ctx.publish(self.digest());
+                    ctx.publish(self.combined_digest());
                     self.reply_if_waiting(ctx, envelope.operation());
                 }
                 AfterSync::Reply(operation) => self.reply_if_waiting(ctx, operation),
             }
         }
-        self.log.own.force(ctx);
-        if !self.undelivered.is_empty() && !self.is_retry_timer_set {
+        self.log.broadcast_log.force_if_needed(ctx);
+        if !self.own_undelivered.is_empty() && !self.is_retry_timer_set {
             self.is_retry_timer_set = true;
-            ctx.set_timer(Timer::Retry, ctx.options().retry);
+            ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
         }
     }
 
@@ -168,13 +170,13 @@ impl Process {
         match *record {
             Record::Broadcast(envelope) => {
                 self.envelope_by_operation.insert(envelope.operation(), envelope);
-                self.undelivered.insert(envelope.id.number, envelope);
+                self.own_undelivered.insert(envelope.id.number, envelope);
                 ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
             }
             Record::Delivered(envelope) => {
-                *self.logged_counts.entry(envelope.channel).or_default() += 1;
-                self.logged_ids.insert(envelope.id);
-                let number = self.record_delivery(ctx, envelope);
+                *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
+                self.logged_delivery_ids.insert(envelope.id);
+                let number = self.apply_delivery(ctx, envelope);
                 ctx.fact(Fact::RecoveredDelivery { id: envelope.id, channel: envelope.channel, number });
             }
             Record::Raft(_) | Record::LostDisk => {}
@@ -190,7 +192,7 @@ impl Actor for Process {
     type Fact = Fact;
     type Request = Request;
     type Response = Response;
-    type Monitor = Deliveries;
+    type Monitor = DeliveryMonitor;
 
     fn summary(&self) -> StateSummary {
         self.raft.summary()
@@ -200,16 +202,16 @@ impl Actor for Process {
         let raft = Raft::new(node, nodes, &options.raft.0);
         Process {
             has_lost_disk: false,
-            log: Log::recovered(0, 0),
-            applied_digest: raft.machine().digest(),
+            log: SharedLog::recovered(0, 0),
+            last_machine_digest: raft.machine().digest(),
             raft,
             envelope_by_operation: BTreeMap::new(),
-            undelivered: BTreeMap::new(),
+            own_undelivered: BTreeMap::new(),
             waiting_clients: BTreeSet::new(),
-            logged_counts: BTreeMap::new(),
-            logged_ids: BTreeSet::new(),
+            logged_delivery_counts: BTreeMap::new(),
+            logged_delivery_ids: BTreeSet::new(),
             delivered: Vec::new(),
-            digests: BTreeMap::new(),
+            digest_by_channel: BTreeMap::new(),
             is_retry_timer_set: false,
         }
     }
@@ -223,15 +225,15 @@ impl Actor for Process {
         for record in records {
             match record {
                 Record::Raft(inner) => raft_records.push(inner.clone()),
-                own => self.replay_record(ctx, own),
+                broadcast_record => self.replay_record(ctx, broadcast_record),
             }
         }
-        self.log = Log::recovered(records.len() - raft_records.len(), raft_records.len());
+        self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
         ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
-        self.log.track_raft(self.raft.records() - raft_records.len() as u64);
-        ctx.publish(self.digest());
+        self.log.record_raft_appends(self.raft.records() - raft_records.len() as u64);
+        ctx.publish(self.combined_digest());
         // Deliver what the recovered Raft has applied and the log does not contain yet.
-        self.run_raft(ctx, |_, _| {});
+        self.with_raft(ctx, |_, _| {});
         self.run_durable_actions(ctx);
     }
 
@@ -240,7 +242,7 @@ impl Actor for Process {
             return;
         }
         match message {
-            Message::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
             Message::Propose(envelope) | Message::ProposeAgain(envelope) => self.submit_to_raft(ctx, envelope),
         }
         self.run_durable_actions(ctx);
@@ -248,11 +250,11 @@ impl Actor for Process {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.timer(ctx, inner)),
+            Timer::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.timer(ctx, inner)),
             Timer::Retry => {
                 self.is_retry_timer_set = false;
-                let undelivered: Vec<Envelope> = self.undelivered.values().copied().collect();
-                for envelope in undelivered {
+                let own_undelivered: Vec<Envelope> = self.own_undelivered.values().copied().collect();
+                for envelope in own_undelivered {
                     self.propose(ctx, envelope, Message::ProposeAgain);
                 }
             }
@@ -276,19 +278,19 @@ impl Actor for Process {
         if self.has_lost_disk {
             return;
         }
-        self.log.synced(upto);
-        let raft_durable = self.log.raft_durable;
-        self.run_raft(ctx, |raft, ctx| raft.synced(ctx, raft_durable));
+        self.log.handle_synced(upto);
+        let raft_durable_count = self.log.raft_durable_count;
+        self.with_raft(ctx, |raft, ctx| raft.synced(ctx, raft_durable_count));
         self.run_durable_actions(ctx);
     }
 
     /// Recomputes the digest of the deliveries from scratch.
     fn replica_digest(&self) -> Option<u64> {
-        let mut digests: BTreeMap<u32, u64> = BTreeMap::new();
+        let mut digest_by_channel: BTreeMap<u32, u64> = BTreeMap::new();
         for envelope in &self.delivered {
-            let digest = digests.entry(envelope.channel).or_default();
+            let digest = digest_by_channel.entry(envelope.channel).or_default();
             *digest = (*digest, *envelope).wire_digest();
         }
-        (!self.has_lost_disk).then(|| digests.into_iter().map(|entry| entry.wire_digest()).fold(0, u64::wrapping_add))
+        (!self.has_lost_disk).then(|| digest_by_channel.into_iter().map(|entry| entry.wire_digest()).fold(0, u64::wrapping_add))
     }
 }

@@ -1,4 +1,4 @@
-//! Checks the guarantees of broadcast protocols. The [`Deliveries`] monitor checks each step during the run, and
+//! Checks the guarantees of broadcast protocols. [`DeliveryMonitor`] checks each delivery during the run, and
 //! [`quorate_check::order`] checks the whole history afterwards.
 //!
 //! | property (Hadzilacos and Toueg 1994, §3) | check |
@@ -11,15 +11,15 @@ use quorate::prelude::*;
 use quorate_check::order::{self, Action, Event, Process, Property, Run, Scope};
 use quorate_engine::simulate::FACTS_KEPT_MAX;
 
-/// A protocol that broadcasts messages and delivers them.
-pub(crate) trait Broadcasts: Actor {
+/// An actor that broadcasts and delivers messages. Implementing this trait lets [`DeliveryMonitor`] check the actor.
+pub(crate) trait BroadcastActor: Actor {
     /// The guarantees that the protocol gives with these options. The default is uniform total order broadcast.
     fn guarantees(_options: &Self::Options) -> Guarantees {
-        Guarantees { no_duplicates: true, order: Order::Total, agreement: Some(Scope::All) }
+        Guarantees { forbids_duplicates: true, order: Order::Total, agreement_scope: Some(Scope::All) }
     }
 
     /// Translates a fact into a broadcast or delivery event. Returns `None` for unrelated facts.
-    fn step(fact: &Self::Fact) -> Option<Step>;
+    fn to_broadcast_event(fact: &Self::Fact) -> Option<BroadcastEvent>;
 
     /// Whether a process should deliver the messages of a channel.
     fn delivers_channel(_options: &Self::Options, _node: NodeId, _nodes: u32, _channel: u32) -> bool {
@@ -27,12 +27,12 @@ pub(crate) trait Broadcasts: Actor {
     }
 
     /// Whether the process has lost its disk and no longer takes part.
-    fn is_excluded(&self) -> bool;
+    fn has_withdrawn(&self) -> bool;
 }
 
 /// A broadcast or delivery event, as the monitor sees it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Step {
+pub enum BroadcastEvent {
     Broadcast {
         id: Update,
         channel: u32,
@@ -48,17 +48,17 @@ pub struct Delivery {
     pub id: Update,
     pub channel: u32,
     /// The 1-based sequence number within the channel, if the protocol assigns sequence numbers.
-    pub number: Option<u64>,
+    pub sequence_number: Option<u64>,
 }
 
 /// The guarantees of a broadcast. Every protocol also guarantees that only broadcast messages are delivered.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Guarantees {
-    pub(crate) no_duplicates: bool,
+    pub(crate) forbids_duplicates: bool,
     pub(crate) order: Order,
     /// If a process in this scope delivers a message, every correct process must deliver it too. `Scope::All` includes faulty
     /// processes (uniform agreement). `None` means that agreement is not guaranteed.
-    pub(crate) agreement: Option<Scope>,
+    pub(crate) agreement_scope: Option<Scope>,
 }
 
 /// The order of deliveries within a channel.
@@ -78,62 +78,64 @@ pub(crate) const NO_CREATION: &str = "no-creation";
 pub(crate) const ORDERED: &str = "ordered";
 pub(crate) const AGREEMENT: &str = "agreement";
 
-/// The checks shared by all broadcast protocols. The monitor evaluates the first three; [`report`] adds `agreement`.
-pub(crate) const CHECKS: [CheckInfo; 4] = [
-    CheckInfo::new(NO_CREATION, "only messages that were broadcast are delivered"),
-    CheckInfo::new(NO_DUPLICATION, "no process delivers a message twice, not even after a crash"),
-    CheckInfo::new(ORDERED, "at every step messages are delivered in the promised order: FIFO, causal or total"),
-    CheckInfo::new(
-        AGREEMENT,
-        "at the end every correct process has delivered its own messages and those that other correct processes delivered; also judges the history for the properties above",
-    ),
-];
+pub(crate) const NO_CREATION_CHECK: CheckInfo = CheckInfo::new(NO_CREATION, "only messages that were broadcast are delivered");
+pub(crate) const NO_DUPLICATION_CHECK: CheckInfo =
+    CheckInfo::new(NO_DUPLICATION, "no process delivers a message twice, not even after a crash");
+const ORDERED_CHECK: CheckInfo =
+    CheckInfo::new(ORDERED, "at every step messages are delivered in the promised order: FIFO, causal or total");
+pub(crate) const AGREEMENT_CHECK: CheckInfo = CheckInfo::new(
+    AGREEMENT,
+    "at the end every correct process has delivered its own messages and those that other correct processes delivered; also judges the history for the properties above",
+);
 
-/// The monitor for broadcast protocols. Records all broadcasts and deliveries.
+/// The checks of an ordered broadcast. The monitor evaluates the first three, and [`add_to_report`] adds the last.
+pub(crate) const CHECKS: [CheckInfo; 4] = [NO_CREATION_CHECK, NO_DUPLICATION_CHECK, ORDERED_CHECK, AGREEMENT_CHECK];
+
+/// Records all broadcasts and deliveries, and checks each delivery as it happens. An `Update` is the id of a message.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct Deliveries {
+pub struct DeliveryMonitor {
     /// Maps each message to (channel, direct predecessors). Predecessors must be delivered first. In FIFO order the predecessor
     /// is the sender's previous message; causal order adds the messages that the sender has delivered since.
     pub(super) broadcasts: BTreeMap<Update, (u32, Vec<Update>)>,
     /// The direct predecessors of each process's next broadcast.
     next_predecessors: BTreeMap<NodeId, Vec<Update>>,
-    delivered_by: BTreeMap<NodeId, BTreeSet<Update>>,
+    delivered_ids_by_node: BTreeMap<NodeId, BTreeSet<Update>>,
     /// The total order of each channel. The first process to deliver at a position fixes the message at that position.
-    delivery_order: BTreeMap<u32, Vec<Update>>,
+    order_by_channel: BTreeMap<u32, Vec<Update>>,
     /// Number of deliveries per (channel, process).
     delivery_counts: BTreeMap<(u32, NodeId), usize>,
 }
 
-impl Deliveries {
+impl DeliveryMonitor {
     /// Total number of deliveries across all processes.
     pub(crate) fn delivery_count(&self) -> usize {
-        self.delivered_by.values().map(BTreeSet::len).sum()
+        self.delivered_ids_by_node.values().map(BTreeSet::len).sum()
     }
 
     /// Checks validity and agreement without the history, using only the monitor's state. Agreement is checked only for messages
-    /// that satisfy `is_checked`.
-    fn judge_agreement(
+    /// that satisfy `is_relevant`.
+    fn check_agreement_without_history(
         &self,
         scope: Scope,
-        correct: &BTreeSet<u32>,
-        is_checked: impl Fn(Update) -> bool,
+        correct_nodes: &BTreeSet<u32>,
+        is_relevant: impl Fn(Update) -> bool,
         delivers_channel: impl Fn(NodeId, u32) -> bool,
     ) -> Verdict {
         let no_deliveries = BTreeSet::new();
-        let delivered_at = |node: u32| self.delivered_by.get(&NodeId(node)).unwrap_or(&no_deliveries);
-        let is_in_scope = |node: &NodeId| scope == Scope::All || correct.contains(&node.0);
+        let deliveries_of = |node: u32| self.delivered_ids_by_node.get(&NodeId(node)).unwrap_or(&no_deliveries);
+        let is_in_scope = |node: &NodeId| scope == Scope::All || correct_nodes.contains(&node.0);
         // The messages that every correct process must deliver, with their channels.
-        let mut required: BTreeMap<Update, u32> = BTreeMap::new();
-        for (id, (channel, _)) in self.broadcasts.iter().filter(|(id, _)| correct.contains(&id.origin.0)) {
-            required.insert(*id, *channel);
+        let mut must_be_delivered: BTreeMap<Update, u32> = BTreeMap::new();
+        for (id, (channel, _)) in self.broadcasts.iter().filter(|(id, _)| correct_nodes.contains(&id.origin.0)) {
+            must_be_delivered.insert(*id, *channel);
         }
-        for (_, delivered) in self.delivered_by.iter().filter(|(node, _)| is_in_scope(node)) {
-            let checked = delivered.iter().filter(|id| is_checked(**id));
-            required.extend(checked.filter_map(|id| Some((*id, self.broadcasts.get(id)?.0))));
+        for (_, delivered) in self.delivered_ids_by_node.iter().filter(|(node, _)| is_in_scope(node)) {
+            let relevant = delivered.iter().filter(|id| is_relevant(**id));
+            must_be_delivered.extend(relevant.filter_map(|id| Some((*id, self.broadcasts.get(id)?.0))));
         }
-        for (id, channel) in required {
-            let is_missing_at = |node: &&u32| delivers_channel(NodeId(**node), channel) && !delivered_at(**node).contains(&id);
-            if let Some(node) = correct.iter().find(is_missing_at) {
+        for (id, channel) in must_be_delivered {
+            let lacks_message = |node: &&u32| delivers_channel(NodeId(**node), channel) && !deliveries_of(**node).contains(&id);
+            if let Some(node) = correct_nodes.iter().find(lacks_message) {
                 return Verdict::Violation(format!("n{node} never delivered {id}, although it should have"));
             }
         }
@@ -155,15 +157,15 @@ impl Deliveries {
 
     /// Checks a delivery against the guarantees, and records it.
     fn check_delivery(&mut self, guarantees: Guarantees, node: NodeId, delivery: Delivery) -> Result<(), PropertyViolation> {
-        let Delivery { id, channel, number } = delivery;
+        let Delivery { id, channel, sequence_number } = delivery;
         let violation = |property, evidence| Err(PropertyViolation { property, evidence });
         let Some((_, predecessors)) = self.broadcasts.get(&id) else {
             return violation(NO_CREATION, format!("{id} is delivered, but no process broadcast it"));
         };
-        let delivered = self.delivered_by.entry(node).or_default();
+        let delivered = self.delivered_ids_by_node.entry(node).or_default();
         if !delivered.insert(id) {
             let evidence = format!("{id} is delivered a second time");
-            return if guarantees.no_duplicates { violation(NO_DUPLICATION, evidence) } else { Ok(()) };
+            return if guarantees.forbids_duplicates { violation(NO_DUPLICATION, evidence) } else { Ok(()) };
         }
         let missing_predecessor = predecessors.iter().find(|predecessor| !delivered.contains(predecessor));
         match guarantees.order {
@@ -181,19 +183,19 @@ impl Deliveries {
                 }
             }
             Order::Total => {
-                let delivery_order = self.delivery_order.entry(channel).or_default();
+                let channel_order = self.order_by_channel.entry(channel).or_default();
                 let delivery_count = self.delivery_counts.entry((channel, node)).or_default();
                 *delivery_count += 1;
                 let position = *delivery_count;
-                match delivery_order.get(position - 1) {
-                    None => delivery_order.push(id),
+                match channel_order.get(position - 1) {
+                    None => channel_order.push(id),
                     Some(expected) if *expected == id => {}
                     Some(expected) => {
                         let evidence = format!("{id} is delivered here as message {position}, but {expected} elsewhere");
                         return violation(ORDERED, evidence);
                     }
                 }
-                if let Some(number) = number.filter(|number| *number != position as u64) {
+                if let Some(number) = sequence_number.filter(|number| *number != position as u64) {
                     let evidence = format!("{id} is delivered as message {position}, but its number is {number}");
                     return violation(ORDERED, evidence);
                 }
@@ -203,29 +205,29 @@ impl Deliveries {
     }
 }
 
-impl AsRef<Deliveries> for Deliveries {
-    fn as_ref(&self) -> &Deliveries {
+impl AsRef<DeliveryMonitor> for DeliveryMonitor {
+    fn as_ref(&self) -> &DeliveryMonitor {
         self
     }
 }
 
-impl<A: Broadcasts> Monitor<A> for Deliveries {
+impl<A: BroadcastActor> Monitor<A> for DeliveryMonitor {
     const PROPERTIES: &'static [&'static str] = &[NO_CREATION, NO_DUPLICATION, ORDERED];
 
     fn fact(&mut self, options: &A::Options, node: NodeId, fact: &A::Fact) -> Result<(), PropertyViolation> {
         let guarantees = A::guarantees(options);
-        match A::step(fact) {
+        match A::to_broadcast_event(fact) {
             None => Ok(()),
-            Some(Step::Broadcast { id, channel }) => {
+            Some(BroadcastEvent::Broadcast { id, channel }) => {
                 self.record_broadcast(guarantees.order, node, id, channel);
                 Ok(())
             }
-            Some(Step::RecoveredDelivery(Delivery { id, .. }))
-                if self.delivered_by.get(&node).is_some_and(|delivered| delivered.contains(&id)) =>
+            Some(BroadcastEvent::RecoveredDelivery(Delivery { id, .. }))
+                if self.delivered_ids_by_node.get(&node).is_some_and(|delivered| delivered.contains(&id)) =>
             {
                 Ok(()) // reported before the crash
             }
-            Some(Step::Delivered(delivery) | Step::RecoveredDelivery(delivery)) => {
+            Some(BroadcastEvent::Delivered(delivery) | BroadcastEvent::RecoveredDelivery(delivery)) => {
                 self.check_delivery(guarantees, node, delivery)
             }
         }
@@ -233,70 +235,80 @@ impl<A: Broadcasts> Monitor<A> for Deliveries {
 }
 
 /// Adds the check of the whole history, and removes the checks of properties that the protocol does not guarantee.
-pub(crate) fn report<A: Broadcasts<Monitor: AsRef<Deliveries>>>(run: &RunView<'_, A>, report: &mut Report) {
+pub(crate) fn add_to_report<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(run: &RunView<'_, A>, report: &mut Report) {
     let guarantees = A::guarantees(run.options);
-    if !guarantees.no_duplicates {
-        let check =
-            report.checks.iter_mut().find(|check| check.name == NO_DUPLICATION).expect("the monitor's check of duplicates");
+    if !guarantees.forbids_duplicates {
+        let check = report
+            .checks
+            .iter_mut()
+            .find(|check| check.name == NO_DUPLICATION)
+            .expect("the monitor always reports no-duplication");
         check.verdict = Verdict::NotJudged("duplicates of a message may be delivered".to_string());
     }
     if guarantees.order == Order::Any {
         report.checks.retain(|check| check.name != ORDERED);
     }
-    let Some(scope) = guarantees.agreement else { return };
+    let Some(scope) = guarantees.agreement_scope else { return };
     let mut properties = vec![Property::NoCreation, Property::Validity, Property::Agreement(scope)];
-    properties.extend(guarantees.no_duplicates.then_some(Property::NoDuplication));
+    properties.extend(guarantees.forbids_duplicates.then_some(Property::NoDuplication));
     match guarantees.order {
         Order::Any => {}
         Order::Fifo => properties.push(Property::Fifo(Scope::All)),
         Order::Causal => properties.push(Property::Causal(Scope::All)),
         Order::Total => properties.extend([Property::Prefix(Scope::All), Property::Numbers(Scope::All)]),
     }
-    report.checks.push(Check { name: AGREEMENT, verdict: judge(run, scope, &properties, |_, _| true) });
+    report.checks.push(Check { name: AGREEMENT, verdict: check_history(run, scope, &properties, |_, _| true) });
 }
 
 /// Checks `properties` against each channel's history. `scope` is the scope of agreement, as in [`Guarantees`]. Only messages for
-/// which `is_checked(id, correct_processes)` holds are considered.
-pub(crate) fn judge<A: Broadcasts<Monitor: AsRef<Deliveries>>>(
+/// which `is_relevant(id, correct_nodes)` holds are considered.
+pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
     run: &RunView<'_, A>,
     scope: Scope,
     properties: &[Property],
-    is_checked: impl Fn(Update, &BTreeSet<u32>) -> bool,
+    is_relevant: impl Fn(Update, &BTreeSet<u32>) -> bool,
 ) -> Verdict {
-    let nodes = run.replicas.len() as u32;
-    let correct: BTreeSet<u32> = run.live().filter(|(_, process)| !process.is_excluded()).map(|(node, _)| node).collect();
-    if correct.is_empty() {
+    let node_count = run.replicas.len() as u32;
+    let correct_nodes: BTreeSet<u32> = run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| node).collect();
+    if correct_nodes.is_empty() {
         return Verdict::NotJudged("no process with an intact disk is up at the end".to_string());
     }
     if run.facts.len() >= FACTS_KEPT_MAX {
         // The facts were truncated, so fall back to the monitor, which has seen every delivery.
-        let delivers_channel = |node, channel| A::delivers_channel(run.options, node, nodes, channel);
-        return run.monitor.as_ref().judge_agreement(scope, &correct, |id| is_checked(id, &correct), delivers_channel);
+        let delivers_channel = |node, channel| A::delivers_channel(run.options, node, node_count, channel);
+        return run.monitor.as_ref().check_agreement_without_history(
+            scope,
+            &correct_nodes,
+            |id| is_relevant(id, &correct_nodes),
+            delivers_channel,
+        );
     }
-    let mut events: BTreeMap<u32, Vec<Event>> = BTreeMap::new();
-    let mut delivered: BTreeSet<(NodeId, Update)> = BTreeSet::new();
+    let mut events_by_channel: BTreeMap<u32, Vec<Event>> = BTreeMap::new();
+    let mut seen_deliveries: BTreeSet<(NodeId, Update)> = BTreeSet::new();
     for (_, node, fact) in run.facts {
-        let (channel, id, action) = match A::step(fact) {
+        let (channel, id, action) = match A::to_broadcast_event(fact) {
             None => continue,
-            Some(Step::Broadcast { id, channel }) => (channel, id, Action::Broadcast),
+            Some(BroadcastEvent::Broadcast { id, channel }) => (channel, id, Action::Broadcast),
             // Skip a replayed delivery that was already reported before the crash.
-            Some(Step::RecoveredDelivery(Delivery { id, .. })) if delivered.contains(&(*node, id)) => continue,
-            Some(Step::Delivered(delivery) | Step::RecoveredDelivery(delivery)) => {
-                delivered.insert((*node, delivery.id));
-                (delivery.channel, delivery.id, Action::Deliver { number: delivery.number })
+            Some(BroadcastEvent::RecoveredDelivery(Delivery { id, .. })) if seen_deliveries.contains(&(*node, id)) => continue,
+            Some(BroadcastEvent::Delivered(delivery) | BroadcastEvent::RecoveredDelivery(delivery)) => {
+                seen_deliveries.insert((*node, delivery.id));
+                (delivery.channel, delivery.id, Action::Deliver { number: delivery.sequence_number })
             }
         };
-        if !is_checked(id, &correct) {
+        if !is_relevant(id, &correct_nodes) {
             continue;
         }
         // The checker needs a single integer id. `id.number` is below 10^10, so the encoding is unique.
         let message = u64::from(id.origin.0) * 10_000_000_000 + u64::from(id.number);
-        events.entry(channel).or_default().push(Event { process: node.0, message, action });
+        events_by_channel.entry(channel).or_default().push(Event { process: node.0, message, action });
     }
-    for (channel, events) in &events {
+    for (channel, events) in &events_by_channel {
         // A process that does not subscribe to the channel need not deliver anything, so treat it as not correct.
-        let must_deliver = |node: u32| correct.contains(&node) && A::delivers_channel(run.options, NodeId(node), nodes, *channel);
-        let processes: Vec<Process> = (0..nodes).map(|process| Process { process, correct: must_deliver(process) }).collect();
+        let must_deliver =
+            |node: u32| correct_nodes.contains(&node) && A::delivers_channel(run.options, NodeId(node), node_count, *channel);
+        let processes: Vec<Process> =
+            (0..node_count).map(|process| Process { process, correct: must_deliver(process) }).collect();
         let verdict = order::judge(&Run { processes: &processes, events, settled: true }, properties);
         if verdict != Verdict::Ok {
             return verdict;

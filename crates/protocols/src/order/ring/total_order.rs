@@ -9,6 +9,20 @@ use super::message::{Entry, Envelope};
 use crate::order::sequencer::epoch::{Epoch, recover_order};
 use quorate::prelude::*;
 
+/// Whether a message's sequence number is known to be final.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stability {
+    /// A later epoch may still give the number to another message.
+    Tentative,
+    Stable,
+}
+
+impl Stability {
+    pub(super) fn of(entry: &Entry) -> Stability {
+        if entry.epoch.is_none() { Stability::Stable } else { Stability::Tentative }
+    }
+}
+
 /// A message stored under a sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Accepted {
@@ -26,20 +40,21 @@ impl Accepted {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Sequence {
+pub(super) struct TotalOrder {
     accepted: BTreeMap<u64, Accepted>,
     /// Every message up to this number is delivered, or its delivery is being logged.
     pub(super) delivered_upto: u64,
     /// Ids of the messages up to `delivered_upto`.
     delivered_ids: BTreeSet<Update>,
+    /// The latest epoch for which this process has learned a stable sequence number.
     stable_epoch: Epoch,
     /// Messages accepted in `stable_epoch` are stable up to this sequence number.
     stable_upto: u64,
 }
 
-impl Sequence {
+impl TotalOrder {
     /// The highest number that this process knows to be stable.
-    pub(super) fn stable(&self) -> u64 {
+    pub(super) fn highest_stable(&self) -> u64 {
         self.stable_upto.max(self.delivered_upto)
     }
 
@@ -49,11 +64,11 @@ impl Sequence {
     }
 
     /// Stores a message under its number. Returns whether it must be logged.
-    pub(super) fn store(&mut self, number: u64, epoch: Epoch, envelope: Envelope, is_stable: bool) -> bool {
+    pub(super) fn store(&mut self, number: u64, epoch: Epoch, envelope: Envelope, stability: Stability) -> bool {
         if number <= self.delivered_upto {
             return false;
         }
-        let is_stable = is_stable || (self.stable_epoch == epoch && number <= self.stable_upto);
+        let is_stable = stability == Stability::Stable || (self.stable_epoch == epoch && number <= self.stable_upto);
         match self.accepted.get_mut(&number) {
             // A stable message is final.
             Some(accepted) if accepted.is_stable => return false,
@@ -88,7 +103,7 @@ impl Sequence {
         }
     }
 
-    /// The entry of a stable message carries no epoch.
+    /// Converts a stored message to its wire form, in which a stable message carries no epoch.
     fn to_entry(&self, number: u64, accepted: &Accepted) -> Entry {
         let is_stable = accepted.is_stable || number <= self.delivered_upto;
         Entry { number, epoch: (!is_stable).then_some(accepted.epoch), envelope: accepted.envelope }
@@ -136,7 +151,7 @@ impl Sequence {
     }
 
     /// Marks the message with this number as delivered. The record of the delivery need not be durable yet.
-    pub(super) fn deliver(&mut self, number: u64) -> Option<Envelope> {
+    pub(super) fn mark_delivered(&mut self, number: u64) -> Option<Envelope> {
         let envelope = self.accepted.get(&number)?.envelope;
         self.delivered_upto = number;
         self.delivered_ids.insert(envelope.id);
@@ -163,38 +178,34 @@ mod tests {
         Epoch { round, node: NodeId(1) }
     }
 
-    fn next_stable_delivery(sequence: &Sequence, epoch: Epoch) -> Option<(u64, Envelope)> {
+    fn next_stable_delivery(order: &TotalOrder, epoch: Epoch) -> Option<(u64, Envelope)> {
         let (waits_for_stable, skips_gaps) = (true, false);
-        sequence.next_delivery(epoch, waits_for_stable, skips_gaps)
+        order.next_delivery(epoch, waits_for_stable, skips_gaps)
     }
 
     #[test]
     fn a_stable_number_covers_only_messages_of_the_same_epoch() {
-        let mut sequence = Sequence::default();
-        assert!(sequence.store(1, epoch(1), envelope(7), false));
-        sequence.mark_stable(epoch(2), 1);
-        assert_eq!(
-            next_stable_delivery(&sequence, epoch(2)),
-            None,
-            "the later token may have given the number to another message"
-        );
-        assert_eq!(sequence.missing_numbers(epoch(2), 2).collect::<Vec<u64>>(), [1]);
-        assert!(sequence.store(1, epoch(2), envelope(8), false));
-        assert_eq!(next_stable_delivery(&sequence, epoch(2)), Some((1, envelope(8))));
-        assert!(!sequence.store(1, epoch(3), envelope(9), false), "a stable message is never replaced");
+        let mut order = TotalOrder::default();
+        assert!(order.store(1, epoch(1), envelope(7), Stability::Tentative));
+        order.mark_stable(epoch(2), 1);
+        assert_eq!(next_stable_delivery(&order, epoch(2)), None, "the later token may have given the number to another message");
+        assert_eq!(order.missing_numbers(epoch(2), 2).collect::<Vec<u64>>(), [1]);
+        assert!(order.store(1, epoch(2), envelope(8), Stability::Tentative));
+        assert_eq!(next_stable_delivery(&order, epoch(2)), Some((1, envelope(8))));
+        assert!(!order.store(1, epoch(3), envelope(9), Stability::Tentative), "a stable message is never replaced");
     }
 
     #[test]
     fn gaps_block_delivery_and_the_durable_prefix() {
-        let mut sequence = Sequence::default();
-        sequence.store(2, epoch(1), envelope(8), true);
-        assert_eq!(next_stable_delivery(&sequence, epoch(1)), None);
-        assert_eq!(sequence.durable_upto(epoch(1)), 0);
-        sequence.store(1, epoch(1), envelope(7), true);
-        assert_eq!(sequence.durable_upto(epoch(1)), 0, "not on disk");
-        [1, 2].iter().for_each(|number| sequence.mark_durable(*number, epoch(1)));
-        assert_eq!(sequence.durable_upto(epoch(1)), 2);
-        assert_eq!(sequence.deliver(1), Some(envelope(7)));
-        assert_eq!(next_stable_delivery(&sequence, epoch(1)), Some((2, envelope(8))));
+        let mut order = TotalOrder::default();
+        order.store(2, epoch(1), envelope(8), Stability::Stable);
+        assert_eq!(next_stable_delivery(&order, epoch(1)), None);
+        assert_eq!(order.durable_upto(epoch(1)), 0);
+        order.store(1, epoch(1), envelope(7), Stability::Stable);
+        assert_eq!(order.durable_upto(epoch(1)), 0, "the messages are not durable yet");
+        [1, 2].iter().for_each(|number| order.mark_durable(*number, epoch(1)));
+        assert_eq!(order.durable_upto(epoch(1)), 2);
+        assert_eq!(order.mark_delivered(1), Some(envelope(7)));
+        assert_eq!(next_stable_delivery(&order, epoch(1)), Some((2, envelope(8))));
     }
 }

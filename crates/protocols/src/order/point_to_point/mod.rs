@@ -12,19 +12,19 @@
 //! |---|---|
 //! | fair-loss links | `guarantee = "fire-and-forget"` |
 //! | stubborn links | `guarantee = "acknowledged"` |
-//! | perfect links | `guarantee = "exactly-once"`, `delivered_numbers` of [`node::Node`] |
+//! | perfect links | `guarantee = "exactly-once"`, `dedup_windows` of [`node::Node`] |
 //!
 //! Not implemented: message ordering (see `fifo-broadcast`). No two-node protocol can detect duplicates after the receiver has
 //! lost its disk.
 
-mod delivered_numbers;
+mod dedup_window;
+pub mod fact;
 pub mod message;
-pub mod monitor;
 pub mod node;
 pub mod options;
 mod report;
 
-use crate::order::deliveries::CHECKS;
+use crate::order::checks::{NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
 use crate::order::request::ChannelBroadcast;
 use node::Node;
 use options::Options;
@@ -40,7 +40,7 @@ impl Declaration for Node {
     const FAMILY: &'static str = "order";
     const SUMMARY: &'static str = "messages from one node to another: fire and forget, at least once, or exactly once";
     const SOURCE: &'static str = "Cachin, Guerraoui and Rodrigues 2011, §2.4";
-    const CHECKS: &'static [CheckInfo] = &[CHECKS[0], CHECKS[1], report::ARRIVES];
+    const CHECKS: &'static [CheckInfo] = &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, report::ARRIVES];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["order/delivery.toml", "order/delivery-cost.toml", "order/delivery-swarm.toml"];
 

@@ -13,7 +13,7 @@ pub struct Envelope {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged)]
+#[message(forge = Message::corrupt)]
 pub enum Message {
     /// The first transmission of a message.
     #[kind("letter")]
@@ -42,15 +42,15 @@ pub enum Record {
 pub struct Resend;
 
 impl Message {
-    /// Byzantine mutation: changes the payload.
-    fn forged(&self, choice: u64) -> Option<Message> {
-        let mut forged = *self;
-        match &mut forged {
+    /// Returns the message as a Byzantine node would send it: changes the payload.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = *self;
+        match &mut corrupted {
             Message::Data(envelope) | Message::DataAgain(envelope) => {
                 envelope.value = envelope.value.wrapping_add(1 + choice % 1024)
             }
             Message::Ack(_) => return None,
         }
-        Some(forged)
+        Some(corrupted)
     }
 }

@@ -5,28 +5,29 @@ use std::collections::{BTreeMap, VecDeque};
 /// The sequence numbers recently delivered from one sender. Numbers at least a full window below the highest count as delivered,
 /// because the sender advances its window only past acknowledged messages.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct DeliveredNumbers {
+pub(super) struct DedupWindow {
     /// Delivery time of each sequence number, on the elapsed clock. Holds at most one window of numbers.
     delivered_at: BTreeMap<u32, u64>,
     /// Expiry queue of (delivery time, sequence number), oldest first. May contain numbers that have already left `delivered_at`.
     expiry_queue: VecDeque<(u64, u32)>,
-    highest: u32,
+    highest_number: u32,
 }
 
-impl DeliveredNumbers {
+impl DedupWindow {
     pub(super) fn len(&self) -> usize {
         self.delivered_at.len()
     }
 
-    pub(super) fn contains(&self, number: u32, window: u32) -> bool {
-        self.delivered_at.contains_key(&number) || number.saturating_add(window) <= self.highest
+    pub(super) fn is_duplicate(&self, number: u32, window_size: u32) -> bool {
+        self.delivered_at.contains_key(&number) || number.saturating_add(window_size) <= self.highest_number
     }
 
-    pub(super) fn insert(&mut self, number: u32, delivered_at: u64, window: u32) {
+    /// Records a delivery, and drops the numbers that fall out of the window.
+    pub(super) fn insert(&mut self, number: u32, delivered_at: u64, window_size: u32) {
         self.delivered_at.insert(number, delivered_at);
         self.expiry_queue.push_back((delivered_at, number));
-        self.highest = self.highest.max(number);
-        let last_before_window = self.highest.saturating_sub(window);
+        self.highest_number = self.highest_number.max(number);
+        let last_before_window = self.highest_number.saturating_sub(window_size);
         self.delivered_at = self.delivered_at.split_off(&(last_before_window + 1));
     }
 
@@ -39,7 +40,7 @@ impl DeliveredNumbers {
             self.delivered_at.remove(&number);
             // Reset the high-water mark too, or numbers below the window would still count as delivered.
             if self.delivered_at.is_empty() {
-                self.highest = 0;
+                self.highest_number = 0;
             }
         }
     }

@@ -2,15 +2,15 @@
 
 use crate::consensus::raft::options as raft;
 use crate::options::{Field, OptionError, Value, Values};
-use crate::order::deliveries::ORDERED;
+use crate::order::checks::ORDERED;
 use crate::registry::Job;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
     /// How long a process waits for its message to be delivered before it proposes it again.
-    #[option(default = "200ms")]
-    pub retry: Nanos,
+    #[option(name = "retry", default = "200ms")]
+    pub retry_interval: Nanos,
     #[option(group)]
     pub raft: RaftOptions,
     #[option(mistake)]
@@ -25,7 +25,7 @@ pub struct RaftOptions(pub raft::Options);
 pub enum Mistake {
     /// The leader delivers a message as soon as it is in its own log, although a later leader may overwrite that entry.
     #[variant("delivers-before-commit", caught_by = ORDERED)]
-    BeforeCommit,
+    DeliversBeforeCommit,
 }
 
 impl crate::options::Options for RaftOptions {

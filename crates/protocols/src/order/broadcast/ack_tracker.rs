@@ -4,12 +4,12 @@ use quorate::prelude::*;
 
 /// Acknowledgement state of the messages that some process may still lack.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct Dissemination {
+pub(super) struct AckTracker {
     holders_by_message: BTreeMap<Update, Holders>,
     /// Processes that have lost their disk and withdrawn. They need no messages.
-    pub(super) lost_disk: BTreeSet<NodeId>,
+    pub(super) withdrawn: BTreeSet<NodeId>,
     /// Processes heard from since the last retransmission round.
-    pub(super) responsive: BTreeSet<NodeId>,
+    pub(super) recently_heard_from: BTreeSet<NodeId>,
 }
 
 /// The other processes known to have one message on disk.
@@ -19,10 +19,10 @@ struct Holders {
     /// Whether this process retransmits the message to the processes that lack it.
     is_retransmitting: bool,
     /// Whether the resend timer has fired since retransmission was enabled.
-    has_waited: bool,
+    has_seen_timer_tick: bool,
 }
 
-impl Dissemination {
+impl AckTracker {
     /// Retransmits the message from now on, until all other processes have it.
     pub(super) fn start_retransmitting(&mut self, id: Update) {
         self.holders_by_message.entry(id).or_default().is_retransmitting = true;
@@ -57,39 +57,40 @@ impl Dissemination {
     /// Whether all processes have the message, except those that have lost their disk.
     pub(super) fn is_held_by_all(&self, id: Update, mut others: impl Iterator<Item = NodeId>) -> bool {
         let Some(holders) = self.holders_by_message.get(&id) else { return false };
-        others.all(|node| holders.nodes.contains(&node) || self.lost_disk.contains(&node))
+        others.all(|node| holders.nodes.contains(&node) || self.withdrawn.contains(&node))
     }
 
+    /// Stops tracking and retransmitting the message.
     pub(super) fn forget(&mut self, id: Update) {
         self.holders_by_message.remove(&id);
     }
 
-    pub(super) fn has_nothing_to_retransmit(&self) -> bool {
-        !self.holders_by_message.values().any(|holders| holders.is_retransmitting)
+    pub(super) fn has_retransmissions(&self) -> bool {
+        self.holders_by_message.values().any(|holders| holders.is_retransmitting)
     }
 
-    /// Returns the messages to retransmit now, each with its receivers. A receiver gets at most `limit` messages, ordered by
-    /// sender and then oldest first. A process that has been silent since the last call gets only one, as a probe.
+    /// Returns the messages to retransmit now, each with its receivers. A receiver gets at most `batch_size_max` messages,
+    /// ordered by sender and then oldest first. A process that has been silent since the last call gets only one, as a probe.
     pub(super) fn due_retransmissions(
         &mut self,
-        limit: usize,
+        batch_size_max: usize,
         others: impl Iterator<Item = NodeId>,
     ) -> Vec<(Update, Vec<NodeId>)> {
-        let responsive = std::mem::take(&mut self.responsive);
-        let with_limit = |node: NodeId| (node, if responsive.contains(&node) { limit } else { 1 });
-        // Remaining message budget per receiver.
-        let mut remaining_by_node: BTreeMap<NodeId, usize> =
-            others.filter(|node| !self.lost_disk.contains(node)).map(with_limit).collect();
+        let recently_heard_from = std::mem::take(&mut self.recently_heard_from);
+        let with_budget = |node: NodeId| (node, if recently_heard_from.contains(&node) { batch_size_max } else { 1 });
+        // How many more messages each receiver may get in this round.
+        let mut budget_by_node: BTreeMap<NodeId, usize> =
+            others.filter(|node| !self.withdrawn.contains(node)).map(with_budget).collect();
         let mut due = Vec::new();
         for (id, holders) in self.holders_by_message.iter_mut().filter(|(_, holders)| holders.is_retransmitting) {
             // Skip the first timer tick: the message may have been sent just before it.
-            if !std::mem::replace(&mut holders.has_waited, true) {
+            if !std::mem::replace(&mut holders.has_seen_timer_tick, true) {
                 continue;
             }
             let mut receivers = Vec::new();
-            for (node, remaining) in &mut remaining_by_node {
-                if *remaining > 0 && !holders.nodes.contains(node) {
-                    *remaining -= 1;
+            for (node, budget) in &mut budget_by_node {
+                if *budget > 0 && !holders.nodes.contains(node) {
+                    *budget -= 1;
                     receivers.push(*node);
                 }
             }

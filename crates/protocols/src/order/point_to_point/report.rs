@@ -1,0 +1,166 @@
+//! Reports deliveries, losses, duplicates and the cost per message.
+
+use super::dedup_window::DedupWindow;
+use super::fact::Fact;
+use super::node::Node;
+use super::options::Guarantee;
+use crate::order::costs::metric;
+use crate::order::{checks, costs};
+use quorate::prelude::*;
+use serde_json::{Value, json};
+
+pub(super) const ARRIVES: CheckInfo = CheckInfo::new(
+    "arrives",
+    "every message that a sender reports as delivered was delivered; at the end every message between nodes that stayed up was delivered",
+);
+
+const SENT: MetricInfo = metric("delivery.sent", "", "Messages that nodes sent for their clients");
+const ARRIVED: MetricInfo = metric("delivery.arrived", "", "Messages of clients that were delivered");
+const LOST: MetricInfo = metric("delivery.lost", "", "Messages of clients that were not delivered by the end");
+const DUPLICATES: MetricInfo = metric("delivery.duplicates", "", "Deliveries beyond the first of each message");
+const DUPLICATES_DROPPED: MetricInfo = metric("delivery.turned_away", "", "Duplicates that the receiver recognised and dropped");
+const PACKETS_PER_MESSAGE: MetricInfo = metric("delivery.messages", "", "Messages between nodes per client message");
+const BYTES_PER_MESSAGE: MetricInfo = metric("delivery.bytes", "bytes", "Bytes between nodes per client message");
+const FORCED_WRITES_PER_MESSAGE: MetricInfo = metric("delivery.forced_writes", "", "Forced writes per client message");
+const DELAYS_UNTIL_ACK: MetricInfo =
+    metric("delivery.delays", "", "Message delays until the sender has finished with a message; 0 where it waits for no answer");
+const RELATIVE_COST: MetricInfo =
+    metric("delivery.relative_cost", "", "Messages and forced writes per client message; fire and forget has 1 and 0");
+const DEDUP_ENTRIES: MetricInfo =
+    metric("delivery.remembered", "", "Deliveries that all nodes together still remember at the end");
+
+pub(super) const METRICS: &[MetricInfo] = &[
+    SENT,
+    ARRIVED,
+    LOST,
+    DUPLICATES,
+    DUPLICATES_DROPPED,
+    PACKETS_PER_MESSAGE,
+    BYTES_PER_MESSAGE,
+    FORCED_WRITES_PER_MESSAGE,
+    DELAYS_UNTIL_ACK,
+    RELATIVE_COST,
+    DEDUP_ENTRIES,
+];
+
+const MESSAGES_SHOWN_MAX: usize = 10;
+
+/// What happened to one message, reconstructed from the facts.
+struct MessageTimeline {
+    to: NodeId,
+    /// Causal depth, in message delays, at which the message was sent.
+    sent_depth: u16,
+    delivery_count: u64,
+    /// Causal depth at which the sender received the acknowledgement.
+    acked_depth: Option<u16>,
+}
+
+pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
+    checks::add_to_report(run, report);
+    let timelines = collect_timelines(run);
+    report.checks.push(Check { name: ARRIVES.name, verdict: check_arrives(run, &timelines) });
+    let ledger = &report.outcome.ledger;
+    let traffic = ledger.between_replicas();
+    let count_messages =
+        |condition: fn(&MessageTimeline) -> bool| timelines.values().filter(|timeline| condition(timeline)).count();
+    let delivered_count = count_messages(|timeline| timeline.delivery_count > 0);
+    let duplicates: u64 = timelines.values().map(|timeline| timeline.delivery_count.saturating_sub(1)).sum();
+    let dropped_duplicates = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::DuplicateDropped(_))).count();
+    let dedup_entry_count: usize = run.live().flat_map(|(_, node)| node.dedup_windows.values()).map(DedupWindow::len).sum();
+    report.metrics.extend([
+        (SENT.name, timelines.len() as f64),
+        (ARRIVED.name, delivered_count as f64),
+        (LOST.name, (timelines.len() - delivered_count) as f64),
+        (DUPLICATES.name, duplicates as f64),
+        (DUPLICATES_DROPPED.name, dropped_duplicates as f64),
+        (DEDUP_ENTRIES.name, dedup_entry_count as f64),
+    ]);
+    if !timelines.is_empty() {
+        let per_message = |amount: u64| amount as f64 / timelines.len() as f64;
+        report.metrics.extend([
+            (PACKETS_PER_MESSAGE.name, per_message(traffic.sent)),
+            (BYTES_PER_MESSAGE.name, per_message(traffic.bytes)),
+            (FORCED_WRITES_PER_MESSAGE.name, per_message(ledger.forced_writes)),
+            (RELATIVE_COST.name, per_message(traffic.sent + ledger.forced_writes)),
+        ]);
+    }
+    let delays_until_ack = |timeline: &MessageTimeline| {
+        // With fire and forget, the sender waits for nothing.
+        let acked_depth = if run.options.uses_acks() { timeline.acked_depth? } else { timeline.sent_depth };
+        Some(f64::from(acked_depth.saturating_sub(timeline.sent_depth)))
+    };
+    let delays: Vec<f64> = timelines.values().filter_map(delays_until_ack).collect();
+    if !delays.is_empty() {
+        report.metrics.push((DELAYS_UNTIL_ACK.name, delays.iter().sum::<f64>() / delays.len() as f64));
+    }
+    let unacked: usize = run.live().map(|(_, node)| node.unacked_count()).sum();
+    let list_messages = |condition: fn(&MessageTimeline) -> bool| {
+        let selected = timelines.iter().filter(|(_, timeline)| condition(timeline)).take(MESSAGES_SHOWN_MAX);
+        let describe = |(id, MessageTimeline { to, delivery_count, .. }): (&Update, &MessageTimeline)| json!({ "message": id.to_string(), "to": to.to_string(), "deliveries": delivery_count });
+        selected.map(describe).collect::<Vec<Value>>()
+    };
+    report.evidence = run.with_evidence(|| {
+        json!({
+            "guarantee": match run.options.guarantee {
+                Guarantee::FireAndForget => "fire and forget",
+                Guarantee::Acknowledged => "acknowledged: at least once",
+                Guarantee::ExactlyOnce => "exactly once",
+            },
+            "messages": {
+                "sent": timelines.len(),
+                "delivered": delivered_count,
+                "delivered_more_than_once": count_messages(|timeline| timeline.delivery_count > 1),
+                "confirmed": count_messages(|timeline| timeline.acked_depth.is_some()),
+                "turned_away": dropped_duplicates,
+                "tried_still": unacked,
+            },
+            "never_delivered": list_messages(|timeline| timeline.delivery_count == 0),
+            "delivered_again": list_messages(|timeline| timeline.delivery_count > 1),
+            "sent": costs::sent_by_kind(report),
+            "s2_claims": { "fire_and_forget": 1, "acknowledged": 2, "exactly_once": 5 },
+            "measured": costs::metrics_by_name(report),
+        })
+    });
+}
+
+/// Reconstructs the timeline of each message from the facts.
+fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<Update, MessageTimeline> {
+    let mut timelines: BTreeMap<Update, MessageTimeline> = BTreeMap::new();
+    for ((_, _, fact), depth) in run.facts.iter().zip(run.depths) {
+        match *fact {
+            Fact::Sent { id, to } => {
+                timelines.entry(id).or_insert(MessageTimeline { to, sent_depth: *depth, delivery_count: 0, acked_depth: None });
+            }
+            Fact::Delivered { id, .. } => {
+                timelines.entry(id).and_modify(|timeline| timeline.delivery_count += 1);
+            }
+            // A replayed delivery is no duplicate, but may be the only report of a delivery that a crash cut off.
+            Fact::RecoveredDelivery { id, .. } => {
+                timelines.entry(id).and_modify(|timeline| timeline.delivery_count = timeline.delivery_count.max(1));
+            }
+            Fact::Confirmed(id) => {
+                timelines.entry(id).and_modify(|timeline| timeline.acked_depth = timeline.acked_depth.or(Some(*depth)));
+            }
+            Fact::DuplicateDropped(_) => {}
+        }
+    }
+    timelines
+}
+
+/// Checks that a message was delivered if it was acknowledged, or if its sender and receiver are both up at the end.
+fn check_arrives(run: &RunView<'_, Node>, timelines: &BTreeMap<Update, MessageTimeline>) -> Verdict {
+    if !run.options.uses_acks() {
+        return Verdict::NotJudged("the sender never learns whether a message arrived".to_string());
+    }
+    let is_up = |node: NodeId| run.live().any(|(index, live)| index == node.0 && !live.has_lost_disk);
+    for (id, MessageTimeline { to, acked_depth, .. }) in timelines.iter().filter(|(_, timeline)| timeline.delivery_count == 0) {
+        let from = id.origin;
+        if acked_depth.is_some() {
+            return Verdict::Violation(format!("{from} was told that {id} is delivered, but {to} never delivered it"));
+        }
+        if is_up(from) && is_up(*to) {
+            return Verdict::Violation(format!("{from} sent {id} to {to} and both are up, but it was never delivered"));
+        }
+    }
+    Verdict::Ok
+}
