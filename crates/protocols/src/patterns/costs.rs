@@ -6,15 +6,15 @@ use serde_json::{Map, Value, json};
 
 /// The number of messages that nodes sent for this purpose.
 pub(super) fn count_sent(ledger: &Ledger, purpose: MessagePurpose) -> f64 {
-    ledger.by_kind().filter(|(kind, _)| kind.purpose == purpose).map(|(_, tally)| tally.sent).sum::<u64>() as f64
+    ledger.by_kind().filter(|(kind, _)| kind.purpose == purpose).map(|(_, counts)| counts.sent).sum::<u64>() as f64
 }
 
 /// Counts the messages between nodes by kind, for the report's evidence.
-pub(super) fn describe_sent(ledger: &Ledger) -> Map<String, Value> {
-    let between_nodes = ledger.by_kind().filter(|(kind, tally)| kind.purpose != MessagePurpose::Client && tally.sent > 0);
-    between_nodes.map(|(kind, tally)| (kind.name.to_string(), json!(tally.sent))).collect()
+pub(super) fn sent_counts_as_json(ledger: &Ledger) -> Map<String, Value> {
+    let between_nodes = ledger.by_kind().filter(|(kind, counts)| kind.purpose != MessagePurpose::Client && counts.sent > 0);
+    between_nodes.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()
 }
 
-pub(super) fn describe_metrics(metrics: &[(&str, f64)]) -> Map<String, Value> {
+pub(super) fn metrics_as_json(metrics: &[(&str, f64)]) -> Map<String, Value> {
     metrics.iter().map(|(name, value)| ((*name).to_string(), json!(value))).collect()
 }

@@ -1,4 +1,4 @@
-//! The client-visible object of the patterns: one grow-only counter per key. `Done` is the protocol's response to an addition.
+//! The client-visible object of the patterns: one grow-only counter per key.
 
 use crate::harness::unsupported_message;
 use crate::history::intern_key;
@@ -17,16 +17,17 @@ pub enum Request {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
-pub enum Response<Done> {
-    Added(Done),
+pub enum Response<AddResult> {
+    Added(AddResult),
     Sum(u64),
 }
 
-pub struct Sums<Done>(PhantomData<Done>);
+/// Grow-only counters. `AddResult` is the protocol-specific payload of the response to an addition.
+pub struct Sums<AddResult>(PhantomData<AddResult>);
 
-impl<Done: 'static> Object for Sums<Done> {
+impl<AddResult: 'static> Object for Sums<AddResult> {
     type Request = Request;
-    type Response = Response<Done>;
+    type Response = Response<AddResult>;
 
     const MODEL: Model = Model::Counter;
     // No guarantees: a read may miss additions made at other nodes, and may include unfinished ones.
@@ -50,7 +51,7 @@ impl<Done: 'static> Object for Sums<Done> {
         }
     }
 
-    fn answer(response: &Response<Done>, _: &mut ValueTable) -> Option<Answer> {
+    fn answer(response: &Response<AddResult>, _: &mut ValueTable) -> Option<Answer> {
         Some(match response {
             Response::Added(_) => Answer::Done,
             Response::Sum(sum) => Answer::Number(sum.cast_signed()),

@@ -15,21 +15,23 @@ use std::mem::take;
 pub(super) struct Coordinator {
     /// Unfinished jobs, by client operation.
     jobs: BTreeMap<OpId, Job>,
-    is_timer_set: bool,
+    is_resend_timer_set: bool,
 }
 
+/// One client request: `items_per_job` items, each of which adds `amount` to the sum under `key`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Job {
     key: u32,
     amount: u32,
     /// Index of the next item to start. Unused in batch mode, which sends all items together.
-    next_index: u32,
+    next_item_index: u32,
     /// The last step sent for each item in progress, by item index. Empty in batch mode.
-    in_progress: BTreeMap<u32, SentStep>,
+    step_by_item: BTreeMap<u32, SentStep>,
     /// Batch mode only: set until the first resend timer, which skips the batch because the reply may still be in flight.
     was_sent_recently: bool,
 }
 
+/// A step that the worker has not answered yet.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct SentStep {
     step: Step,
@@ -43,13 +45,13 @@ impl Job {
     }
 
     /// Builds the message that carries all items of this job.
-    fn batch_message(&self, job: OpId, item_count: u32, is_retry: bool) -> Message {
-        let items = (0..item_count).map(|index| self.item(ItemId { job, index })).collect();
+    fn batch_message(&self, operation: OpId, item_count: u32, is_retry: bool) -> Message {
+        let items = (0..item_count).map(|index| self.item(ItemId { job: operation, index })).collect();
         Message::Batch { items: SharedContent::new(items), is_retry }
     }
 
     fn send_step(&mut self, ctx: &mut Ctx<'_>, id: ItemId, step: Step, is_retry: bool) {
-        self.in_progress.insert(id.index, SentStep { step, was_sent_recently: !is_retry });
+        self.step_by_item.insert(id.index, SentStep { step, was_sent_recently: !is_retry });
         let message = match step {
             Step::Here => Message::Item { item: self.item(id), is_retry },
             _ => Message::Step { step, id, is_retry },
@@ -60,13 +62,13 @@ impl Job {
     /// Starts as many items as the mode allows. Returns whether all items are finished.
     fn start_items(&mut self, ctx: &mut Ctx<'_>, job: OpId) -> bool {
         let options = ctx.options();
-        let window = if options.mode == Mode::Pipelined { options.window } else { 1 };
-        while self.next_index < options.items_per_job && (self.in_progress.len() as u32) < window {
-            let id = ItemId { job, index: self.next_index };
-            self.next_index += 1;
+        let in_progress_max = if options.mode == Mode::Pipelined { options.pipeline_depth } else { 1 };
+        while self.next_item_index < options.items_per_job && (self.step_by_item.len() as u32) < in_progress_max {
+            let id = ItemId { job, index: self.next_item_index };
+            self.next_item_index += 1;
             self.send_step(ctx, id, Step::Process, false);
         }
-        self.in_progress.is_empty()
+        self.step_by_item.is_empty()
     }
 }
 
@@ -74,7 +76,8 @@ impl Coordinator {
     /// Starts the job for a client's request. A retry of a running job is ignored.
     pub(super) fn start_job(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: u32) {
         if let Entry::Vacant(entry) = self.jobs.entry(operation) {
-            let job = entry.insert(Job { key, amount, next_index: 0, in_progress: BTreeMap::new(), was_sent_recently: true });
+            let job =
+                entry.insert(Job { key, amount, next_item_index: 0, step_by_item: BTreeMap::new(), was_sent_recently: true });
             match ctx.options().mode {
                 Mode::Batch => ctx.send(WORKER, job.batch_message(operation, ctx.options().items_per_job, false)),
                 Mode::Chatty | Mode::Pipelined => _ = job.start_items(ctx, operation),
@@ -84,8 +87,8 @@ impl Coordinator {
     }
 
     fn set_timer_if_needed(&mut self, ctx: &mut Ctx<'_>) {
-        if !self.is_timer_set && !self.jobs.is_empty() {
-            self.is_timer_set = true;
+        if !self.is_resend_timer_set && !self.jobs.is_empty() {
+            self.is_resend_timer_set = true;
             ctx.set_timer(Resend, ctx.options().resend_interval);
         }
     }
@@ -93,9 +96,9 @@ impl Coordinator {
     /// Advances an item to its next step when the worker replies. Stale and duplicate replies are ignored.
     pub(super) fn handle_reply(&mut self, ctx: &mut Ctx<'_>, step: Step, id: ItemId) {
         let Some(job) = self.jobs.get_mut(&id.job) else { return };
-        let Some(sent) = job.in_progress.get(&id.index).filter(|sent| sent.step.answer() == step) else { return };
-        match sent.step.next() {
-            Some(next) => job.send_step(ctx, id, next, false),
+        let Some(sent) = job.step_by_item.get(&id.index).filter(|sent| sent.step.expected_reply() == step) else { return };
+        match sent.step.next_request() {
+            Some(next_step) => job.send_step(ctx, id, next_step, false),
             None => self.finish_item(ctx, id),
         }
     }
@@ -103,7 +106,7 @@ impl Coordinator {
     /// Completes an item, then starts further items or finishes the job.
     fn finish_item(&mut self, ctx: &mut Ctx<'_>, id: ItemId) {
         let Some(job) = self.jobs.get_mut(&id.job) else { return };
-        job.in_progress.remove(&id.index);
+        job.step_by_item.remove(&id.index);
         if job.start_items(ctx, id.job) {
             self.finish_job(ctx, id.job);
         }
@@ -120,28 +123,28 @@ impl Coordinator {
     /// Restarts an item that the worker lost in a crash ([`Message::UnknownItem`]).
     pub(super) fn handle_unknown_item(&mut self, ctx: &mut Ctx<'_>, id: ItemId) {
         let Some(job) = self.jobs.get_mut(&id.job) else { return };
-        if job.in_progress.contains_key(&id.index) {
+        if job.step_by_item.contains_key(&id.index) {
             job.send_step(ctx, id, Step::Process, true);
         }
     }
 
     /// Retransmits the messages that have gone unanswered for a whole interval.
     pub(super) fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
-        self.is_timer_set = false;
+        self.is_resend_timer_set = false;
         let options = ctx.options();
-        let mut unanswered: Vec<ItemId> = Vec::new();
+        let mut unanswered_items: Vec<ItemId> = Vec::new();
         let mut unanswered_batches: Vec<OpId> = Vec::new();
         for (operation, job) in &mut self.jobs {
             if options.mode == Mode::Batch && !take(&mut job.was_sent_recently) {
                 unanswered_batches.push(*operation);
             }
-            for (index, sent) in &mut job.in_progress {
+            for (index, sent) in &mut job.step_by_item {
                 if !take(&mut sent.was_sent_recently) {
-                    unanswered.push(ItemId { job: *operation, index: *index });
+                    unanswered_items.push(ItemId { job: *operation, index: *index });
                 }
             }
         }
-        let treats_timeout_as_done = options.mistake == Some(Mistake::CountsUnanswered);
+        let treats_timeout_as_done = options.mistake == Some(Mistake::TreatsTimeoutAsDone);
         for operation in unanswered_batches {
             if treats_timeout_as_done {
                 self.finish_job(ctx, operation);
@@ -149,11 +152,11 @@ impl Coordinator {
                 ctx.send(WORKER, self.jobs[&operation].batch_message(operation, options.items_per_job, true));
             }
         }
-        for id in unanswered {
+        for id in unanswered_items {
             if treats_timeout_as_done {
                 self.finish_item(ctx, id);
             } else if let Some(job) = self.jobs.get_mut(&id.job) {
-                let step = job.in_progress[&id.index].step;
+                let step = job.step_by_item[&id.index].step;
                 job.send_step(ctx, id, step, true);
             }
         }

@@ -28,7 +28,7 @@ pub enum Step {
     Process,
     /// "OK"
     Ok,
-    /// "Here's the item"
+    /// "Here's the item". The only step that carries a payload; see [`Message::Item`].
     Here,
     /// "Got it"
     GotIt,
@@ -43,8 +43,8 @@ pub enum Step {
 }
 
 impl Step {
-    /// The worker's answer to a step of the coordinator.
-    pub fn answer(self) -> Step {
+    /// The step with which the worker replies to this step.
+    pub fn expected_reply(self) -> Step {
         match self {
             Step::Process | Step::Ok => Step::Ok,
             Step::Here | Step::GotIt => Step::GotIt,
@@ -54,7 +54,7 @@ impl Step {
     }
 
     /// The coordinator's next step after the reply to this step. `None` after the last step.
-    pub fn next(self) -> Option<Step> {
+    pub fn next_request(self) -> Option<Step> {
         match self {
             Step::Process | Step::Ok => Some(Step::Here),
             Step::Here | Step::GotIt => Some(Step::TellWhenDone),
@@ -83,6 +83,12 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Resend;
 
+// Positions in `KINDS`. The eight steps come first, in the order of `Step`.
+const BATCH_KIND: usize = 8;
+const BATCH_DONE_KIND: usize = 9;
+const RETRY_KIND: usize = 10;
+const UNKNOWN_ITEM_KIND: usize = 11;
+
 // Implemented by hand: retries of all variants share one kind, which the derive cannot express.
 impl quorate_engine::Message for Message {
     const KINDS: &'static [MessageKind] = &[
@@ -105,16 +111,16 @@ impl quorate_engine::Message for Message {
         match self {
             Message::Step { is_retry: true, .. }
             | Message::Item { is_retry: true, .. }
-            | Message::Batch { is_retry: true, .. } => 10,
+            | Message::Batch { is_retry: true, .. } => RETRY_KIND,
             Message::Step { step, .. } => *step as usize,
             Message::Item { .. } => Step::Here as usize,
-            Message::Batch { .. } => 8,
-            Message::BatchDone(_) => 9,
-            Message::UnknownItem(_) => 11,
+            Message::Batch { .. } => BATCH_KIND,
+            Message::BatchDone(_) => BATCH_DONE_KIND,
+            Message::UnknownItem(_) => UNKNOWN_ITEM_KIND,
         }
     }
 
-    /// Byzantine mutation: increases an item's amount by 1 to 1024.
+    /// Returns the message as a Byzantine node would send it: increases an item's amount by 1 to 1024.
     fn forge(&self, choice: u64) -> Option<Message> {
         let Message::Item { mut item, is_retry } = *self else { return None };
         item.amount = item.amount.wrapping_add(1 + (choice % 1024) as u32);
@@ -122,6 +128,7 @@ impl quorate_engine::Message for Message {
     }
 }
 
+/// The first byte is a tag: the step (0 to 7) for `Message::Step`, and 8 to 11 for the other variants.
 impl Wire for Message {
     fn encode(&self, sink: &mut impl Sink) {
         match self {

@@ -28,12 +28,12 @@ use quorate_harness::declaration::Declaration;
 
 pub const PROTOCOL: Protocol = Protocol::of::<ChattyWorker>();
 
-const MESSAGES: &str = "work.messages";
+const MESSAGES_PER_JOB: &str = "work.messages";
 const MESSAGES_PER_ITEM: &str = "work.messages_per_item";
-const RETRIES: &str = "work.retries";
-const JOB_TIME: &str = "work.time";
-const FORCED_WRITES: &str = "work.forced_writes";
-const PROCESSED_AGAIN: &str = "work.processed_again";
+const RETRIES_PER_JOB: &str = "work.retries";
+const MEAN_JOB_TIME: &str = "work.time";
+const FORCED_WRITES_PER_JOB: &str = "work.forced_writes";
+const REPROCESSED_COUNT: &str = "work.processed_again";
 
 struct ChattyWorker;
 
@@ -54,12 +54,12 @@ impl Declaration for ChattyWorker {
         ),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(MESSAGES, "Messages per job, without retries"),
+        MetricInfo::count(MESSAGES_PER_JOB, "Messages per job, without retries"),
         MetricInfo::count(MESSAGES_PER_ITEM, "Messages per item, without retries"),
-        MetricInfo::count(RETRIES, "Retries and their answers per job"),
-        MetricInfo::seconds(JOB_TIME, "Mean time from a client's request until it learns that the job is finished"),
-        MetricInfo::count(FORCED_WRITES, "Forced writes of the worker per job"),
-        MetricInfo::count(PROCESSED_AGAIN, "Number of times that an item was processed again"),
+        MetricInfo::count(RETRIES_PER_JOB, "Retries and their answers per job"),
+        MetricInfo::seconds(MEAN_JOB_TIME, "Mean time from a client's request until it learns that the job is finished"),
+        MetricInfo::count(FORCED_WRITES_PER_JOB, "Forced writes of the worker per job"),
+        MetricInfo::count(REPROCESSED_COUNT, "Number of times that an item was processed again"),
     ];
     const SCENARIOS: &'static [&'static str] = &["patterns/chatty.toml", "patterns/chatty-swarm.toml"];
 

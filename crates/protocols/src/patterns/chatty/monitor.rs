@@ -30,25 +30,25 @@ pub const PROCESSED_ONCE: &str = "processed-once";
 /// Property: all items of a finished job are processed, and the results are durable.
 pub const FINISHED_IS_PROCESSED: &str = "finished-is-processed";
 
-/// How often each item was processed.
+/// Counts how often each item was processed.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct ItemCounts {
-    counts: BTreeMap<ItemId, u32>,
+pub struct ExactlyOnceMonitor {
+    process_counts: BTreeMap<ItemId, u32>,
 }
 
-impl ItemCounts {
+impl ExactlyOnceMonitor {
     /// Total number of times that items were processed beyond their first time.
     pub(super) fn reprocessed_count(&self) -> u64 {
-        self.counts.values().map(|count| u64::from(count - 1)).sum()
+        self.process_counts.values().map(|count| u64::from(count - 1)).sum()
     }
 
     pub(super) fn item_count(&self) -> usize {
-        self.counts.len()
+        self.process_counts.len()
     }
 
     /// Records that an item was processed. Fails if it had been processed before.
     fn record_processed(&mut self, id: ItemId) -> Result<(), PropertyViolation> {
-        let process_count = self.counts.entry(id).or_default();
+        let process_count = self.process_counts.entry(id).or_default();
         *process_count += 1;
         if *process_count < 2 {
             return Ok(());
@@ -58,7 +58,7 @@ impl ItemCounts {
     }
 }
 
-impl Monitor<Node> for ItemCounts {
+impl Monitor<Node> for ExactlyOnceMonitor {
     const PROPERTIES: &'static [&'static str] = &[PROCESSED_ONCE, FINISHED_IS_PROCESSED];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
@@ -66,13 +66,14 @@ impl Monitor<Node> for ItemCounts {
             Fact::Processed(id) => self.record_processed(*id),
             Fact::Opened(ids) => {
                 // Only durable results survive a restart of the worker.
-                self.counts.clear();
+                self.process_counts.clear();
                 // Count every item before returning the first violation.
                 let results: Vec<_> = ids.iter().map(|id| self.record_processed(*id)).collect();
                 results.into_iter().collect()
             }
             Fact::Finished { job, items } => {
-                let mut unprocessed = (0..*items).filter(|index| !self.counts.contains_key(&ItemId { job: *job, index: *index }));
+                let mut unprocessed =
+                    (0..*items).filter(|index| !self.process_counts.contains_key(&ItemId { job: *job, index: *index }));
                 let Some(first_index) = unprocessed.next() else { return Ok(()) };
                 let evidence = format!(
                     "{node} reports job {} as finished, but {} of its {items} items are not processed, the first item {first_index}",

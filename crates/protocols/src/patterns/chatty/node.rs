@@ -3,7 +3,7 @@
 
 use super::coordinator::Coordinator;
 use super::message::{Item, Message, Resend, Step};
-use super::monitor::{Fact, ItemCounts};
+use super::monitor::{ExactlyOnceMonitor, Fact};
 use super::options::Options;
 use super::worker::Worker;
 use crate::patterns::sums::{Request, Response};
@@ -31,7 +31,7 @@ impl Actor for Node {
     type Fact = Fact;
     type Request = Request;
     type Response = Response<()>;
-    type Monitor = ItemCounts;
+    type Monitor = ExactlyOnceMonitor;
 
     fn summary(&self) -> StateSummary {
         StateSummary {
@@ -79,11 +79,11 @@ impl Actor for Node {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.worker.synced(ctx, upto);
+        self.worker.handle_synced(ctx, upto);
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        self.is_worker.then(|| self.worker.compute_digest())
+        self.is_worker.then(|| self.worker.recompute_digest())
     }
 
     fn keeps_state(_: &Options, node: NodeId, _: u32) -> bool {

@@ -13,8 +13,8 @@ pub struct Options {
     #[option(name = "items", default = 4, range = 1..=100_000)]
     pub items_per_job: u32,
     /// For `pipelined`: number of items of a job that are processed concurrently.
-    #[option(default = 100, range = 1..=100_000)]
-    pub window: u32,
+    #[option(name = "window", default = 100, range = 1..=100_000)]
+    pub pipeline_depth: u32,
     /// Time between retries of unanswered messages. One timer serves all messages, so the first retry comes after one to two
     /// intervals.
     #[option(name = "resend", default = "200ms")]
@@ -33,7 +33,6 @@ pub enum Mode {
     Batch,
 }
 
-/// The planted mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// The worker ignores ids and processes an item again when a message is repeated.
@@ -41,7 +40,7 @@ pub enum Mistake {
     ProcessesAgain,
     /// The coordinator counts items as processed if the worker does not answer in time.
     #[variant("lost-is-done", caught_by = FINISHED_IS_PROCESSED)]
-    CountsUnanswered,
+    TreatsTimeoutAsDone,
     /// The worker reports an item as processed before the result is on disk.
     #[variant("answer-before-force", caught_by = FINISHED_IS_PROCESSED)]
     AnswersBeforeSync,

@@ -2,9 +2,9 @@
 
 use super::node::Node;
 use super::options::Mode;
-use super::{FORCED_WRITES, JOB_TIME, MESSAGES, MESSAGES_PER_ITEM, PROCESSED_AGAIN, RETRIES};
+use super::{FORCED_WRITES_PER_JOB, MEAN_JOB_TIME, MESSAGES_PER_ITEM, MESSAGES_PER_JOB, REPROCESSED_COUNT, RETRIES_PER_JOB};
 use crate::harness::RunView;
-use crate::patterns::costs::{count_sent, describe_metrics, describe_sent};
+use crate::patterns::costs::{count_sent, metrics_as_json, sent_counts_as_json};
 use crate::patterns::sums::Request;
 use crate::registry::Report;
 use quorate_engine::MessagePurpose;
@@ -15,7 +15,7 @@ use serde_json::json;
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let outcome = &report.outcome;
     let items_per_job = f64::from(run.options.items_per_job);
-    let (mut job_count, mut durations) = (0.0, Vec::new());
+    let (mut job_count, mut job_durations) = (0.0, Vec::new());
     for ((request, _), operation) in run.exchanges.iter().zip(&outcome.operations) {
         if !matches!(request, Request::Add { .. }) || operation.status == OperationStatus::Unsent {
             continue;
@@ -24,20 +24,20 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         if let (OperationStatus::Ok, Some(invoked), Some(completed)) =
             (operation.status, operation.invoked(), operation.completed())
         {
-            durations.push(seconds(completed.0 - invoked.0));
+            job_durations.push(seconds(completed.0 - invoked.0));
         }
     }
     let ledger = &outcome.ledger;
-    let messages = count_sent(ledger, MessagePurpose::Protocol);
-    let mut metrics = vec![(PROCESSED_AGAIN, run.monitor.reprocessed_count() as f64)];
+    let message_count = count_sent(ledger, MessagePurpose::Protocol);
+    let mut metrics = vec![(REPROCESSED_COUNT, run.monitor.reprocessed_count() as f64)];
     if job_count > 0.0 {
-        metrics.push((MESSAGES, messages / job_count));
-        metrics.push((MESSAGES_PER_ITEM, messages / job_count / items_per_job));
-        metrics.push((RETRIES, count_sent(ledger, MessagePurpose::Retry) / job_count));
-        metrics.push((FORCED_WRITES, ledger.forced_writes as f64 / job_count));
+        metrics.push((MESSAGES_PER_JOB, message_count / job_count));
+        metrics.push((MESSAGES_PER_ITEM, message_count / job_count / items_per_job));
+        metrics.push((RETRIES_PER_JOB, count_sent(ledger, MessagePurpose::Retry) / job_count));
+        metrics.push((FORCED_WRITES_PER_JOB, ledger.forced_writes as f64 / job_count));
     }
-    if !durations.is_empty() {
-        metrics.push((JOB_TIME, durations.iter().sum::<f64>() / durations.len() as f64));
+    if !job_durations.is_empty() {
+        metrics.push((MEAN_JOB_TIME, job_durations.iter().sum::<f64>() / job_durations.len() as f64));
     }
     report.evidence = run.with_evidence(|| {
         json!({
@@ -47,10 +47,10 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
                 Mode::Chatty | Mode::Pipelined => 8 * u64::from(run.options.items_per_job),
                 Mode::Batch => 2,
             },
-            "jobs": { "asked": job_count, "finished": durations.len() },
+            "jobs": { "asked": job_count, "finished": job_durations.len() },
             "items": { "processed": run.monitor.item_count(), "processed_again": run.monitor.reprocessed_count() },
-            "sent": describe_sent(ledger),
-            "measured": describe_metrics(&metrics),
+            "sent": sent_counts_as_json(ledger),
+            "measured": metrics_as_json(&metrics),
         })
     });
     report.metrics.extend(metrics);

@@ -13,15 +13,16 @@ use std::collections::{BTreeMap, VecDeque};
 pub(super) struct Worker {
     journal: Journal,
     /// Items received but not yet committed. They are not logged: after a crash, the coordinators resend them.
-    uncommitted: BTreeMap<ItemId, Item>,
+    uncommitted_items: BTreeMap<ItemId, Item>,
     /// Results that are in the log, durable or not.
-    logged: BTreeMap<ItemId, Item>,
+    logged_items: BTreeMap<ItemId, Item>,
     /// Logged results that are not durable yet, in log order.
-    pending_results: VecDeque<Item>,
+    unsynced_results: VecDeque<Item>,
     /// The durable results, in order.
-    results: Vec<Item>,
+    durable_results: Vec<Item>,
     /// The number of durable results of each job.
     result_count_by_job: BTreeMap<OpId, u32>,
+    /// The sum of the durable results' amounts, by key.
     sums: BTreeMap<u32, u64>,
     /// The digest of the durable results in their order.
     digest: u64,
@@ -33,10 +34,10 @@ impl Worker {
     pub(super) fn new() -> Worker {
         Worker {
             journal: Journal::recovered(0),
-            uncommitted: BTreeMap::new(),
-            logged: BTreeMap::new(),
-            pending_results: VecDeque::new(),
-            results: Vec::new(),
+            uncommitted_items: BTreeMap::new(),
+            logged_items: BTreeMap::new(),
+            unsynced_results: VecDeque::new(),
+            durable_results: Vec::new(),
             result_count_by_job: BTreeMap::new(),
             sums: BTreeMap::new(),
             digest: 0,
@@ -47,7 +48,7 @@ impl Worker {
     pub(super) fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Item]) {
         self.journal = Journal::recovered(records.len());
         for item in records {
-            self.logged.insert(item.id, *item);
+            self.logged_items.insert(item.id, *item);
             self.apply_durable_result(ctx, *item);
         }
         ctx.fact(Fact::Opened(records.iter().map(|item| item.id).collect()));
@@ -59,26 +60,26 @@ impl Worker {
     }
 
     /// Recomputes the digest from scratch.
-    pub(super) fn compute_digest(&self) -> u64 {
-        self.results.iter().fold(0, chain_digest)
+    pub(super) fn recompute_digest(&self) -> u64 {
+        self.durable_results.iter().fold(0, extend_digest)
     }
 
     /// Handles any step from a coordinator except [`Step::Here`].
     pub(super) fn handle_step(&mut self, ctx: &mut Ctx<'_>, from: NodeId, step: Step, id: ItemId, is_retry: bool) {
-        let answer = Message::Step { step: step.answer(), id, is_retry };
-        let is_logged = self.logged.contains_key(&id);
-        let has_item = is_logged || self.uncommitted.contains_key(&id);
+        let reply = Message::Step { step: step.expected_reply(), id, is_retry };
+        let is_logged = self.logged_items.contains_key(&id);
+        let has_item = is_logged || self.uncommitted_items.contains_key(&id);
         match step {
-            Step::Process => ctx.send(from, answer),
-            Step::TellWhenDone if has_item => ctx.send(from, answer),
+            Step::Process => ctx.send(from, reply),
+            Step::TellWhenDone if has_item => ctx.send(from, reply),
             Step::Commit if has_item => {
                 let item = self
-                    .uncommitted
+                    .uncommitted_items
                     .remove(&id)
-                    .or_else(|| self.logged.get(&id).copied())
+                    .or_else(|| self.logged_items.get(&id).copied())
                     .expect("`has_item` guarantees that the item is buffered or logged");
                 self.process(ctx, item);
-                self.reply_when_durable(ctx, from, answer);
+                self.reply_when_durable(ctx, from, reply);
             }
             Step::TellWhenDone | Step::Commit => ctx.send(from, Message::UnknownItem(id)),
             Step::Here | Step::Ok | Step::GotIt | Step::Done | Step::Committed => {}
@@ -87,8 +88,8 @@ impl Worker {
 
     /// Buffers an item until it is committed, and acknowledges it.
     pub(super) fn handle_item(&mut self, ctx: &mut Ctx<'_>, from: NodeId, item: Item, is_retry: bool) {
-        if !self.logged.contains_key(&item.id) {
-            self.uncommitted.insert(item.id, item);
+        if !self.logged_items.contains_key(&item.id) {
+            self.uncommitted_items.insert(item.id, item);
         }
         ctx.send(from, Message::Step { step: Step::GotIt, id: item.id, is_retry });
     }
@@ -102,25 +103,25 @@ impl Worker {
 
     /// Processes an item, unless it was processed before.
     fn process(&mut self, ctx: &mut Ctx<'_>, item: Item) {
-        let is_new = self.logged.insert(item.id, item).is_none();
+        let is_new = self.logged_items.insert(item.id, item).is_none();
         if is_new || ctx.options().mistake == Some(Mistake::ProcessesAgain) {
             self.journal.append(ctx, item);
-            self.pending_results.push_back(item);
+            self.unsynced_results.push_back(item);
         }
     }
 
     /// Sends an answer once everything that was processed so far is durable.
-    fn reply_when_durable(&mut self, ctx: &mut Ctx<'_>, to: NodeId, answer: Message) {
+    fn reply_when_durable(&mut self, ctx: &mut Ctx<'_>, to: NodeId, reply: Message) {
         if ctx.options().mistake == Some(Mistake::AnswersBeforeSync) {
-            ctx.send(to, answer);
+            ctx.send(to, reply);
         } else {
-            self.deferred_replies.push(&self.journal, (to, answer));
+            self.deferred_replies.push(&self.journal, (to, reply));
         }
         self.journal.force(ctx);
         self.handle_durable_results(ctx);
     }
 
-    pub(super) fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+    pub(super) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
         self.handle_durable_results(ctx);
         self.journal.force(ctx);
@@ -128,35 +129,36 @@ impl Worker {
 
     /// Applies the results that have become durable, and sends the replies that were waiting for them.
     fn handle_durable_results(&mut self, ctx: &mut Ctx<'_>) {
-        let results_before = self.results.len();
-        while (self.results.len() as u64) < self.journal.durable()
-            && let Some(item) = self.pending_results.pop_front()
+        let durable_count_before = self.durable_results.len();
+        while (self.durable_results.len() as u64) < self.journal.durable()
+            && let Some(item) = self.unsynced_results.pop_front()
         {
             self.apply_durable_result(ctx, item);
             ctx.fact(Fact::Processed(item.id));
         }
-        if self.results.len() > results_before {
+        if self.durable_results.len() > durable_count_before {
             ctx.publish(self.digest);
         }
-        while let Some((to, answer)) = self.deferred_replies.pop_durable(&self.journal) {
-            ctx.send(to, answer);
+        while let Some((to, reply)) = self.deferred_replies.pop_durable(&self.journal) {
+            ctx.send(to, reply);
         }
     }
 
+    /// Adds a durable result to the sums and to the digest.
     fn apply_durable_result(&mut self, ctx: &mut Ctx<'_>, item: Item) {
-        self.results.push(item);
-        self.digest = chain_digest(self.digest, &item);
+        self.durable_results.push(item);
+        self.digest = extend_digest(self.digest, &item);
         *self.sums.entry(item.key).or_default() += u64::from(item.amount);
         let job = item.id.job;
         let result_count = self.result_count_by_job.entry(job).or_default();
         *result_count += 1;
-        // The update counts as accepted once all items of its job are processed.
+        // For the convergence check, a job is one update, which takes effect once all its items are processed.
         if *result_count == ctx.options().items_per_job {
             ctx.accept(job, Update { origin: WORKER, number: job.0 + 1 });
         }
     }
 }
 
-fn chain_digest(digest: u64, item: &Item) -> u64 {
+fn extend_digest(digest: u64, item: &Item) -> u64 {
     (digest, *item).wire_digest()
 }

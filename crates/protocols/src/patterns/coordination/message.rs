@@ -13,7 +13,7 @@ pub struct Addition {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged)]
+#[message(forge = Message::corrupt)]
 pub enum Message {
     /// An update, which the receiver must acknowledge. In a tree, it does so once all nodes that the sender reaches through it
     /// have the update.
@@ -40,16 +40,16 @@ pub enum Message {
 }
 
 impl Message {
-    /// Byzantine mutation: increases an update's amount by 1 to 1024.
-    fn forged(&self, choice: u64) -> Option<Message> {
-        let mut forged = self.clone();
-        match &mut forged {
+    /// Returns the message as a Byzantine node would send it: increases an update's amount by 1 to 1024.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = self.clone();
+        match &mut corrupted {
             Message::Update { addition, .. } | Message::Rumor(addition, _) => {
                 addition.amount = addition.amount.wrapping_add(1 + (choice % 1024) as u32);
             }
             Message::Ack { .. } => return None,
         }
-        Some(forged)
+        Some(corrupted)
     }
 }
 

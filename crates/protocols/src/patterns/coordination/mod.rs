@@ -8,7 +8,7 @@
 //! | master and slaves | `master`: node 0 is the master; a tree of depth 1 |
 //! | peer-to-peer mesh | `mesh`: every node sends to every other |
 //! | hierarchy | `tree`: [`tree::Tree`]; a node acknowledges when its whole subtree has the update |
-//! | epidemic | `gossip`: messages carry the names of the nodes that have the update, so that its origin learns them |
+//! | epidemic | `gossip`: messages carry the set of nodes that have the update, from which the contacted node learns when all do |
 //!
 //! In a tree, the contacted node acts as the root, and the update is forwarded away from it. Updates are not routed around a
 //! failed node; `pattern.reached` and `pattern.unacknowledged` measure the consequences.
@@ -22,7 +22,7 @@ pub mod node_bit_set;
 pub mod options;
 mod report;
 pub mod tree;
-mod update;
+mod update_state;
 
 use super::sums::Sums;
 use crate::harness::RunView;
@@ -34,13 +34,13 @@ use quorate_harness::declaration::Declaration;
 
 pub const PROTOCOL: Protocol = Protocol::of::<CoordinationPattern>();
 
-const MESSAGES: &str = "pattern.messages";
-const RETRIES: &str = "pattern.retries";
+const MESSAGES_PER_UPDATE: &str = "pattern.messages";
+const RETRIES_PER_UPDATE: &str = "pattern.retries";
 const BUSIEST_NODE_LOAD: &str = "pattern.busiest";
 const TIME_UNTIL_ALL_HAVE: &str = "pattern.time_all_have";
 const TIME_UNTIL_CONFIRMED: &str = "pattern.time_known";
-const REACHED: &str = "pattern.reached";
-const UNACKNOWLEDGED: &str = "pattern.unacknowledged";
+const REACHED_SHARE: &str = "pattern.reached";
+const UNCONFIRMED_NODES: &str = "pattern.unacknowledged";
 
 struct CoordinationPattern;
 
@@ -57,8 +57,8 @@ impl Declaration for CoordinationPattern {
     const CHECKS: &'static [CheckInfo] =
         &[CheckInfo::new(NO_FALSE_ACKNOWLEDGEMENT, "every node that is reported to have an update has it on disk")];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(MESSAGES, "Messages between nodes per update, without retries"),
-        MetricInfo::count(RETRIES, "Retries and their answers per update"),
+        MetricInfo::count(MESSAGES_PER_UPDATE, "Messages between nodes per update, without retries"),
+        MetricInfo::count(RETRIES_PER_UPDATE, "Retries and their answers per update"),
         MetricInfo::count(BUSIEST_NODE_LOAD, "Messages that the busiest node sends and receives per update"),
         MetricInfo::seconds(
             TIME_UNTIL_ALL_HAVE,
@@ -68,8 +68,8 @@ impl Declaration for CoordinationPattern {
             TIME_UNTIL_CONFIRMED,
             "Mean time from the request until the node that was asked knows that all have the update, where it learns that",
         ),
-        MetricInfo::ratio(REACHED, "Mean share of live nodes that have an update at the end"),
-        MetricInfo::count(UNACKNOWLEDGED, "Mean number of nodes that an answer to a client does not confirm"),
+        MetricInfo::ratio(REACHED_SHARE, "Mean share of live nodes that have an update at the end"),
+        MetricInfo::count(UNCONFIRMED_NODES, "Mean number of nodes that an answer to a client does not confirm"),
     ];
     const SCENARIOS: &'static [&'static str] =
         &["patterns/coordination.toml", "patterns/coordination-crash.toml", "patterns/coordination-swarm.toml"];

@@ -26,39 +26,39 @@ pub const NO_FALSE_ACKNOWLEDGEMENT: &str = "no-false-acknowledgement";
 
 /// Tracks which nodes have ever had each update on disk.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct DurableHolders {
-    by_update: BTreeMap<OpId, NodeBitSet>,
+pub struct AckMonitor {
+    holders_by_update: BTreeMap<OpId, NodeBitSet>,
 }
 
-impl DurableHolders {
+impl AckMonitor {
     pub(super) fn durable_holders(&self, operation: OpId) -> Option<&NodeBitSet> {
-        self.by_update.get(&operation)
+        self.holders_by_update.get(&operation)
     }
 
     /// Checks that every node in `claimed` has had the update on disk. `verb` describes the claim in the violation message.
     fn check_claim(&self, node: NodeId, operation: OpId, claimed: &NodeBitSet, verb: &str) -> Result<(), PropertyViolation> {
-        let is_valid = self.durable_holders(operation).is_some_and(|holders| holders.contains_all(claimed));
+        let is_valid = self.durable_holders(operation).is_some_and(|holders| holders.is_superset(claimed));
         if is_valid || claimed.is_empty() {
             return Ok(());
         }
-        let missing: Vec<String> = claimed
+        let false_holders: Vec<String> = claimed
             .iter()
             .filter(|other| !self.durable_holders(operation).is_some_and(|holders| holders.contains(*other)))
             .map(|other| other.to_string())
             .collect();
         let evidence =
-            format!("{node} {verb} that these nodes have update {}, but they do not: {}", operation.0, missing.join(", "));
+            format!("{node} {verb} that these nodes have update {}, but they do not: {}", operation.0, false_holders.join(", "));
         Err(PropertyViolation { property: NO_FALSE_ACKNOWLEDGEMENT, evidence })
     }
 }
 
-impl Monitor<Node> for DurableHolders {
+impl Monitor<Node> for AckMonitor {
     const PROPERTIES: &'static [&'static str] = &[NO_FALSE_ACKNOWLEDGEMENT];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Stored(operation) => {
-                self.by_update.entry(*operation).or_default().add(node);
+                self.holders_by_update.entry(*operation).or_default().insert(node);
                 Ok(())
             }
             Fact::CountedHolders(operation, holders) => self.check_claim(node, *operation, holders, "believes"),

@@ -1,10 +1,10 @@
 //! The actor: persists updates before acknowledging them, and retransmits until the nodes concerned have replied.
 
 use super::message::{Addition, Message, Record, Round};
-use super::monitor::{DurableHolders, Fact};
+use super::monitor::{AckMonitor, Fact};
 use super::node_bit_set::NodeBitSet;
 use super::options::{Mistake, Options, Pattern};
-use super::update::UpdateState;
+use super::update_state::UpdateState;
 use crate::patterns::sums::{Request, Response};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::trace::StateSummary;
@@ -17,7 +17,7 @@ pub(super) type Ctx<'a> = Context<'a, Node>;
 pub struct Node {
     journal: Journal,
     /// Updates whose log records are not durable yet.
-    pending_updates: SyncQueue<OpId>,
+    unsynced_updates: SyncQueue<OpId>,
     updates: BTreeMap<OpId, UpdateState>,
     /// The sums of the durable updates, by key.
     sums: BTreeMap<u32, u64>,
@@ -28,6 +28,13 @@ pub struct Node {
     is_timer_set: bool,
 }
 
+/// Where an update came from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    Client,
+    Peer,
+}
+
 impl Node {
     /// The updates on this node's disk.
     pub fn durable_updates(&self) -> impl Iterator<Item = &Addition> {
@@ -35,14 +42,15 @@ impl Node {
     }
 
     /// Returns the update's state, logging the update first if it is new.
-    fn get_or_log_update(&mut self, ctx: &mut Ctx<'_>, addition: Addition, is_own: bool) -> &mut UpdateState {
+    fn get_or_log_update(&mut self, ctx: &mut Ctx<'_>, addition: Addition, source: Source) -> &mut UpdateState {
         if !self.updates.contains_key(&addition.operation) {
+            let is_own = source == Source::Client;
             self.journal.append(ctx, Record::Update { addition, is_own });
-            self.pending_updates.push(&self.journal, addition.operation);
+            self.unsynced_updates.push(&self.journal, addition.operation);
             self.journal.force(ctx);
             let mut state = UpdateState { is_own, ..UpdateState::new(addition) };
             if ctx.options().mistake == Some(Mistake::SendsBeforeSync) {
-                state.holders.add(ctx.node());
+                state.holders.insert(ctx.node());
             }
             self.updates.insert(addition.operation, state);
         }
@@ -50,10 +58,10 @@ impl Node {
     }
 
     /// Applies an update that has become durable.
-    fn apply_durable(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
+    fn apply_durable_update(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         let state = self.updates.get_mut(&operation).expect("every logged update has a state");
         state.is_durable = true;
-        state.holders.add(ctx.node());
+        state.holders.insert(ctx.node());
         let Addition { key, amount, .. } = state.addition;
         *self.sums.entry(key).or_default() += u64::from(amount);
         self.digest = self.digest.wrapping_add(state.addition.wire_digest());
@@ -63,9 +71,9 @@ impl Node {
     }
 
     /// Sends whatever has become due for an update: forwards, acknowledgements, and the client's reply.
-    fn send_due(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
+    fn send_due_messages(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         let options = ctx.options();
-        let Some(state) = self.updates.get_mut(&operation).filter(|state| state.may_be_sent(options)) else { return };
+        let Some(state) = self.updates.get_mut(&operation).filter(|state| state.is_sendable(options)) else { return };
         state.propagate(ctx);
         if !state.is_held_by_all && state.holders.count() == ctx.nodes() {
             state.is_held_by_all = true;
@@ -75,11 +83,11 @@ impl Node {
         if state.has_waiting_client && (state.is_held_by_all || options.pattern == Pattern::None) {
             state.reply_to_client(ctx, state.holders.clone());
         }
-        self.update_unfinished(ctx, operation);
+        self.schedule_if_unfinished(ctx, operation);
     }
 
     /// Adds the update to `unfinished` or removes it, and sets the timer while any update is unfinished.
-    fn update_unfinished(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
+    fn schedule_if_unfinished(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         if self.updates.get(&operation).is_some_and(|state| state.has_pending_work(ctx.options())) {
             self.unfinished.insert(operation);
         } else {
@@ -87,7 +95,7 @@ impl Node {
         }
         if !self.unfinished.is_empty() && !self.is_timer_set {
             self.is_timer_set = true;
-            ctx.set_timer(Round, ctx.options().period());
+            ctx.set_timer(Round, ctx.options().timer_interval());
         }
     }
 
@@ -95,18 +103,18 @@ impl Node {
     fn handle_update(&mut self, ctx: &mut Ctx<'_>, from: NodeId, addition: Addition, is_retry: bool) {
         let (me, operation) = (ctx.node(), addition.operation);
         let pattern = ctx.options().pattern;
-        let state = self.get_or_log_update(ctx, addition, false);
-        state.add_holders(ctx, &NodeBitSet::one(from));
+        let state = self.get_or_log_update(ctx, addition, Source::Peer);
+        state.add_holders(ctx, &NodeBitSet::singleton(from));
         if let Pattern::Master | Pattern::Tree = pattern {
-            state.awaiting_ack.add(from);
+            state.neighbours_owed_ack.insert(from);
         }
-        self.send_due(ctx, operation);
+        self.send_due_messages(ctx, operation);
         let state = &self.updates[&operation];
         // The sender may have missed the acknowledgement, so reply with the holders known so far.
         if is_retry && state.is_durable {
             let holders = match pattern {
-                _ if state.awaiting_ack.contains(from) => state.holders.clone(),
-                Pattern::Mesh => NodeBitSet::one(me),
+                _ if state.neighbours_owed_ack.contains(from) => state.holders.clone(),
+                Pattern::Mesh => NodeBitSet::singleton(me),
                 _ => return,
             };
             ctx.send(from, Message::Ack { operation, holders, is_retry });
@@ -117,14 +125,14 @@ impl Node {
     /// does not.
     fn handle_rumor(&mut self, ctx: &mut Ctx<'_>, from: NodeId, addition: Addition, mut holders: NodeBitSet) {
         let sender_knows_all = holders.count() == ctx.nodes();
-        holders.add(from);
-        let state = self.get_or_log_update(ctx, addition, false);
+        holders.insert(from);
+        let state = self.get_or_log_update(ctx, addition, Source::Peer);
         state.add_holders(ctx, &holders);
         if state.is_held_by_all && !sender_knows_all {
             let holders = state.holders.clone();
             ctx.send(from, Message::Ack { operation: addition.operation, holders, is_retry: false });
         }
-        self.send_due(ctx, addition.operation);
+        self.send_due_messages(ctx, addition.operation);
     }
 }
 
@@ -136,7 +144,7 @@ impl Actor for Node {
     type Fact = Fact;
     type Request = Request;
     type Response = Response<u32>;
-    type Monitor = DurableHolders;
+    type Monitor = AckMonitor;
 
     fn summary(&self) -> StateSummary {
         StateSummary {
@@ -149,7 +157,7 @@ impl Actor for Node {
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
         Node {
             journal: Journal::recovered(0),
-            pending_updates: SyncQueue::default(),
+            unsynced_updates: SyncQueue::default(),
             updates: BTreeMap::new(),
             sums: BTreeMap::new(),
             digest: 0,
@@ -166,7 +174,7 @@ impl Actor for Node {
                 Record::Update { addition, is_own } => {
                     let state = UpdateState { is_own: *is_own, is_recovered: true, ..UpdateState::new(*addition) };
                     self.updates.insert(addition.operation, state);
-                    self.apply_durable(ctx, addition.operation);
+                    self.apply_durable_update(ctx, addition.operation);
                 }
                 Record::AllHave(operation) => {
                     // The update may be missing if the disk was replaced.
@@ -183,7 +191,7 @@ impl Actor for Node {
         }
         let unfinished: Vec<OpId> =
             self.updates.values().filter(|state| !state.is_held_by_all).map(|state| state.addition.operation).collect();
-        unfinished.into_iter().for_each(|operation| self.send_due(ctx, operation));
+        unfinished.into_iter().for_each(|operation| self.send_due_messages(ctx, operation));
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -193,7 +201,7 @@ impl Actor for Node {
             Message::Ack { operation, holders, .. } => {
                 if let Some(state) = self.updates.get_mut(&operation) {
                     state.add_holders(ctx, &holders);
-                    self.send_due(ctx, operation);
+                    self.send_due_messages(ctx, operation);
                 }
             }
         }
@@ -204,7 +212,7 @@ impl Actor for Node {
         let unfinished: Vec<OpId> = self.unfinished.iter().copied().collect();
         for operation in unfinished {
             self.updates.get_mut(&operation).expect("every unfinished update has a state").handle_timer(ctx);
-            self.update_unfinished(ctx, operation);
+            self.schedule_if_unfinished(ctx, operation);
         }
     }
 
@@ -212,22 +220,22 @@ impl Actor for Node {
         match request {
             Request::Read(key) => ctx.reply(operation, Response::Sum(self.sums.get(&key).copied().unwrap_or(0))),
             Request::Add { key, amount } => {
-                let state = self.get_or_log_update(ctx, Addition { operation, key, amount }, true);
+                let state = self.get_or_log_update(ctx, Addition { operation, key, amount }, Source::Client);
                 state.has_waiting_client = true;
                 state.ticks_since_request = 0;
-                self.send_due(ctx, operation);
+                self.send_due_messages(ctx, operation);
             }
         }
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.journal.synced(upto);
-        while let Some(operation) = self.pending_updates.pop_durable(&self.journal) {
-            self.apply_durable(ctx, operation);
+        while let Some(operation) = self.unsynced_updates.pop_durable(&self.journal) {
+            self.apply_durable_update(ctx, operation);
             ctx.publish(self.digest);
-            self.send_due(ctx, operation);
+            self.send_due_messages(ctx, operation);
         }
-        if !self.pending_updates.is_empty() {
+        if !self.unsynced_updates.is_empty() {
             self.journal.force(ctx);
         }
     }

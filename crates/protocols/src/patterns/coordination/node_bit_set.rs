@@ -10,40 +10,39 @@ pub struct NodeBitSet {
 }
 
 impl NodeBitSet {
-    /// A set with a single node.
-    pub fn one(node: NodeId) -> NodeBitSet {
+    pub fn singleton(node: NodeId) -> NodeBitSet {
         let mut nodes = NodeBitSet::default();
-        nodes.add(node);
+        nodes.insert(node);
         nodes
     }
 
-    /// The nodes `low..high`.
-    pub fn range(low: u32, high: u32) -> NodeBitSet {
+    /// The nodes `start..end`.
+    pub fn range(start: u32, end: u32) -> NodeBitSet {
         let mut range = NodeBitSet::default();
-        (low..high).for_each(|node| _ = range.add(NodeId(node)));
+        (start..end).for_each(|node| _ = range.insert(NodeId(node)));
         range
     }
 
     /// Adds a node. Returns whether it was newly added.
-    pub fn add(&mut self, node: NodeId) -> bool {
-        let (word, bit) = (node.index() / 64, 1 << (node.0 % 64));
-        if self.words.len() <= word {
-            self.words.resize(word + 1, 0);
+    pub fn insert(&mut self, node: NodeId) -> bool {
+        let (word_index, mask) = (node.index() / 64, 1 << (node.0 % 64));
+        if self.words.len() <= word_index {
+            self.words.resize(word_index + 1, 0);
         }
-        let is_new = self.words[word] & bit == 0;
-        self.words[word] |= bit;
+        let is_new = self.words[word_index] & mask == 0;
+        self.words[word_index] |= mask;
         is_new
     }
 
     /// Adds all nodes of `other`. Returns whether the set grew.
-    pub fn add_all(&mut self, other: &NodeBitSet) -> bool {
+    pub fn insert_all(&mut self, other: &NodeBitSet) -> bool {
         if self.words.len() < other.words.len() {
             self.words.resize(other.words.len(), 0);
         }
         let mut has_grown = false;
-        for (mine, theirs) in self.words.iter_mut().zip(&other.words) {
-            has_grown |= theirs & !*mine != 0;
-            *mine |= theirs;
+        for (own_word, other_word) in self.words.iter_mut().zip(&other.words) {
+            has_grown |= other_word & !*own_word != 0;
+            *own_word |= other_word;
         }
         has_grown
     }
@@ -62,8 +61,9 @@ impl NodeBitSet {
     }
 
     /// Whether this set contains all nodes of `other`.
-    pub fn contains_all(&self, other: &NodeBitSet) -> bool {
-        other.words.len() <= self.words.len() && other.words.iter().zip(&self.words).all(|(theirs, mine)| theirs & !mine == 0)
+    pub fn is_superset(&self, other: &NodeBitSet) -> bool {
+        other.words.len() <= self.words.len()
+            && other.words.iter().zip(&self.words).all(|(other_word, own_word)| other_word & !own_word == 0)
     }
 
     pub fn count(&self) -> u32 {
@@ -93,13 +93,13 @@ mod tests {
     #[test]
     fn nodes_can_be_added_removed_and_compared() {
         let mut nodes = NodeBitSet::range(60, 70);
-        assert!(!nodes.add(NodeId(63)) && nodes.add(NodeId(2)));
+        assert!(!nodes.insert(NodeId(63)) && nodes.insert(NodeId(2)));
         assert_eq!(
             (nodes.count(), nodes.contains(NodeId(2)), nodes.contains(NodeId(3)), nodes.contains(NodeId(500))),
             (11, true, false, false)
         );
-        assert!(nodes.contains_all(&NodeBitSet::one(NodeId(69))) && !nodes.contains_all(&NodeBitSet::range(60, 71)));
-        assert!(nodes.add_all(&NodeBitSet::one(NodeId(200))) && !nodes.add_all(&NodeBitSet::one(NodeId(200))));
+        assert!(nodes.is_superset(&NodeBitSet::singleton(NodeId(69))) && !nodes.is_superset(&NodeBitSet::range(60, 71)));
+        assert!(nodes.insert_all(&NodeBitSet::singleton(NodeId(200))) && !nodes.insert_all(&NodeBitSet::singleton(NodeId(200))));
         nodes.remove(NodeId(200));
         nodes.remove(NodeId(2));
         assert_eq!(nodes, NodeBitSet::range(60, 70));

@@ -15,25 +15,25 @@ pub struct Options {
     #[option(default = 2, range = 1..=1_000)]
     pub branching: u32,
     /// For `tree` and `master`: a node asks its neighbours one after the other instead of at once.
-    #[option(default = false)]
-    pub one_by_one: bool,
+    #[option(name = "one-by-one", default = false)]
+    pub is_sequential: bool,
     /// For `gossip`: number of nodes that a node contacts in a round.
     #[option(default = 2, range = 1..=1_000)]
     pub fanout: u32,
     /// For `gossip`: time between two rounds of a node.
-    #[option(default = "100ms")]
-    pub interval: Nanos,
+    #[option(name = "interval", default = "100ms")]
+    pub gossip_interval: Nanos,
     /// For the other patterns: time between retries of unacknowledged messages. One timer serves all messages, so the first retry
     /// comes after one to two intervals.
     #[option(name = "resend", default = "200ms")]
     pub resend_interval: Nanos,
     /// For the other patterns: whether unacknowledged messages are repeated. If not, lost messages stay lost.
     #[option(name = "again", default = true)]
-    pub retries: bool,
+    pub retransmits: bool,
     /// Minimum time before a waiting client is told which nodes have the update so far, rounded up to whole rounds or retry
     /// intervals. The update keeps spreading afterwards.
-    #[option(default = "2s")]
-    pub patience: Nanos,
+    #[option(name = "patience", default = "2s")]
+    pub reply_timeout: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -52,12 +52,11 @@ pub enum Pattern {
     Gossip,
 }
 
-/// The planted mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// A node in the tree acknowledges for its whole subtree as soon as it has the update itself.
-    #[variant(caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
-    AckEarly,
+    #[variant("ack-early", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
+    AcksBeforeSubtree,
     /// A node forwards and acknowledges updates before they are on its disk.
     #[variant("tell-before-force", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
     SendsBeforeSync,
@@ -65,8 +64,8 @@ pub enum Mistake {
     #[variant("count-acks", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
     CountsAcks,
     /// When patience runs out, a node reports that even the nodes that never answered have the update.
-    #[variant(caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
-    SilenceIsConsent,
+    #[variant("silence-is-consent", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
+    CountsSilentNodes,
     /// A restarted node does not resume updates that some nodes lack.
     #[variant("leave-off", caught_by = CONVERGES.name)]
     DoesNotResume,
@@ -74,15 +73,15 @@ pub enum Mistake {
 
 impl Options {
     /// The timer interval: the gossip round for gossip, and the retransmission interval for the other patterns.
-    pub(super) fn period(&self) -> Nanos {
-        if self.pattern == Pattern::Gossip { self.interval } else { self.resend_interval }
+    pub(super) fn timer_interval(&self) -> Nanos {
+        if self.pattern == Pattern::Gossip { self.gossip_interval } else { self.resend_interval }
     }
 
     /// The tree along which updates travel, if the pattern has one. The master pattern is a star around node 0.
-    pub(super) fn tree(&self, nodes: u32) -> Option<Tree> {
+    pub(super) fn tree(&self, node_count: u32) -> Option<Tree> {
         match self.pattern {
-            Pattern::Master => Some(Tree { nodes, branching: nodes.saturating_sub(1).max(1) }),
-            Pattern::Tree => Some(Tree { nodes, branching: self.branching }),
+            Pattern::Master => Some(Tree { node_count, branching: node_count.saturating_sub(1).max(1) }),
+            Pattern::Tree => Some(Tree { node_count, branching: self.branching }),
             Pattern::None | Pattern::Mesh | Pattern::Gossip => None,
         }
     }
@@ -92,7 +91,7 @@ impl Options {
         match self.pattern {
             Pattern::None => Some("there is no coordination"),
             Pattern::Gossip => None,
-            _ if self.retries => None,
+            _ if self.retransmits => None,
             _ => Some("nothing is repeated: lost messages stay lost"),
         }
     }

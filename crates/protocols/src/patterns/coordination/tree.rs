@@ -3,11 +3,12 @@
 
 use super::node_bit_set::NodeBitSet;
 use quorate_engine::NodeId;
+use std::ops::Range;
 
-/// A tree over the nodes `0..nodes`. The children of node k are `branching * k + 1` to `branching * k + branching`.
+/// A tree over the nodes `0..node_count`. The children of node k are `branching * k + 1` to `branching * k + branching`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Tree {
-    pub nodes: u32,
+    pub node_count: u32,
     /// Maximum number of children per node, at least 1.
     pub branching: u32,
 }
@@ -15,28 +16,27 @@ pub struct Tree {
 impl Tree {
     /// The parent of a node. `None` for the root.
     fn parent(self, node: NodeId) -> Option<NodeId> {
-        node.0.checked_sub(1).map(|previous| NodeId(previous / self.branching))
+        node.0.checked_sub(1).map(|offset| NodeId(offset / self.branching))
     }
 
-    /// Returns the children of the nodes `low..high` as a half-open range.
-    fn children(self, (low, high): (u32, u32)) -> (u32, u32) {
+    /// Returns the children of a range of nodes, which are consecutive too.
+    fn children(self, parents: Range<u32>) -> Range<u32> {
         let first_child = |node: u32| u64::from(self.branching) * u64::from(node) + 1;
-        let clamp_to_nodes = |node: u64| node.min(u64::from(self.nodes)) as u32;
-        (clamp_to_nodes(first_child(low)), clamp_to_nodes(first_child(high)))
+        let clamp_to_tree = |node: u64| node.min(u64::from(self.node_count)) as u32;
+        clamp_to_tree(first_child(parents.start))..clamp_to_tree(first_child(parents.end))
     }
 
     /// The parent and the children of a node.
     pub fn neighbours(self, node: NodeId) -> impl Iterator<Item = NodeId> {
-        let (first, end) = self.children((node.0, node.0 + 1));
-        self.parent(node).into_iter().chain((first..end).map(NodeId))
+        self.parent(node).into_iter().chain(self.children(node.0..node.0 + 1).map(NodeId))
     }
 
     /// `node` and all its descendants.
     pub fn subtree(self, node: NodeId) -> NodeBitSet {
         let mut subtree = NodeBitSet::default();
-        let mut level = (node.0, node.0 + 1);
-        while level.0 < level.1 {
-            subtree.add_all(&NodeBitSet::range(level.0, level.1));
+        let mut level = node.0..node.0 + 1;
+        while !level.is_empty() {
+            subtree.insert_all(&NodeBitSet::range(level.start, level.end));
             level = self.children(level);
         }
         subtree
@@ -48,9 +48,12 @@ impl Tree {
             return self.subtree(neighbour);
         }
         let own_subtree = self.subtree(node);
-        let mut reached = NodeBitSet::default();
-        (0..self.nodes).map(NodeId).filter(|other| !own_subtree.contains(*other)).for_each(|other| _ = reached.add(other));
-        reached
+        let mut outside_subtree = NodeBitSet::default();
+        (0..self.node_count)
+            .map(NodeId)
+            .filter(|other| !own_subtree.contains(*other))
+            .for_each(|other| _ = outside_subtree.insert(other));
+        outside_subtree
     }
 }
 
@@ -60,25 +63,25 @@ mod tests {
 
     #[test]
     fn every_other_node_is_reachable_via_exactly_one_neighbour() {
-        for (nodes, branching) in (1..20).flat_map(|nodes| (1..20).map(move |branching| (nodes, branching))) {
-            let tree = Tree { nodes, branching };
-            for node in (0..nodes).map(NodeId) {
-                let mut covered = NodeBitSet::one(node);
+        for (node_count, branching) in (1..20).flat_map(|node_count| (1..20).map(move |branching| (node_count, branching))) {
+            let tree = Tree { node_count, branching };
+            for node in (0..node_count).map(NodeId) {
+                let mut covered = NodeBitSet::singleton(node);
                 for neighbour in tree.neighbours(node) {
                     let reachable = tree.reachable_via(node, neighbour);
                     assert!(reachable.contains(neighbour) && tree.neighbours(neighbour).any(|other| other == node));
                     let count = covered.count() + reachable.count();
-                    covered.add_all(&reachable);
-                    assert_eq!(covered.count(), count, "{node} and {neighbour} of {tree:?}");
+                    covered.insert_all(&reachable);
+                    assert_eq!(covered.count(), count, "the branch of {node} via {neighbour} overlaps another in {tree:?}");
                 }
-                assert_eq!(covered, NodeBitSet::range(0, nodes), "{node} of {tree:?}");
+                assert_eq!(covered, NodeBitSet::range(0, node_count), "{node} does not reach all nodes of {tree:?}");
             }
         }
     }
 
     #[test]
     fn all_other_nodes_are_children_of_a_master() {
-        let star = Tree { nodes: 100, branching: 99 };
+        let star = Tree { node_count: 100, branching: 99 };
         assert_eq!(star.neighbours(NodeId(0)).count(), 99);
         assert_eq!(star.neighbours(NodeId(7)).collect::<Vec<_>>(), [NodeId(0)]);
     }

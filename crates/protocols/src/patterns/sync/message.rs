@@ -9,7 +9,7 @@ use quorate_engine::{OpId, SharedContent};
 pub type State = Sorted<u32, Entry>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge = Message::forged)]
+#[message(forge = Message::corrupt)]
 pub enum Message {
     /// The full state of a node that has changed.
     State(SharedContent<State>),
@@ -35,15 +35,15 @@ pub enum Message {
 }
 
 impl Message {
-    /// Byzantine mutation: increases a value or a digest by 1 to 1024.
-    fn forged(&self, choice: u64) -> Option<Message> {
-        let mut forged = self.clone();
-        match &mut forged {
+    /// Returns the message as a Byzantine node would send it: increases a value or a digest by 1 to 1024.
+    fn corrupt(&self, choice: u64) -> Option<Message> {
+        let mut corrupted = self.clone();
+        match &mut corrupted {
             Message::Delta(entry) => entry.value = entry.value.wrapping_add(1 + choice % 1024),
             Message::Version { digest, .. } => *digest = digest.wrapping_add(1 + choice % 1024),
             Message::State(_) | Message::Compare(_) | Message::Repair { .. } => return None,
         }
-        Some(forged)
+        Some(corrupted)
     }
 }
 

@@ -27,16 +27,16 @@ use crate::harness::RunView;
 use crate::registers::Register;
 use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use node::Node;
-use options::{Options, Versions};
+use options::{AnnounceTo, Options};
 use quorate_harness::declaration::Declaration;
 
 pub const PROTOCOL: Protocol = Protocol::of::<StateSync>();
 
-const TRANSFERS: &str = "sync.transfers";
-const TRANSFER_BYTES: &str = "sync.transfer_bytes";
+const TRANSFERS_PER_UPDATE: &str = "sync.transfers";
+const TRANSFER_BYTES_PER_UPDATE: &str = "sync.transfer_bytes";
 const VERSIONS_PER_SEC: &str = "sync.versions_per_sec";
-const REPAIRS: &str = "sync.repairs";
-const STALENESS: &str = "sync.staleness";
+const REPAIRS_PER_UPDATE: &str = "sync.repairs";
+const MEAN_STALENESS: &str = "sync.staleness";
 
 struct StateSync;
 
@@ -54,12 +54,12 @@ impl Declaration for StateSync {
         CheckInfo::new(NO_FORGETTING, "a restarted node has the value that it had, or a newer one"),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(TRANSFERS, "States and deltas sent because of an update, per update"),
-        MetricInfo::bytes(TRANSFER_BYTES, "Bytes of states and deltas sent because of an update, per update"),
+        MetricInfo::count(TRANSFERS_PER_UPDATE, "States and deltas sent because of an update, per update"),
+        MetricInfo::bytes(TRANSFER_BYTES_PER_UPDATE, "Bytes of states and deltas sent because of an update, per update"),
         MetricInfo::count(VERSIONS_PER_SEC, "Version announcements per second"),
-        MetricInfo::count(REPAIRS, "Messages for comparison and repair per update"),
+        MetricInfo::count(REPAIRS_PER_UPDATE, "Messages for comparison and repair per update"),
         MetricInfo::seconds(
-            STALENESS,
+            MEAN_STALENESS,
             "Mean time from the request until the last live node has an update, over updates that reached all",
         ),
     ];
@@ -68,7 +68,7 @@ impl Declaration for StateSync {
 
     /// Without version announcements there is no anti-entropy, so a lost message is never repaired.
     fn converges(options: &Options) -> bool {
-        options.versions != Versions::Nothing
+        options.announce_to != AnnounceTo::Nothing
     }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {

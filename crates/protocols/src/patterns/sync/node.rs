@@ -2,7 +2,7 @@
 
 use super::message::{Interval, Message, Record, State};
 use super::monitor::Fact;
-use super::options::{Mistake, OnUpdate, Options, Versions};
+use super::options::{AnnounceTo, Mistake, OnUpdate, Options};
 use crate::epidemic::newest::{self, Entry, LatestEntries, Timestamp};
 use crate::patterns::coordination::tree::Tree;
 use crate::registers::{Request, Response};
@@ -15,13 +15,13 @@ type Ctx<'a> = Context<'a, Node>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Node {
     /// The newest durable entry of each register.
-    state: State,
+    registers: State,
     /// The digest of the state, which is announced as the version.
     digest: u64,
     /// Logged entries that are not durable yet. Invariant: each is newer than every earlier entry for its key, whether pending or
-    /// in `state`.
+    /// in `registers`.
     pending_entries: VecDeque<PendingEntry>,
-    durable_records: u64,
+    durable_record_count: u64,
     /// Number of logged client writes that originated at this node, durable or not.
     own_write_count: u32,
 }
@@ -38,114 +38,113 @@ struct PendingEntry {
 
 /// How to treat entries received from a peer.
 #[derive(Clone, Copy)]
-struct EntryHandling {
+struct ReceivePolicy {
     /// Whether to propagate new entries like updates.
     should_forward: bool,
     /// Whether older entries replace newer ones (a planted mistake).
-    overwrites: bool,
+    overwrites_newer: bool,
 }
 
 impl Node {
     /// The registers, in ascending order of keys.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
-        self.state.iter().map(|(_, entry)| entry)
+        self.registers.iter().map(|(_, entry)| entry)
     }
 
     /// The newest entry of a register, durable or not.
-    fn newest(&self, key: u32) -> Option<&Entry> {
+    fn newest_entry(&self, key: u32) -> Option<&Entry> {
         let pending =
             self.pending_entries.iter().rev().map(|pending_entry| &pending_entry.record.entry).find(|entry| entry.key == key);
-        pending.or_else(|| self.state.get(key))
+        pending.or_else(|| self.registers.get(key))
     }
 
     /// The highest logical timestamp of any entry, durable or not.
-    fn latest_stamp(&self) -> u64 {
+    fn highest_stamp(&self) -> u64 {
         let pending = self.pending_entries.iter().map(|pending_entry| &pending_entry.record.entry);
         self.entries().chain(pending).map(|entry| entry.stamp).max().unwrap_or(0)
     }
 
-    /// Appends an entry to the log. The caller must call `force`.
+    /// Appends an entry to the log. The caller must call `force_log`.
     fn append_entry(&mut self, ctx: &mut Ctx<'_>, pending_entry: PendingEntry) {
         ctx.append(pending_entry.record);
         self.pending_entries.push_back(pending_entry);
     }
 
     /// Forces the log to disk. Entries are applied and propagated only once they are durable.
-    fn force(&mut self, ctx: &mut Ctx<'_>) {
+    fn force_log(&mut self, ctx: &mut Ctx<'_>) {
         ctx.sync();
         if ctx.options().mistake == Some(Mistake::SendsBeforeSync) {
-            self.handle_durable(ctx, self.durable_records + self.pending_entries.len() as u64);
+            self.apply_durable_entries(ctx, self.durable_record_count + self.pending_entries.len() as u64);
         }
     }
 
     /// Applies and propagates the entries in the first `upto` log records, which are now durable.
-    fn handle_durable(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+    fn apply_durable_entries(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         let mut has_update_to_forward = false;
-        while self.durable_records < upto
+        while self.durable_record_count < upto
             && let Some(pending_entry) = self.pending_entries.pop_front()
         {
-            self.durable_records += 1;
+            self.durable_record_count += 1;
             let Record { entry, operation } = pending_entry.record;
-            newest::store(ctx, &mut self.state, entry, operation);
+            newest::store(ctx, &mut self.registers, entry, operation);
             ctx.fact(Fact::Stored(entry));
             if let Some(operation) = operation {
                 ctx.reply(operation, Response::Done);
             }
             has_update_to_forward |= pending_entry.should_forward;
             if pending_entry.should_forward {
-                self.forward(ctx, entry, pending_entry.from);
+                self.forward_delta(ctx, entry, pending_entry.from);
             }
         }
-        let digest = self.state.wire_digest();
+        let digest = self.registers.wire_digest();
         if digest != self.digest {
             self.digest = digest;
             ctx.publish(digest);
         }
         // One full-state broadcast covers all the new entries.
         if has_update_to_forward && ctx.options().on_update == OnUpdate::FullState {
-            ctx.broadcast(Message::State(SharedContent::new(self.state.clone())));
+            ctx.broadcast(Message::State(SharedContent::new(self.registers.clone())));
         }
     }
 
     /// Propagates a changed entry as the `on-update` option prescribes.
-    fn forward(&self, ctx: &mut Ctx<'_>, entry: Entry, from: Option<NodeId>) {
+    fn forward_delta(&self, ctx: &mut Ctx<'_>, entry: Entry, from: Option<NodeId>) {
         let (me, options) = (ctx.node(), ctx.options());
         match options.on_update {
             OnUpdate::Nothing | OnUpdate::FullState => {}
             OnUpdate::Delta if from.is_none() => ctx.broadcast(Message::Delta(entry)),
             OnUpdate::Delta => {}
             OnUpdate::Tree => {
-                let tree = Tree { nodes: ctx.nodes(), branching: options.branching };
+                let tree = Tree { node_count: ctx.nodes(), branching: options.branching };
                 let receivers = tree.neighbours(me).filter(|neighbour| Some(*neighbour) != from);
                 ctx.multicast(receivers, Message::Delta(entry));
             }
         }
     }
 
-    /// Logs those of a peer's entries that are newer than the local ones.
+    /// Logs each of a peer's entries that is newer than the local entry for its key.
     fn log_newer_entries<'a>(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
         entries: impl Iterator<Item = &'a Entry>,
-        handling: EntryHandling,
+        policy: ReceivePolicy,
     ) {
         let entries_before = self.pending_entries.len();
         for entry in entries {
-            let newest = self.newest(entry.key).copied();
-            let must_log = newest.is_none_or(|newest| {
-                newest.timestamp() < entry.timestamp() || handling.overwrites && newest.update != entry.update
+            let must_log = self.newest_entry(entry.key).is_none_or(|local| {
+                local.timestamp() < entry.timestamp() || policy.overwrites_newer && local.update != entry.update
             });
             if must_log {
                 let record = Record { entry: *entry, operation: None };
-                self.append_entry(ctx, PendingEntry { record, from: Some(from), should_forward: handling.should_forward });
-            } else if let Some(stored) = self.state.get(entry.key).filter(|stored| stored.timestamp() > entry.timestamp()) {
+                self.append_entry(ctx, PendingEntry { record, from: Some(from), should_forward: policy.should_forward });
+            } else if let Some(stored) = self.registers.get(entry.key).filter(|stored| stored.timestamp() > entry.timestamp()) {
                 // Tell the simulator that a newer entry has replaced this one.
                 ctx.supersede(entry.update, stored.update);
             }
         }
         if self.pending_entries.len() > entries_before {
-            self.force(ctx);
+            self.force_log(ctx);
         }
     }
 
@@ -154,26 +153,27 @@ impl Node {
     fn handle_compare(&self, ctx: &mut Ctx<'_>, from: NodeId, peer_timestamps: &[(u32, Timestamp)]) {
         let peer_timestamp =
             |key: u32| peer_timestamps.binary_search_by_key(&key, |(key, _)| *key).ok().map(|index| peer_timestamps[index].1);
-        let is_newer = |local: &&Entry| peer_timestamp(local.key).is_none_or(|timestamp| timestamp < local.timestamp());
-        let entries: Vec<Entry> = self.entries().filter(is_newer).copied().collect();
-        let is_wanted =
-            |(key, timestamp): &&(u32, Timestamp)| self.newest(*key).is_none_or(|local| local.timestamp() < *timestamp);
-        let wanted: Vec<u32> = peer_timestamps.iter().filter(is_wanted).map(|(key, _)| *key).collect();
+        let is_newer_locally = |local: &&Entry| peer_timestamp(local.key).is_none_or(|timestamp| timestamp < local.timestamp());
+        let entries: Vec<Entry> = self.entries().filter(is_newer_locally).copied().collect();
+        let is_newer_at_peer =
+            |(key, timestamp): &&(u32, Timestamp)| self.newest_entry(*key).is_none_or(|local| local.timestamp() < *timestamp);
+        let wanted: Vec<u32> = peer_timestamps.iter().filter(is_newer_at_peer).map(|(key, _)| *key).collect();
         if !entries.is_empty() || !wanted.is_empty() {
             ctx.send(from, Message::Repair { entries: SharedContent::new(entries), wanted });
         }
     }
 
+    /// Sends the digest of the registers to all peers or to a random one. A peer with another digest starts anti-entropy.
     fn announce_version(&self, ctx: &mut Ctx<'_>) {
-        let version = Message::Version { digest: self.digest, newest: self.latest_stamp() };
+        let version = Message::Version { digest: self.digest, newest: self.highest_stamp() };
         let others = ctx.others();
-        match ctx.options().versions {
-            Versions::All => ctx.broadcast(version),
-            Versions::One if !others.is_empty() => {
-                let other = others.get(ctx.choose(u64::from(others.len())) as u32);
-                ctx.send(other, version);
+        match ctx.options().announce_to {
+            AnnounceTo::All => ctx.broadcast(version),
+            AnnounceTo::One if !others.is_empty() => {
+                let peer = others.get(ctx.choose(u64::from(others.len())) as u32);
+                ctx.send(peer, version);
             }
-            Versions::One | Versions::Nothing => {}
+            AnnounceTo::One | AnnounceTo::Nothing => {}
         }
     }
 }
@@ -189,28 +189,34 @@ impl Actor for Node {
     type Monitor = LatestEntries;
 
     fn summary(&self) -> StateSummary {
-        StateSummary { role: "", is_highlighted: false, values: [("registers", self.state.len() as u64), ("", 0), ("", 0)] }
+        StateSummary { role: "", is_highlighted: false, values: [("registers", self.registers.len() as u64), ("", 0), ("", 0)] }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
-        let state = State::default();
-        Node { digest: state.wire_digest(), state, pending_entries: VecDeque::new(), durable_records: 0, own_write_count: 0 }
+        let registers = State::default();
+        Node {
+            digest: registers.wire_digest(),
+            registers,
+            pending_entries: VecDeque::new(),
+            durable_record_count: 0,
+            own_write_count: 0,
+        }
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
-        self.durable_records = records.len() as u64;
+        self.durable_record_count = records.len() as u64;
         for Record { entry, operation } in records {
             self.own_write_count += u32::from(operation.is_some());
-            newest::store(ctx, &mut self.state, *entry, *operation);
+            newest::store(ctx, &mut self.registers, *entry, *operation);
         }
         if ctx.restarts() > 0 {
             ctx.fact(Fact::Restarted { entries: self.entries().copied().collect(), disk_is_new: ctx.disk_is_new() });
         }
-        self.digest = self.state.wire_digest();
+        self.digest = self.registers.wire_digest();
         ctx.publish(self.digest);
-        if ctx.options().versions != Versions::Nothing {
+        if ctx.options().announce_to != AnnounceTo::Nothing {
             // Spread the announcements of all nodes over the interval.
-            ctx.set_timer_within(Interval, 0, ctx.options().interval - 1);
+            ctx.set_timer_within(Interval, 0, ctx.options().announce_interval - 1);
         }
     }
 
@@ -223,12 +229,12 @@ impl Actor for Node {
                     ctx,
                     from,
                     state.iter().map(|(_, entry)| entry),
-                    EntryHandling { should_forward: true, overwrites: false },
+                    ReceivePolicy { should_forward: true, overwrites_newer: false },
                 );
             }
             Message::Delta(entry) => {
-                let overwrites = ctx.options().mistake == Some(Mistake::Overwrites);
-                self.log_newer_entries(ctx, from, [&entry].into_iter(), EntryHandling { should_forward: true, overwrites });
+                let overwrites_newer = ctx.options().mistake == Some(Mistake::DeltaOverwritesNewer);
+                self.log_newer_entries(ctx, from, [&entry].into_iter(), ReceivePolicy { should_forward: true, overwrites_newer });
             }
             Message::Version { digest, .. } => {
                 if digest != self.digest && ctx.options().mistake != Some(Mistake::NoRepair) {
@@ -238,8 +244,13 @@ impl Actor for Node {
             }
             Message::Compare(peer_timestamps) => self.handle_compare(ctx, from, &peer_timestamps),
             Message::Repair { entries, wanted } => {
-                self.log_newer_entries(ctx, from, entries.iter(), EntryHandling { should_forward: false, overwrites: false });
-                let entries: Vec<Entry> = wanted.iter().filter_map(|key| self.state.get(*key).copied()).collect();
+                self.log_newer_entries(
+                    ctx,
+                    from,
+                    entries.iter(),
+                    ReceivePolicy { should_forward: false, overwrites_newer: false },
+                );
+                let entries: Vec<Entry> = wanted.iter().filter_map(|key| self.registers.get(*key).copied()).collect();
                 if !entries.is_empty() {
                     ctx.send(from, Message::Repair { entries: SharedContent::new(entries), wanted: Vec::new() });
                 }
@@ -249,30 +260,30 @@ impl Actor for Node {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Interval) {
         self.announce_version(ctx);
-        ctx.set_timer(Interval, ctx.options().interval);
+        ctx.set_timer(Interval, ctx.options().announce_interval);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: quorate_engine::OpId, request: Request) {
         match request {
-            Request::Read(key) => ctx.reply(operation, Response::Value(self.state.get(key).map(|entry| entry.value))),
+            Request::Read(key) => ctx.reply(operation, Response::Value(self.registers.get(key).map(|entry| entry.value))),
             Request::Write(key, value) => {
                 self.own_write_count += 1;
                 let update = Update { origin: ctx.node(), number: self.own_write_count };
-                let entry = Entry { key, value, stamp: self.latest_stamp().saturating_add(1), update };
+                let entry = Entry { key, value, stamp: self.highest_stamp().saturating_add(1), update };
                 self.append_entry(
                     ctx,
                     PendingEntry { record: Record { entry, operation: Some(operation) }, from: None, should_forward: true },
                 );
-                self.force(ctx);
+                self.force_log(ctx);
             }
         }
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.handle_durable(ctx, upto);
+        self.apply_durable_entries(ctx, upto);
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        Some(self.state.wire_digest())
+        Some(self.registers.wire_digest())
     }
 }

@@ -15,11 +15,11 @@ pub struct Options {
     pub branching: u32,
     /// Which nodes receive a node's version announcement in each interval. If the versions differ, the two nodes compare their
     /// states and repair each other.
-    #[option(default = Versions::One)]
-    pub versions: Versions,
+    #[option(name = "versions", default = AnnounceTo::One)]
+    pub announce_to: AnnounceTo,
     /// Time between two announcements of a node's version.
-    #[option(default = "10s")]
-    pub interval: Nanos,
+    #[option(name = "interval", default = "10s")]
+    pub announce_interval: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -37,7 +37,7 @@ pub enum OnUpdate {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-pub enum Versions {
+pub enum AnnounceTo {
     /// To no node: lost messages stay lost.
     Nothing,
     /// To all other nodes.
@@ -46,7 +46,6 @@ pub enum Versions {
     One,
 }
 
-/// The planted mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// A node that learns of another version does nothing: a lost delta stays lost.
@@ -55,7 +54,7 @@ pub enum Mistake {
     /// A delta replaces the current value even if the delta is older.
     // Full states do not, because they would replace each other forever.
     #[variant("overwrite", caught_by = NEWEST_WINS)]
-    Overwrites,
+    DeltaOverwritesNewer,
     /// A node announces and acknowledges values that are not on its disk yet.
     #[variant("tell-before-force", caught_by = NO_FORGETTING)]
     SendsBeforeSync,

@@ -2,10 +2,10 @@
 
 use super::monitor::Fact;
 use super::node::Node;
-use super::options::{OnUpdate, Versions};
-use super::{REPAIRS, STALENESS, TRANSFER_BYTES, TRANSFERS, VERSIONS_PER_SEC};
+use super::options::{AnnounceTo, OnUpdate};
+use super::{MEAN_STALENESS, REPAIRS_PER_UPDATE, TRANSFER_BYTES_PER_UPDATE, TRANSFERS_PER_UPDATE, VERSIONS_PER_SEC};
 use crate::harness::{CONVERGES, RunView};
-use crate::patterns::costs::{count_sent, describe_metrics, describe_sent};
+use crate::patterns::costs::{count_sent, metrics_as_json, sent_counts_as_json};
 use crate::registers::Request;
 use crate::registry::{Check, Report};
 use quorate_check::Verdict;
@@ -19,20 +19,20 @@ use std::collections::{BTreeMap, BTreeSet};
 const UPDATES_SHOWN_MAX: usize = 10;
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
-    if run.options.versions == Versions::Nothing {
+    if run.options.announce_to == AnnounceTo::Nothing {
         let verdict = Verdict::NotJudged("versions are not announced: lost messages stay lost".to_string());
         report.checks.push(Check { name: CONVERGES.name, verdict });
     }
     let outcome = &report.outcome;
     let ledger = &outcome.ledger;
-    let (mut transfers, mut transfer_bytes, mut versions) = (0, 0, 0);
-    for (kind, tally) in ledger.by_kind() {
+    let (mut transfer_count, mut transfer_bytes, mut announcement_count) = (0, 0, 0);
+    for (kind, counts) in ledger.by_kind() {
         match kind.name {
             "state" | "delta" => {
-                transfers += tally.sent;
-                transfer_bytes += tally.bytes;
+                transfer_count += counts.sent;
+                transfer_bytes += counts.bytes;
             }
-            "version" => versions = tally.sent,
+            "version" => announcement_count = counts.sent,
             _ => {}
         }
     }
@@ -44,24 +44,25 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let propagation_times = measure_staleness(run, report);
     let mut metrics = Vec::new();
     if update_count > 0.0 {
-        metrics.push((TRANSFERS, transfers as f64 / update_count));
-        metrics.push((TRANSFER_BYTES, transfer_bytes as f64 / update_count));
-        metrics.push((REPAIRS, count_sent(ledger, MessagePurpose::Recovery) / update_count));
+        metrics.push((TRANSFERS_PER_UPDATE, transfer_count as f64 / update_count));
+        metrics.push((TRANSFER_BYTES_PER_UPDATE, transfer_bytes as f64 / update_count));
+        metrics.push((REPAIRS_PER_UPDATE, count_sent(ledger, MessagePurpose::Recovery) / update_count));
     }
     if run_seconds > 0.0 {
-        metrics.push((VERSIONS_PER_SEC, versions as f64 / run_seconds));
+        metrics.push((VERSIONS_PER_SEC, announcement_count as f64 / run_seconds));
     }
     if !propagation_times.is_empty() {
-        metrics.push((STALENESS, propagation_times.iter().map(|(_, time)| time).sum::<f64>() / propagation_times.len() as f64));
+        metrics
+            .push((MEAN_STALENESS, propagation_times.iter().map(|(_, time)| time).sum::<f64>() / propagation_times.len() as f64));
     }
     let peer_count = u64::from(run.job.setup.nodes) - 1;
     report.evidence = run.with_evidence(|| {
         json!({
-            "pattern": match (run.options.on_update, run.options.versions) {
+            "pattern": match (run.options.on_update, run.options.announce_to) {
                 (OnUpdate::FullState, _) => "accidental N²",
-                (OnUpdate::Nothing, Versions::All) => "paranoid sync",
-                (OnUpdate::Nothing, Versions::One) => "gossip of versions",
-                (OnUpdate::Nothing, Versions::Nothing) => "no coordination",
+                (OnUpdate::Nothing, AnnounceTo::All) => "paranoid sync",
+                (OnUpdate::Nothing, AnnounceTo::One) => "gossip of versions",
+                (OnUpdate::Nothing, AnnounceTo::Nothing) => "no coordination",
                 (OnUpdate::Delta, _) => "on change",
                 (OnUpdate::Tree, _) => "on change, along a tree",
             },
@@ -70,19 +71,19 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
                 OnUpdate::FullState => (peer_count + 1) * peer_count,
                 OnUpdate::Delta | OnUpdate::Tree => peer_count,
             },
-            "versions_per_sec_closed_form": match run.options.versions {
-                Versions::Nothing => 0.0,
-                Versions::All => ((peer_count + 1) * peer_count) as f64 / seconds(run.options.interval),
-                Versions::One => (peer_count + 1) as f64 / seconds(run.options.interval),
+            "versions_per_sec_closed_form": match run.options.announce_to {
+                AnnounceTo::Nothing => 0.0,
+                AnnounceTo::All => ((peer_count + 1) * peer_count) as f64 / seconds(run.options.announce_interval),
+                AnnounceTo::One => (peer_count + 1) as f64 / seconds(run.options.announce_interval),
             },
             "updates_asked": update_count,
             "updates_that_all_had": propagation_times.len(),
-            "sent": describe_sent(ledger),
-            "measured": describe_metrics(&metrics),
+            "sent": sent_counts_as_json(ledger),
+            "measured": metrics_as_json(&metrics),
             "stale": propagation_times
                 .iter()
                 .take(UPDATES_SHOWN_MAX)
-                .map(|(update, time)| json!({ "update": update.to_string(), "all_had_it_after_sec": time }))
+                .map(|(update, delay)| json!({ "update": update.to_string(), "all_had_it_after_sec": delay }))
                 .collect::<Vec<Value>>(),
         })
     });
@@ -103,14 +104,14 @@ fn measure_staleness(run: &RunView<'_, Node>, report: &Report) -> Vec<(Update, f
             }
         }
     }
-    let live: BTreeSet<NodeId> = run.live().map(|(node, _)| NodeId(node)).collect();
-    let operations: BTreeMap<Update, OpId> =
+    let live_nodes: BTreeSet<NodeId> = run.live().map(|(node, _)| NodeId(node)).collect();
+    let operation_by_update: BTreeMap<Update, OpId> =
         report.outcome.convergence.updates.iter().map(|coverage| (coverage.update, coverage.operation)).collect();
     received_at
         .into_iter()
-        .filter_map(|(update, by_node)| {
-            let requested_at = report.outcome.operations.get(operations.get(&update)?.index())?.invoked()?;
-            let received: Option<Vec<Time>> = live.iter().map(|node| by_node.get(node).copied()).collect();
+        .filter_map(|(update, received_at_by_node)| {
+            let requested_at = report.outcome.operations.get(operation_by_update.get(&update)?.index())?.invoked()?;
+            let received: Option<Vec<Time>> = live_nodes.iter().map(|node| received_at_by_node.get(node).copied()).collect();
             Some((update, seconds(received?.into_iter().max()?.0.saturating_sub(requested_at.0))))
         })
         .collect()

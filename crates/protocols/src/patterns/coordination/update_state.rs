@@ -23,7 +23,7 @@ pub(super) struct UpdateState {
     /// The nodes that are known to have the update.
     pub(super) holders: NodeBitSet,
     /// Tree neighbours that are waiting for this node's acknowledgement.
-    pub(super) awaiting_ack: NodeBitSet,
+    pub(super) neighbours_owed_ack: NodeBitSet,
     /// The nodes to which this node has sent the update.
     pub(super) sent_to: NodeBitSet,
     /// Makes the next timer skip retransmission, because acknowledgements may still be in flight.
@@ -43,7 +43,7 @@ impl UpdateState {
             has_waiting_client: false,
             is_held_by_all: false,
             holders: NodeBitSet::default(),
-            awaiting_ack: NodeBitSet::default(),
+            neighbours_owed_ack: NodeBitSet::default(),
             sent_to: NodeBitSet::default(),
             was_sent_recently: false,
             is_recovered: false,
@@ -52,7 +52,7 @@ impl UpdateState {
     }
 
     /// Whether the update may be sent and acknowledged.
-    pub(super) fn may_be_sent(&self, options: &Options) -> bool {
+    pub(super) fn is_sendable(&self, options: &Options) -> bool {
         self.is_durable || options.mistake == Some(Mistake::SendsBeforeSync)
     }
 
@@ -60,7 +60,7 @@ impl UpdateState {
     pub(super) fn has_pending_work(&self, options: &Options) -> bool {
         match options.pattern {
             Pattern::None => false,
-            Pattern::Master | Pattern::Tree => self.must_confirm() || !self.awaiting_ack.is_empty(),
+            Pattern::Master | Pattern::Tree => self.must_confirm() || !self.neighbours_owed_ack.is_empty(),
             Pattern::Mesh | Pattern::Gossip => !self.is_held_by_all,
         }
     }
@@ -72,13 +72,13 @@ impl UpdateState {
 
     /// Records that these nodes have the update.
     pub(super) fn add_holders(&mut self, ctx: &mut Ctx<'_>, holders: &NodeBitSet) {
-        if self.holders.add_all(holders) {
+        if self.holders.insert_all(holders) {
             ctx.fact(Fact::CountedHolders(self.addition.operation, holders.clone()));
         } else if ctx.options().mistake == Some(Mistake::CountsAcks)
             // The planted mistake credits a duplicate acknowledgement to some other node.
             && let Some(other) = (0..ctx.nodes()).map(NodeId).find(|other| !self.holders.contains(*other))
         {
-            self.holders.add(other);
+            self.holders.insert(other);
             ctx.fact(Fact::CountedHolders(self.addition.operation, self.holders.clone()));
         }
     }
@@ -88,7 +88,7 @@ impl UpdateState {
         let options = ctx.options();
         if let Some(tree) = options.tree(ctx.nodes()) {
             self.send_to_neighbours(ctx, tree);
-            self.acknowledge(ctx, tree);
+            self.send_due_acks(ctx, tree);
             return;
         }
         match options.pattern {
@@ -107,33 +107,33 @@ impl UpdateState {
     fn send_to_neighbours(&mut self, ctx: &mut Ctx<'_>, tree: Tree) {
         let (me, options) = (ctx.node(), ctx.options());
         for neighbour in tree.neighbours(me) {
-            let is_needed = self.must_confirm() || self.awaiting_ack.iter().any(|waiting| waiting != neighbour);
-            if !is_needed || self.holders.contains_all(&tree.reachable_via(me, neighbour)) {
+            let is_needed = self.must_confirm() || self.neighbours_owed_ack.iter().any(|waiting| waiting != neighbour);
+            if !is_needed || self.holders.is_superset(&tree.reachable_via(me, neighbour)) {
                 continue;
             }
-            if self.sent_to.add(neighbour) {
+            if self.sent_to.insert(neighbour) {
                 self.was_sent_recently = true;
                 ctx.send(neighbour, Message::Update { addition: self.addition, is_retry: self.is_recovered });
             }
             // Never wait for a neighbour that is waiting for this node: if clients contacted both, they would deadlock.
-            if options.one_by_one && !self.awaiting_ack.contains(neighbour) {
+            if options.is_sequential && !self.neighbours_owed_ack.contains(neighbour) {
                 break;
             }
         }
     }
 
     /// Acknowledges the update to each waiting neighbour once every node on this side of the edge has it.
-    fn acknowledge(&mut self, ctx: &mut Ctx<'_>, tree: Tree) {
+    fn send_due_acks(&mut self, ctx: &mut Ctx<'_>, tree: Tree) {
         let (me, options) = (ctx.node(), ctx.options());
-        let waiting_neighbours: Vec<NodeId> = self.awaiting_ack.iter().collect();
+        let waiting_neighbours: Vec<NodeId> = self.neighbours_owed_ack.iter().collect();
         for neighbour in waiting_neighbours {
-            let own_side = tree.reachable_via(neighbour, me);
+            let nodes_on_own_side = tree.reachable_via(neighbour, me);
             let mut holders = self.holders.clone();
-            if options.mistake == Some(Mistake::AckEarly) {
-                holders.add_all(&own_side);
+            if options.mistake == Some(Mistake::AcksBeforeSubtree) {
+                holders.insert_all(&nodes_on_own_side);
             }
-            if holders.contains_all(&own_side) {
-                self.awaiting_ack.remove(neighbour);
+            if holders.is_superset(&nodes_on_own_side) {
+                self.neighbours_owed_ack.remove(neighbour);
                 ctx.send(neighbour, Message::Ack { operation: self.addition.operation, holders, is_retry: false });
             }
         }
@@ -142,31 +142,34 @@ impl UpdateState {
     /// Sends the update to `fanout` distinct random peers.
     fn gossip(&mut self, ctx: &mut Ctx<'_>) {
         let others = ctx.others();
-        let count = ctx.options().fanout.min(others.len()) as usize;
-        draw_distinct(ctx, others.len(), count, |ctx, index| {
-            self.sent_to.add(others.get(index));
+        let peer_count = ctx.options().fanout.min(others.len()) as usize;
+        draw_distinct(ctx, others.len(), peer_count, |ctx, index| {
+            self.sent_to.insert(others.get(index));
             ctx.send(others.get(index), Message::Rumor(self.addition, self.holders.clone()));
         });
     }
 
-    /// Retransmits unacknowledged messages or starts the next gossip round. Replies to the client once `patience` has expired.
+    /// Retransmits unacknowledged messages or starts the next gossip round. Replies to the client once `reply_timeout` has
+    /// expired.
     pub(super) fn handle_timer(&mut self, ctx: &mut Ctx<'_>) {
         self.ticks_since_request += 1;
-        let skips_retry = std::mem::take(&mut self.was_sent_recently);
+        let skips_retransmission = std::mem::take(&mut self.was_sent_recently);
         let (me, options) = (ctx.node(), ctx.options());
         if options.pattern == Pattern::Gossip {
             self.gossip(ctx);
-        } else if options.retries && !skips_retry {
+        } else if options.retransmits && !skips_retransmission {
             let tree = options.tree(ctx.nodes());
-            let is_missing = |node: &NodeId| match tree {
-                Some(tree) => !self.holders.contains_all(&tree.reachable_via(me, *node)),
+            let lacks_ack = |node: &NodeId| match tree {
+                Some(tree) => !self.holders.is_superset(&tree.reachable_via(me, *node)),
                 None => !self.holders.contains(*node),
             };
-            let missing = self.sent_to.iter().filter(is_missing);
-            missing.for_each(|node| ctx.send(node, Message::Update { addition: self.addition, is_retry: true }));
+            let unacked_peers = self.sent_to.iter().filter(lacks_ack);
+            unacked_peers.for_each(|node| ctx.send(node, Message::Update { addition: self.addition, is_retry: true }));
         }
-        if self.has_waiting_client && u64::from(self.ticks_since_request) > options.patience.div_ceil(options.period()) {
-            let all_nodes = (options.mistake == Some(Mistake::SilenceIsConsent)).then(|| NodeBitSet::range(0, ctx.nodes()));
+        if self.has_waiting_client
+            && u64::from(self.ticks_since_request) > options.reply_timeout.div_ceil(options.timer_interval())
+        {
+            let all_nodes = (options.mistake == Some(Mistake::CountsSilentNodes)).then(|| NodeBitSet::range(0, ctx.nodes()));
             self.reply_to_client(ctx, all_nodes.unwrap_or_else(|| self.holders.clone()));
         }
     }
