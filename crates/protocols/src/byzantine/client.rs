@@ -1,20 +1,23 @@
 //! The client sends its request to all replicas, and accepts a response once f+1 replies match.
 
-use super::Agreement;
+use super::BftActor;
 use super::options::{Mistake, Options};
 use crate::replication::machine::Response;
 use quorate::prelude::*;
 
-/// Every replica must know the request, so that it can suspect a leader that withholds it.
-pub(super) fn request_targets(nodes: u32, targets: &mut Vec<NodeId>) {
-    targets.extend((0..nodes).map(NodeId));
+/// Selects all replicas as receivers. Each must know the request, so that it can suspect a leader that withholds it.
+pub(super) fn request_targets(node_count: u32, targets: &mut Vec<NodeId>) {
+    targets.extend((0..node_count).map(NodeId));
 }
 
-/// `replies` holds at most one response per replica, with the newest last.
-pub(super) fn on_replies<A: Agreement>(options: &Options, replies: &[(NodeId, Response)]) -> ClientStep<A> {
-    let needed = if options.has(Mistake::FirstAnswer) { 1 } else { options.weak_quorum() };
+/// Completes the operation if enough replies match the newest one. `replies` holds at most one response per replica, with the
+/// newest last.
+pub(super) fn on_replies<A: BftActor>(options: &Options, replies: &[(NodeId, Response)]) -> ClientStep<A> {
+    let matching_replies_needed = if options.has_mistake(Mistake::TrustsFirstReply) { 1 } else { options.weak_quorum() };
     match replies.last() {
-        Some((_, latest)) if replies.iter().filter(|(_, response)| response == latest).count() >= needed as usize => {
+        Some((_, latest))
+            if replies.iter().filter(|(_, response)| response == latest).count() >= matching_replies_needed as usize =>
+        {
             ClientStep::Complete(latest.clone())
         }
         _ => ClientStep::Wait,

@@ -7,14 +7,14 @@
 //! | [`hotstuff`], chained | 2(n-1) a block; a decision needs three more blocks behind it | 9 |
 //!
 //! The protocols share the [`options`], the signed [`vote`]s, the [`service`] that queues and executes requests, the [`client`],
-//! and the judges in [`monitor`] and `report`.
+//! and the checks in [`monitor`] and `report`.
 //!
 //! Channels are authenticated, so a message is signed only if its receiver may have to forward it as proof. Messages are sent
 //! only once the log is durable, so a crash and restart does not count towards the f faults. Losing a disk does count.
 
 pub mod client;
+mod forgery;
 pub mod hotstuff;
-mod lies;
 pub mod monitor;
 pub mod options;
 pub mod pbft;
@@ -32,17 +32,17 @@ use quorate::prelude::*;
 use service::{BftReplica, Timer};
 use std::marker::PhantomData;
 
-pub const PBFT: Protocol = Protocol::of::<Declared<pbft::Replica, 0>>();
-pub const HOTSTUFF: Protocol = Protocol::of::<Declared<hotstuff::Replica, 1>>();
-pub const CHAINED_HOTSTUFF: Protocol = Protocol::of::<Declared<hotstuff::Replica, 2>>();
+pub const PBFT: Protocol = Protocol::of::<BftProtocol<pbft::Replica, 0>>();
+pub const HOTSTUFF: Protocol = Protocol::of::<BftProtocol<hotstuff::Replica, 1>>();
+pub const CHAINED_HOTSTUFF: Protocol = Protocol::of::<BftProtocol<hotstuff::Replica, 2>>();
 
 /// The associated types that the PBFT and HotStuff actors share.
-pub trait Agreement: Actor<Options = Options, Timer = Timer, Fact = Fact, Request = Request, Response = Response> {}
+pub trait BftActor: Actor<Options = Options, Timer = Timer, Fact = Fact, Request = Request, Response = Response> {}
 
-impl<A: Actor<Options = Options, Timer = Timer, Fact = Fact, Request = Request, Response = Response>> Agreement for A {}
+impl<A: Actor<Options = Options, Timer = Timer, Fact = Fact, Request = Request, Response = Response>> BftActor for A {}
 
 /// The fields of [`Declaration`] that differ between the protocols.
-struct Entry {
+struct ProtocolInfo {
     algorithm: Algorithm,
     name: &'static str,
     summary: &'static str,
@@ -54,22 +54,22 @@ struct Entry {
 
 const HOTSTUFF_SOURCE: &str = "Yin, Malkhi, Reiter, Golan Gueta and Abraham 2019";
 
-const ENTRIES: [Entry; 3] = [
-    Entry {
+const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
+    ProtocolInfo {
         algorithm: Algorithm::Pbft,
         name: "pbft",
         summary: "a log that survives f liars among 3f+1 replicas: three phases in which all talk to all, and view changes",
         source: "Castro and Liskov 1999",
         options: <Options as crate::options::Options>::FIELDS,
         variants: &[
-            Mistake::ThreeF.variant(),
-            Mistake::FirstAnswer.variant(),
-            Mistake::UncheckedRequest.variant(),
-            Mistake::UncheckedVote.variant(),
-            Mistake::VoteAmnesia.variant(),
-            Mistake::NoCommitPhase.variant(),
-            Mistake::UncheckedNewView.variant(),
-            Mistake::NoNullRequests.variant(),
+            Mistake::QuorumTooSmall.variant_info(),
+            Mistake::TrustsFirstReply.variant_info(),
+            Mistake::UncheckedRequest.variant_info(),
+            Mistake::UncheckedVote.variant_info(),
+            Mistake::VoteAmnesia.variant_info(),
+            Mistake::NoCommitPhase.variant_info(),
+            Mistake::UncheckedNewView.variant_info(),
+            Mistake::NoNullRequests.variant_info(),
         ],
         scenarios: &[
             "byzantine/pbft.toml",
@@ -79,65 +79,65 @@ const ENTRIES: [Entry; 3] = [
             "museum/pbft-3f.toml",
         ],
     },
-    Entry {
+    ProtocolInfo {
         algorithm: Algorithm::HotStuff,
         name: "hotstuff",
         summary: "a log that survives f liars among 3f+1 replicas: a rotating leader aggregates three rounds of votes",
         source: HOTSTUFF_SOURCE,
         options: Options::HOTSTUFF_FIELDS,
         variants: &[
-            Mistake::ThreeF.variant(),
-            Mistake::FirstAnswer.variant(),
-            Mistake::UncheckedRequest.variant(),
-            Mistake::VoteAmnesia.variant(),
-            Mistake::NoLock.variant(),
-            Mistake::UncheckedCertificate.variant(),
+            Mistake::QuorumTooSmall.variant_info(),
+            Mistake::TrustsFirstReply.variant_info(),
+            Mistake::UncheckedRequest.variant_info(),
+            Mistake::VoteAmnesia.variant_info(),
+            Mistake::IgnoresLock.variant_info(),
+            Mistake::UncheckedCertificate.variant_info(),
         ],
         scenarios: &["byzantine/hotstuff.toml", "byzantine/hotstuff-swarm.toml"],
     },
-    Entry {
+    ProtocolInfo {
         algorithm: Algorithm::ChainedHotStuff,
         name: "chained-hotstuff",
         summary: "HotStuff as a pipeline: each round of votes certifies a block and advances the two before it",
         source: HOTSTUFF_SOURCE,
         options: Options::HOTSTUFF_FIELDS,
         variants: &[
-            Mistake::ThreeF.variant(),
-            Mistake::NoLock.variant(),
-            Mistake::UncheckedCertificate.variant(),
-            Mistake::OneChain.variant(),
-            Mistake::RotateEveryView.variant(),
+            Mistake::QuorumTooSmall.variant_info(),
+            Mistake::IgnoresLock.variant_info(),
+            Mistake::UncheckedCertificate.variant_info(),
+            Mistake::DecidesOnOneChain.variant_info(),
+            Mistake::RotateEveryView.variant_info(),
         ],
         scenarios: &["byzantine/chained-hotstuff.toml", "byzantine/chained-swarm.toml"],
     },
 ];
 
-/// Declares the protocol of the entry with this index.
-struct Declared<A, const INDEX: usize>(PhantomData<A>);
+/// The [`Declaration`] of `PROTOCOL_TABLE[INDEX]`, whose actor is `A`.
+struct BftProtocol<A, const INDEX: usize>(PhantomData<A>);
 
-impl<A: BftReplica, const INDEX: usize> Declaration for Declared<A, INDEX> {
+impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     type Actor = A;
     type Object = objects::KeyValue;
 
-    const NAME: &'static str = ENTRIES[INDEX].name;
+    const NAME: &'static str = PROTOCOL_TABLE[INDEX].name;
     const FAMILY: &'static str = "byzantine";
-    const SUMMARY: &'static str = ENTRIES[INDEX].summary;
-    const SOURCE: &'static str = ENTRIES[INDEX].source;
+    const SUMMARY: &'static str = PROTOCOL_TABLE[INDEX].summary;
+    const SOURCE: &'static str = PROTOCOL_TABLE[INDEX].source;
     /// The checks depend on the option `object`, so the report runs them.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = ENTRIES[INDEX].options;
-    const VARIANTS: &'static [PlantedVariant] = ENTRIES[INDEX].variants;
-    const SCENARIOS: &'static [&'static str] = ENTRIES[INDEX].scenarios;
+    const OPTIONS: &'static [Field] = PROTOCOL_TABLE[INDEX].options;
+    const VARIANTS: &'static [PlantedVariant] = PROTOCOL_TABLE[INDEX].variants;
+    const SCENARIOS: &'static [&'static str] = PROTOCOL_TABLE[INDEX].scenarios;
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        Options::read(job, ENTRIES[INDEX].algorithm)
+        Options::for_algorithm(job, PROTOCOL_TABLE[INDEX].algorithm)
     }
 
-    fn request(options: &Options, number: u64, operation: &ClientOperation) -> Result<Request, String> {
-        options.object.request(number, operation)
+    fn request(options: &Options, operation_index: u64, operation: &ClientOperation) -> Result<Request, String> {
+        options.object.request(operation_index, operation)
     }
 
     fn history(options: &Options) -> HistoryAdapter<A> {
@@ -148,3 +148,37 @@ impl<A: BftReplica, const INDEX: usize> Declaration for Declared<A, INDEX> {
         report::report(run, report);
     }
 }
+
+/// Expands to the methods of [`Actor`] that are identical in PBFT and HotStuff. The replica must have a field `service`.
+macro_rules! shared_actor_methods {
+    () => {
+        fn synced(&mut self, ctx: &mut Context<'_, Self>, upto: u64) {
+            self.service.outbox.synced(ctx, upto);
+        }
+
+        fn replica_digest(&self) -> Option<u64> {
+            Some(self.service.machine.compute_digest())
+        }
+
+        fn request_targets(_: &Options, node_count: u32, _: &Request, _: NodeId, targets: &mut Vec<NodeId>) {
+            $crate::byzantine::client::request_targets(node_count, targets);
+        }
+
+        fn on_replies(options: &Options, _: &Request, replies: &[(NodeId, Response)]) -> quorate::prelude::ClientStep<Self> {
+            $crate::byzantine::client::on_replies(options, replies)
+        }
+
+        fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {
+            request.observed_value(response)
+        }
+
+        fn forge_response(response: &Response, _: u64) -> Option<Response> {
+            $crate::byzantine::forgery::forge_response(response)
+        }
+
+        fn signature_costs(options: &Options) -> quorate::prelude::SignatureCosts {
+            options.signature_costs()
+        }
+    };
+}
+use shared_actor_methods;

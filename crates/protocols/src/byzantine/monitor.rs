@@ -1,9 +1,9 @@
 //! The facts that replicas report, and a monitor that checks agreement (honest replicas decide the same batches) and
 //! accountability (no honest replica appears to equivocate, unless it has lost durable records).
 
-use super::Agreement;
+use super::BftActor;
 use super::options::Options;
-use super::vote::{Batch, Digest, Phase, Vote};
+use super::vote::{Batch, Digest, Phase, Vote, operation_of};
 use quorate::prelude::*;
 
 pub const AGREEMENT: &str = "agreement";
@@ -45,49 +45,53 @@ pub struct Decision {
 
 /// A signed vote, and an honest replica that has verified it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Testimony {
+pub struct WitnessedVote {
     pub witness: NodeId,
     pub vote: Signed<Vote>,
 }
 
 /// Two votes of one signer that differ only in their digests: the proof of an equivocation.
-pub type Proof = [Testimony; 2];
+pub type EquivocationProof = [WitnessedVote; 2];
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct AgreementMonitor {
     /// Used to ignore the facts of byzantine replicas and to check accusations, never to detect equivocation.
     byzantine_replicas: BTreeSet<NodeId>,
     /// How many records each replica has made durable.
-    durable_counts: BTreeMap<NodeId, usize>,
+    durable_record_counts: BTreeMap<NodeId, usize>,
     /// Replicas that have lost durable records. They may have forgotten their votes, so they count among the f faulty ones.
-    lost_disks: BTreeSet<NodeId>,
+    replicas_with_lost_records: BTreeSet<NodeId>,
+    /// The first decision on each sequence number.
     pub(super) decisions: BTreeMap<u32, Decision>,
     /// The first vote seen for each (view, sequence number, phase, signer), pooled over all honest replicas.
-    votes: BTreeMap<(u32, u32, Phase, NodeId), Testimony>,
+    first_votes: BTreeMap<(u32, u32, Phase, NodeId), WitnessedVote>,
     /// The first proof against each signer.
-    pub(super) equivocators: BTreeMap<NodeId, Proof>,
+    pub(super) equivocators: BTreeMap<NodeId, EquivocationProof>,
 }
 
 impl AgreementMonitor {
+    /// Fails if another honest replica has decided a different batch for `sequence`.
     fn check_decision(&mut self, sequence: u32, decision: Decision) -> Result<(), PropertyViolation> {
         let first = self.decisions.entry(sequence).or_insert_with(|| decision.clone());
         if first.digest == decision.digest {
             return Ok(());
         }
-        let (one, other) = (describe_decision(&decision), describe_decision(first));
-        let evidence = format!("{} decides {one} as number {sequence}, but {} decided {other}", decision.node, first.node);
+        let (conflicting, original) = (describe_decision(&decision), describe_decision(first));
+        let evidence =
+            format!("{} decides {conflicting} as number {sequence}, but {} decided {original}", decision.node, first.node);
         Err(PropertyViolation { property: AGREEMENT, evidence })
     }
 
+    /// Records a vote that `witness` has verified. Fails if the vote contradicts an earlier vote of an honest signer.
     fn check_vote(&mut self, witness: NodeId, vote: &Signed<Vote>) -> Result<(), PropertyViolation> {
         let signer = vote.signer();
-        let testimony = || Testimony { witness, vote: vote.clone() };
-        let first = self.votes.entry((vote.view, vote.sequence, vote.phase, signer)).or_insert_with(testimony);
+        let witnessed = || WitnessedVote { witness, vote: vote.clone() };
+        let first = self.first_votes.entry((vote.view, vote.sequence, vote.phase, signer)).or_insert_with(witnessed);
         if first.vote.digest == vote.digest || self.equivocators.contains_key(&signer) {
             return Ok(());
         }
-        let proof = self.equivocators.entry(signer).or_insert([first.clone(), testimony()]);
-        if self.byzantine_replicas.contains(&signer) || self.lost_disks.contains(&signer) {
+        let proof = self.equivocators.entry(signer).or_insert([first.clone(), witnessed()]);
+        if self.byzantine_replicas.contains(&signer) || self.replicas_with_lost_records.contains(&signer) {
             return Ok(());
         }
         Err(PropertyViolation {
@@ -98,7 +102,7 @@ impl AgreementMonitor {
 }
 
 fn describe_decision(Decision { digest, batch, .. }: &Decision) -> String {
-    let operations: Vec<String> = batch.iter().map(|request| request.0.0.to_string()).collect();
+    let operations: Vec<String> = batch.iter().map(|request| operation_of(request).0.to_string()).collect();
     match &operations[..] {
         [] => format!("{digest:?} (no request)"),
         [operation] => format!("{digest:?} (operation {operation})"),
@@ -106,8 +110,8 @@ fn describe_decision(Decision { digest, batch, .. }: &Decision) -> String {
     }
 }
 
-pub(super) fn describe_proof([one, other]: &Proof) -> String {
-    let Vote { phase, view, sequence, digest } = *one.vote;
+pub(super) fn describe_proof([first_seen, second_seen]: &EquivocationProof) -> String {
+    let Vote { phase, view, sequence, digest } = *first_seen.vote;
     let phase = match phase {
         Phase::Proposal => "proposal",
         Phase::Prepare => "prepare vote",
@@ -115,17 +119,17 @@ pub(super) fn describe_proof([one, other]: &Proof) -> String {
         Phase::Commit => "commit vote",
         Phase::Checkpoint => "checkpoint",
     };
-    let number = if sequence == 0 { String::new() } else { format!(" for number {sequence}") };
+    let sequence_text = if sequence == 0 { String::new() } else { format!(" for number {sequence}") };
     format!(
-        "{} holds a {phase} of {}{number} in view {view} with digest {digest:?}, and {} holds one with {:?}",
-        one.witness,
-        one.vote.signer(),
-        other.witness,
-        other.vote.digest
+        "{} holds a {phase} of {}{sequence_text} in view {view} with digest {digest:?}, and {} holds one with {:?}",
+        first_seen.witness,
+        first_seen.vote.signer(),
+        second_seen.witness,
+        second_seen.vote.digest
     )
 }
 
-impl<A: Agreement> Monitor<A> for AgreementMonitor {
+impl<A: BftActor> Monitor<A> for AgreementMonitor {
     const PROPERTIES: &'static [&'static str] = &[AGREEMENT, ACCOUNTABILITY];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
@@ -135,11 +139,12 @@ impl<A: Agreement> Monitor<A> for AgreementMonitor {
                 self.check_decision(*sequence, Decision { node, digest: *digest, batch: batch.clone() })
             }
             Fact::Verified(vote) => self.check_vote(node, vote),
-            // A replica cannot tell a corrupted last record from a torn write, which loses nothing durable and is no excuse.
+            // Excuse the replica only if durable records are missing. Damage may also be a torn write, which loses nothing
+            // durable.
             Fact::DiskDamaged { readable_count }
-                if self.durable_counts.get(&node).is_some_and(|count| count > readable_count) =>
+                if self.durable_record_counts.get(&node).is_some_and(|count| count > readable_count) =>
             {
-                self.lost_disks.insert(node);
+                self.replicas_with_lost_records.insert(node);
                 Ok(())
             }
             _ => Ok(()),
@@ -147,7 +152,7 @@ impl<A: Agreement> Monitor<A> for AgreementMonitor {
     }
 
     fn durable(&mut self, node: NodeId, records: &[A::Record]) {
-        *self.durable_counts.entry(node).or_default() += records.len();
+        *self.durable_record_counts.entry(node).or_default() += records.len();
     }
 
     fn byzantine(&mut self, node: NodeId) {

@@ -13,11 +13,11 @@ pub struct Options {
     #[option(default = "500ms")]
     pub view_timeout: Nanos,
     /// Time between two status messages of a replica that makes no progress. Others answer with what it lacks.
-    #[option(default = "100ms")]
-    pub status_every: Nanos,
+    #[option(name = "status-every", default = "100ms")]
+    pub status_interval: Nanos,
     /// Maximum number of requests in one proposal.
-    #[option(default = 16, range = 1..=10_000)]
-    pub batch: u32,
+    #[option(name = "batch", default = 16, range = 1..=10_000)]
+    pub batch_size_max: u32,
     /// The kind of object under each key.
     #[option(default = Object::Kv)]
     pub object: Object,
@@ -32,15 +32,15 @@ pub struct Options {
     pub verify_time: Nanos,
     /// The check `termination` excuses requests that have less than this time until the end of the run. It adds the view timeouts
     /// that faulty leaders can cost.
-    #[option(default = "5s")]
-    pub grace: Nanos,
+    #[option(name = "grace", default = "5s")]
+    pub termination_grace: Nanos,
     /// Sequence numbers between two checkpoints.
-    #[option(default = 32, range = 1..=100_000)]
-    pub checkpoint_every: u32,
+    #[option(name = "checkpoint-every", default = 32, range = 1..=100_000)]
+    pub checkpoint_interval: u32,
     #[option(computed)]
     pub algorithm: Algorithm,
     #[option(computed)]
-    pub nodes: u32,
+    pub node_count: u32,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -57,11 +57,11 @@ pub enum Algorithm {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// Quorums have 2f replicas, as if n = 3f sufficed: two of them may share only a liar.
-    #[variant(caught_by = AGREEMENT)]
-    ThreeF,
+    #[variant("three-f", caught_by = AGREEMENT)]
+    QuorumTooSmall,
     /// A client accepts the first answer, which may be a liar's, and does not wait for f+1 equal ones.
-    #[variant(caught_by = LINEARIZABLE.name)]
-    FirstAnswer,
+    #[variant("first-answer", caught_by = LINEARIZABLE.name)]
+    TrustsFirstReply,
     /// Replicas do not verify the client's signature, so a leader can make up requests.
     #[variant(caught_by = VALIDITY)]
     UncheckedRequest,
@@ -81,22 +81,22 @@ pub enum Mistake {
     #[variant(caught_by = TERMINATION)]
     NoNullRequests,
     /// A replica votes for a block that conflicts with its lock, so a leader can fork the chain behind a decision.
-    #[variant(caught_by = AGREEMENT)]
-    NoLock,
+    #[variant("no-lock", caught_by = AGREEMENT)]
+    IgnoresLock,
     /// Replicas do not verify quorum certificates, so a leader can make them up.
     #[variant(caught_by = AGREEMENT)]
     UncheckedCertificate,
     /// A block is decided as soon as it has a certificate, before any replica is locked on it.
-    #[variant(caught_by = AGREEMENT)]
-    OneChain,
+    #[variant("one-chain", caught_by = AGREEMENT)]
+    DecidesOnOneChain,
     /// The leader changes in every view. A decision needs four honest leaders in a row, so one silent replica of four stops all.
     #[variant(caught_by = TERMINATION)]
     RotateEveryView,
 }
 
 impl Mistake {
-    /// The entry in the registry.
-    pub(super) const fn variant(self) -> PlantedVariant {
+    /// This mistake's entry in the protocol registry.
+    pub(super) const fn variant_info(self) -> PlantedVariant {
         Mistake::VARIANTS[self as usize]
     }
 }
@@ -105,34 +105,36 @@ impl Options {
     /// All options but the last: HotStuff has no checkpoints.
     pub(super) const HOTSTUFF_FIELDS: &'static [Field] = Options::FIELDS.split_at(Options::FIELDS.len() - 1).0;
 
-    /// Reads the options of a protocol. Those that it does not have get their defaults.
-    pub(super) fn read(job: &Job<'_>, algorithm: Algorithm) -> Result<Options, OptionError> {
+    /// Reads the options of one protocol. Options that the protocol does not expose get their defaults.
+    pub(super) fn for_algorithm(job: &Job<'_>, algorithm: Algorithm) -> Result<Options, OptionError> {
         let mut values = Values::defaults(Options::FIELDS);
         job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
-        Ok(Options { algorithm, nodes: job.setup.nodes, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
+        Ok(Options { algorithm, node_count: job.setup.nodes, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
     }
 
-    pub fn has(&self, mistake: Mistake) -> bool {
+    pub fn has_mistake(&self, mistake: Mistake) -> bool {
         self.mistake == Some(mistake)
     }
 
-    /// The number of faulty replicas that the protocol tolerates.
-    pub fn f(&self) -> u32 {
-        (self.nodes - 1) / 3
+    /// The number of faulty replicas that the protocol tolerates: the papers' f.
+    pub fn faulty_max(&self) -> u32 {
+        (self.node_count - 1) / 3
     }
 
+    /// The number of matching votes that a certificate needs.
     pub fn quorum(&self) -> u32 {
-        if self.has(Mistake::ThreeF) { (self.nodes / 3 * 2).max(1) } else { quorum(self.nodes) }
+        if self.has_mistake(Mistake::QuorumTooSmall) { (self.node_count / 3 * 2).max(1) } else { quorum(self.node_count) }
     }
 
     /// More than a third of the replicas, f+1 of 3f+1: at least one of them is honest.
     pub fn weak_quorum(&self) -> u32 {
-        self.nodes / 3 + 1
+        self.node_count / 3 + 1
     }
 
-    /// How long a replica waits in a view after this many failed ones. The growth lets views outlast any bounded delay.
-    pub fn timeout_after(&self, failed_views: u32) -> Nanos {
-        self.view_timeout.saturating_mul(u64::from(failed_views) + 1)
+    /// The view timeout after `failed_view_count` consecutive failed views. It grows so that a view eventually outlasts any
+    /// bounded message delay.
+    pub fn view_timeout_after(&self, failed_view_count: u32) -> Nanos {
+        self.view_timeout.saturating_mul(u64::from(failed_view_count) + 1)
     }
 
     pub fn signature_costs(&self) -> SignatureCosts {
@@ -141,31 +143,41 @@ impl Options {
 }
 
 /// More than two thirds of the replicas, 2f+1 of 3f+1: two quorums share an honest replica.
-pub fn quorum(nodes: u32) -> u32 {
-    nodes - (nodes - 1) / 3
+pub fn quorum(node_count: u32) -> u32 {
+    node_count - (node_count - 1) / 3
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn options(nodes: u32, variant: &str) -> Options {
-        let setup = quorate_engine::setup::Setup::plain(1, nodes, 1, quorate_engine::latency::Distribution::Constant { ns: 1 });
+    fn options(node_count: u32, variant: &str) -> Options {
+        let setup =
+            quorate_engine::setup::Setup::plain(1, node_count, 1, quorate_engine::latency::Distribution::Constant { ns: 1 });
         let keep = crate::registry::ReportDetail::Metrics;
         let job = Job { setup: &setup, options: &Values::default(), variant, workload: &[], text: None, keep };
-        Options::read(&job, Algorithm::Pbft).unwrap()
+        Options::for_algorithm(&job, Algorithm::Pbft).unwrap()
     }
 
     #[test]
     fn quorums_share_an_honest_replica_and_need_no_liar() {
-        for nodes in 1..=200 {
-            let right = options(nodes, "right");
-            let (f, quorum, weak) = (right.f(), right.quorum(), right.weak_quorum());
-            assert!(3 * f < nodes && nodes <= 3 * (f + 1), "f is the largest number below a third of {nodes}");
-            assert!(2 * quorum > nodes + f && weak > f, "safety with {nodes}");
-            assert!(quorum <= nodes - f && weak <= nodes - f, "liveness with {nodes}");
-            let wrong = options(nodes, "three-f");
-            assert!(nodes < 3 || 2 * wrong.quorum() <= nodes + nodes / 3, "the planted mistake with {nodes}");
+        for node_count in 1..=200 {
+            let correct = options(node_count, "right");
+            let (f, quorum, weak_quorum) = (correct.faulty_max(), correct.quorum(), correct.weak_quorum());
+            assert!(3 * f < node_count && node_count <= 3 * (f + 1), "f is the largest number below a third of {node_count}");
+            assert!(
+                2 * quorum > node_count + f && weak_quorum > f,
+                "with {node_count} replicas, quorums need not contain an honest replica"
+            );
+            assert!(
+                quorum <= node_count - f && weak_quorum <= node_count - f,
+                "with {node_count} replicas, the honest ones do not form a quorum"
+            );
+            let planted = options(node_count, "three-f");
+            assert!(
+                node_count < 3 || 2 * planted.quorum() <= node_count + node_count / 3,
+                "with {node_count} replicas, the planted mistake has safe quorums"
+            );
         }
     }
 }

@@ -1,6 +1,6 @@
-//! The checks at the end of a run, the metrics and the evidence.
+//! Checks validity and termination at the end of a run, and reports the cost of a decision.
 
-use super::monitor::{ACCOUNTABILITY, AGREEMENT, Fact, Proof, TERMINATION, VALIDITY, describe_proof};
+use super::monitor::{ACCOUNTABILITY, AGREEMENT, EquivocationProof, Fact, TERMINATION, VALIDITY, describe_proof};
 use super::options::{Algorithm, quorum};
 use super::service::BftReplica;
 use crate::consensus::liveness::{UNSERVED, unserved_metric};
@@ -57,21 +57,22 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
     let holds = judge::lock_holds(run, report, Time::NEVER);
     report.checks.extend(judge::order_and_written_checks(run.options.object, &history, &holds));
 
-    let decisions = run.monitor.decisions.values().filter(|decision| !decision.batch.is_empty()).count();
-    let changed_view = |(_, node, fact): &(Time, NodeId, Fact)| match fact {
+    let decision_count = run.monitor.decisions.values().filter(|decision| !decision.batch.is_empty()).count();
+    let view_entered_by_honest_replica = |(_, node, fact): &(Time, NodeId, Fact)| match fact {
         Fact::ViewChanged { view } if !run.byzantine_nodes.contains(node) => Some(*view),
         _ => None,
     };
-    let view_changes = run.facts.iter().filter_map(changed_view).collect::<BTreeSet<u32>>().len();
+    let view_change_count = run.facts.iter().filter_map(view_entered_by_honest_replica).collect::<BTreeSet<u32>>().len();
     let signatures = report.outcome.signatures;
-    let normal_case = report.outcome.ledger.by_kind().filter(|(kind, _)| A::NORMAL_CASE.contains(&kind.name));
-    let (messages, bytes) = normal_case.fold((0, 0), |(sent, bytes), (_, counts)| (sent + counts.sent, bytes + counts.bytes));
-    let per_decision = |amount: u64| (decisions > 0).then(|| amount as f64 / decisions as f64);
-    report.metrics.push((DECISIONS, decisions as f64));
+    let normal_case_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| A::NORMAL_CASE_KINDS.contains(&kind.name));
+    let (messages, bytes) =
+        normal_case_kinds.fold((0, 0), |(sent, bytes), (_, counts)| (sent + counts.sent, bytes + counts.bytes));
+    let per_decision = |amount: u64| (decision_count > 0).then(|| amount as f64 / decision_count as f64);
+    report.metrics.push((DECISIONS, decision_count as f64));
     report.metrics.extend(per_decision(messages).map(|value| (MESSAGES_PER_DECISION, value)));
     report.metrics.extend(per_decision(bytes).map(|value| (BYTES_PER_DECISION, value)));
     report.metrics.extend([
-        (VIEW_CHANGES, view_changes as f64),
+        (VIEW_CHANGES, view_change_count as f64),
         (EQUIVOCATORS, run.monitor.equivocators.len() as f64),
         (SIGNATURES_MADE, signatures.made as f64),
         (SIGNATURES_VERIFIED, signatures.verified as f64),
@@ -79,30 +80,31 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
         unserved_metric(run, report),
     ]);
     report.evidence = run.with_evidence(|| {
-        let n = u64::from(run.options.nodes);
+        let n = u64::from(run.options.node_count);
         // PBFT: n-1 pre-prepares, (n-1)^2 prepares and n(n-1) commits. HotStuff: eight steps of n-1 messages to or from the
         // leader, or two steps per block if chained.
-        let closed_form = match run.options.algorithm {
+        let theoretical_cost = match run.options.algorithm {
             Algorithm::Pbft => json!({ "messages_per_decision": 2 * n * (n - 1) }),
             Algorithm::HotStuff => json!({ "messages_per_decision": 8 * (n - 1) }),
             Algorithm::ChainedHotStuff => json!({ "messages_per_block": 2 * (n - 1) }),
         };
-        let accuse = |(node, proof): (&NodeId, &Proof)| (node.to_string(), json!(describe_proof(proof)));
+        let describe_equivocator =
+            |(node, proof): (&NodeId, &EquivocationProof)| (node.to_string(), json!(describe_proof(proof)));
         json!({
-            "tolerated_faults": run.options.f(),
+            "tolerated_faults": run.options.faulty_max(),
             "quorum": run.options.quorum(),
-            "equivocators": run.monitor.equivocators.iter().map(accuse).collect::<serde_json::Map<_, _>>(),
-            "closed_form": closed_form,
+            "equivocators": run.monitor.equivocators.iter().map(describe_equivocator).collect::<serde_json::Map<_, _>>(),
+            "closed_form": theoretical_cost,
             "measured": { "messages_per_decision": per_decision(messages) },
         })
     });
 }
 
-/// Compares the decided requests with the requests that clients made, so the check does not rely on signatures.
+/// Checks that every decided request was made by a client. Compares the requests themselves, so it does not rely on signatures.
 fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
     for (sequence, decision) in &run.monitor.decisions {
         for (operation, request) in decision.batch.iter().map(|signed| &**signed) {
-            if run.exchanges.get(operation.index()).is_none_or(|(asked, _)| asked != request) {
+            if run.exchanges.get(operation.index()).is_none_or(|(client_request, _)| client_request != request) {
                 return Verdict::Violation(format!(
                     "{} decided {request:?} for operation {} as number {sequence}, but no client asked for that",
                     decision.node, operation.0
@@ -113,34 +115,40 @@ fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
     Verdict::Ok
 }
 
+/// Checks that every honest replica has executed each request that was made after the network stabilised, and early enough before
+/// the end of the run.
 fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> Verdict {
-    let Some(settled) = settling_time(&outcome.strikes) else {
+    let Some(stabilised_at) = stabilisation_time(&outcome.strikes) else {
         return Verdict::NotJudged(
             "a partition, a degraded link, a pause, or a slow host or disk lasts until the end".to_string(),
         );
     };
-    let (honest, needed) = (run.live().count(), quorum(run.options.nodes));
-    if honest < needed as usize {
-        return Verdict::NotJudged(format!("progress needs {needed} honest replicas that are up, but there are {honest}"));
+    let (honest_count, quorum_size) = (run.live().count(), quorum(run.options.node_count));
+    if honest_count < quorum_size as usize {
+        return Verdict::NotJudged(format!(
+            "progress needs {quorum_size} honest replicas that are up, but there are {honest_count}"
+        ));
     }
     // The faulty replicas may lead one after the other, and each failed view lasts longer than the one before.
-    let faulty = run.options.nodes - honest as u32;
-    let excused = (0..faulty).map(|failed| run.options.timeout_after(failed)).fold(run.options.grace, Nanos::saturating_add);
-    let judged_times = settled..=Time(run.job.setup.duration.saturating_sub(excused));
+    let faulty_count = run.options.node_count - honest_count as u32;
+    let excused_ns = (0..faulty_count)
+        .map(|failed_view_count| run.options.view_timeout_after(failed_view_count))
+        .fold(run.options.termination_grace, Nanos::saturating_add);
+    let checked_period = stabilised_at..=Time(run.job.setup.duration.saturating_sub(excused_ns));
     let mut verdict = Verdict::NotJudged(format!(
         "no request reached an honest replica after the last fault and at least {} before the end (`grace`, plus the view timeouts of faulty leaders)",
-        Time(excused)
+        Time(excused_ns)
     ));
     for (operation, outcome) in (0..).map(OpId).zip(&outcome.operations) {
-        let Some(invoked) = outcome.invoked().filter(|time| judged_times.contains(time)) else { continue };
+        let Some(invoked) = outcome.invoked().filter(|time| checked_period.contains(time)) else { continue };
         let has_executed = |replica: &A| replica.service().machine.answer(operation).is_some();
         // The network may have lost all copies of a request.
-        if !run.live().any(|(_, replica)| has_executed(replica) || replica.service().pending.contains_key(&operation)) {
+        if !run.live().any(|(_, replica)| has_executed(replica) || replica.service().pending_requests.contains_key(&operation)) {
             continue;
         }
         if let Some((node, _)) = run.live().find(|(_, replica)| !has_executed(replica)) {
             return Verdict::Violation(format!(
-                "n{node} never executed operation {}, which was requested at {invoked}; the network had settled at {settled}",
+                "n{node} never executed operation {}, which was requested at {invoked}; the network had settled at {stabilised_at}",
                 operation.0
             ));
         }
@@ -150,38 +158,39 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
 }
 
 /// The factor of [`Fault::Slow`] and [`Fault::SlowDisk`] that means normal speed.
-const NORMAL_PERMILLE: u32 = 1_000;
+const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 
 /// Returns the global stabilisation time (GST): the time of the last non-byzantine fault. `None` if a partition, a degradation, a
 /// pause or a slowdown never ends.
-fn settling_time(faults: &[FaultRecord]) -> Option<Time> {
+fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
     let is_byzantine_toggle = |record: &FaultRecord| matches!(record.planned.fault, Fault::Byzantine(..) | Fault::Honest(_));
-    let last_time = |record: &FaultRecord| record.applications.iter().map(|(time, _)| *time).chain(record.first_applied).max();
+    let last_applied_at =
+        |record: &FaultRecord| record.applications.iter().map(|(time, _)| *time).chain(record.first_applied).max();
     let mut applied: Vec<(Time, &FaultRecord)> = faults
         .iter()
         .filter(|record| !is_byzantine_toggle(record))
-        .filter_map(|record| Some((last_time(record)?, record)))
+        .filter_map(|record| Some((last_applied_at(record)?, record)))
         .collect();
     // The sort is stable, so the end of one fault does not end another that starts at the same time.
     applied.sort_by_key(|(time, _)| *time);
     let has_ended = |index: usize| {
         let (_, record) = applied[index];
-        let later = || applied[index + 1..].iter().map(|(_, record)| record);
+        let later_faults = || applied[index + 1..].iter().map(|(_, record)| record);
         let ends_on_all_nodes = |is_end: fn(&Fault) -> bool| {
-            let ends = later().filter(|end| is_end(&end.planned.fault));
+            let ends = later_faults().filter(|end| is_end(&end.planned.fault));
             ends.fold(record.changed_nodes.nodes(), |nodes, end| nodes.without(&end.changed_nodes.nodes())).is_empty()
         };
         match record.planned.fault {
-            Fault::Partition(number, _) => later().any(|end| end.planned.fault == Fault::Heal(number)),
-            Fault::Degrade(number, _) => later().any(|end| end.planned.fault == Fault::Mend(number)),
+            Fault::Partition(fault_id, _) => later_faults().any(|end| end.planned.fault == Fault::Heal(fault_id)),
+            Fault::Degrade(fault_id, _) => later_faults().any(|end| end.planned.fault == Fault::Mend(fault_id)),
             Fault::Pause(_) => ends_on_all_nodes(|end| matches!(end, Fault::Resume(_) | Fault::Crash(..) | Fault::Leave(_))),
             // A slowdown survives a crash. Only the disk is replaced when a node leaves or joins.
-            Fault::Slow(_, factor) if factor > NORMAL_PERMILLE => {
-                ends_on_all_nodes(|end| matches!(end, Fault::Slow(_, ..=NORMAL_PERMILLE)))
+            Fault::Slow(_, factor) if factor > NORMAL_SPEED_PERMILLE => {
+                ends_on_all_nodes(|end| matches!(end, Fault::Slow(_, ..=NORMAL_SPEED_PERMILLE)))
             }
-            Fault::SlowDisk(_, factor) if factor > NORMAL_PERMILLE => {
-                ends_on_all_nodes(|end| matches!(end, Fault::SlowDisk(_, ..=NORMAL_PERMILLE) | Fault::Leave(_) | Fault::Join(_)))
-            }
+            Fault::SlowDisk(_, factor) if factor > NORMAL_SPEED_PERMILLE => ends_on_all_nodes(|end| {
+                matches!(end, Fault::SlowDisk(_, ..=NORMAL_SPEED_PERMILLE) | Fault::Leave(_) | Fault::Join(_))
+            }),
             _ => true,
         }
     };

@@ -1,6 +1,6 @@
 //! The statements that replicas and clients sign, and their verification.
 
-use super::Agreement;
+use super::BftActor;
 use super::monitor::Fact;
 use super::options::Mistake;
 use crate::replication::machine::Request;
@@ -10,6 +10,10 @@ use std::fmt::{Debug, Formatter};
 
 /// A request with the signature of its client.
 pub type SignedRequest = Signed<(OpId, Request)>;
+
+pub fn operation_of(request: &SignedRequest) -> OpId {
+    request.0
+}
 
 /// The requests of one proposal. An empty batch is PBFT's null request.
 pub type Batch = SharedContent<Vec<SignedRequest>>;
@@ -56,7 +60,8 @@ pub enum Phase {
     Checkpoint,
 }
 
-/// An honest replica signs at most one digest for each phase, view and sequence number.
+/// A statement that `digest` is the value for a phase, view and sequence number. An honest replica signs at most one digest for
+/// each such triple.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Vote {
     pub phase: Phase,
@@ -67,32 +72,32 @@ pub struct Vote {
 }
 
 /// Verifies a replica's vote and, if it is valid, reports it to the monitor.
-pub fn verify_vote<A: Agreement>(ctx: &mut Context<'_, A>, vote: &Signed<Vote>) -> bool {
-    let is_valid = vote.signer().0 < ctx.nodes() && (ctx.options().has(Mistake::UncheckedVote) || ctx.verify(vote));
+pub fn verify_vote<A: BftActor>(ctx: &mut Context<'_, A>, vote: &Signed<Vote>) -> bool {
+    let is_valid = vote.signer().0 < ctx.nodes() && (ctx.options().has_mistake(Mistake::UncheckedVote) || ctx.verify(vote));
     if is_valid {
         ctx.fact(Fact::Verified(vote.clone()));
     }
     is_valid
 }
 
-/// Whether all `votes` are valid votes for `expected`, from at least `count` distinct replicas.
-pub fn verify_votes<A: Agreement>(ctx: &mut Context<'_, A>, votes: &[Signed<Vote>], expected: Vote, count: u32) -> bool {
+/// Whether all `votes` are valid votes for `expected`, from at least `quorum_size` distinct replicas.
+pub fn verify_votes<A: BftActor>(ctx: &mut Context<'_, A>, votes: &[Signed<Vote>], expected: Vote, quorum_size: u32) -> bool {
     let signers: BTreeSet<NodeId> = votes.iter().map(Signed::signer).collect();
-    signers.len() >= count as usize && votes.iter().all(|vote| **vote == expected && verify_vote(ctx, vote))
+    signers.len() >= quorum_size as usize && votes.iter().all(|vote| **vote == expected && verify_vote(ctx, vote))
 }
 
 /// Whether a client signed the request. A replica's signature is not accepted.
-pub fn verify_request<A: Agreement>(ctx: &mut Context<'_, A>, request: &SignedRequest) -> bool {
-    ctx.options().has(Mistake::UncheckedRequest) || (request.signer().0 >= ctx.nodes() && ctx.verify(request))
+pub fn verify_request<A: BftActor>(ctx: &mut Context<'_, A>, request: &SignedRequest) -> bool {
+    ctx.options().has_mistake(Mistake::UncheckedRequest) || (request.signer().0 >= ctx.nodes() && ctx.verify(request))
 }
 
 /// The latest vote of each replica in each phase. A byzantine replica can overwrite only its own entries.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct Votes(BTreeMap<(Phase, NodeId), Signed<Vote>>);
+pub struct VoteTable(BTreeMap<(Phase, NodeId), Signed<Vote>>);
 
-impl Votes {
+impl VoteTable {
     /// Whether the vote is from a later view than the one that is stored for its signer.
-    pub fn is_new(&self, vote: &Signed<Vote>) -> bool {
+    pub fn is_from_later_view(&self, vote: &Signed<Vote>) -> bool {
         self.get(vote.phase, vote.signer()).is_none_or(|stored| stored.view < vote.view)
     }
 
@@ -105,23 +110,24 @@ impl Votes {
         self.0.get(&(phase, signer))
     }
 
+    /// Stores the vote, unless its signer has already voted in this phase of the same or a later view.
     pub fn insert(&mut self, vote: Signed<Vote>) {
-        if self.is_new(&vote) {
+        if self.is_from_later_view(&vote) {
             self.0.insert((vote.phase, vote.signer()), vote);
         }
     }
 
-    /// Returns `count` votes for `expected`, or `None` if there are fewer.
-    pub fn collect(&self, expected: Vote, count: u32) -> Option<Vec<Signed<Vote>>> {
+    /// Returns `quorum_size` votes for `expected`, or `None` if there are fewer.
+    pub fn matching_votes(&self, expected: Vote, quorum_size: u32) -> Option<Vec<Signed<Vote>>> {
         let in_phase = self.0.range((expected.phase, NodeId(0))..=(expected.phase, NodeId(u32::MAX)));
-        let matching = in_phase.map(|(_, vote)| vote).filter(|vote| ***vote == expected).take(count as usize);
-        (matching.clone().count() == count as usize).then(|| matching.cloned().collect())
+        let matching = in_phase.map(|(_, vote)| vote).filter(|vote| ***vote == expected).take(quorum_size as usize);
+        (matching.clone().count() == quorum_size as usize).then(|| matching.cloned().collect())
     }
 }
 
-/// The highest view that at least `count` replicas have reached, or 0 if `views` has fewer entries.
-pub fn view_reached_by(views: impl Iterator<Item = u32>, count: u32) -> u32 {
+/// The highest view that at least `quorum_size` replicas have reached, or 0 if `views` has fewer entries.
+pub fn highest_view_reached_by(views: impl Iterator<Item = u32>, quorum_size: u32) -> u32 {
     let mut views: Vec<u32> = views.collect();
     views.sort_unstable();
-    views.len().checked_sub(count as usize).map_or(0, |index| views[index])
+    views.len().checked_sub(quorum_size as usize).map_or(0, |index| views[index])
 }

@@ -5,13 +5,14 @@ use crate::byzantine::vote::Digest;
 use std::collections::BTreeMap;
 use std::iter::successors;
 
-/// Invariant: the tree has all ancestors of each of its blocks. So every voter of a block can supply its whole branch.
+/// All blocks that a replica knows. Invariant: the tree contains the ancestors of each of its blocks, so any replica that voted
+/// for a block can supply its whole branch.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct BlockTree {
     /// Each block with its height; the children of genesis have height 1.
     blocks: BTreeMap<Digest, (u32, Block)>,
     /// The decided blocks in order.
-    decided: Vec<Digest>,
+    decided_digests: Vec<Digest>,
 }
 
 impl BlockTree {
@@ -35,25 +36,25 @@ impl BlockTree {
     }
 
     /// The part of [`BlockTree::branch`] that is not decided.
-    pub(super) fn undecided(&self, tip: Digest) -> impl Iterator<Item = &(u32, Block)> {
-        self.branch(tip).take_while(|(height, block)| self.decided.get(*height as usize - 1) != Some(&Digest::of(block)))
+    pub(super) fn undecided_branch(&self, tip: Digest) -> impl Iterator<Item = &(u32, Block)> {
+        self.branch(tip).take_while(|(height, block)| self.decided_digests.get(*height as usize - 1) != Some(&Digest::of(block)))
     }
 
     /// Appends a block to the decided branch. Returns `false` if a different block was decided at that height, which violates
     /// agreement.
     pub(super) fn decide(&mut self, height: u32, block: &Block) -> bool {
-        let is_next = height == self.decided_height() + 1;
-        if is_next {
-            self.decided.push(Digest::of(block));
+        let extends_decided_branch = height == self.decided_height() + 1;
+        if extends_decided_branch {
+            self.decided_digests.push(Digest::of(block));
         }
-        is_next
+        extends_decided_branch
     }
 
     pub(super) fn decided_height(&self) -> u32 {
-        self.decided.len() as u32
+        self.decided_digests.len() as u32
     }
 
     pub(super) fn decided_view(&self) -> u32 {
-        self.decided.last().map_or(0, |digest| self.blocks[digest].1.view)
+        self.decided_digests.last().map_or(0, |digest| self.blocks[digest].1.view)
     }
 }

@@ -5,7 +5,7 @@ use quorate::prelude::*;
 use quorate_engine::SharedContent;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge_signed = super::lies::forge)]
+#[message(forge_signed = super::forgery::forge)]
 pub enum Message {
     /// Tells the leader of a view that the sender has entered it.
     NewView {
@@ -26,13 +26,13 @@ pub enum Message {
     },
     #[kind(heartbeat)]
     Status(Status),
-    /// Requests that have waited for long.
+    /// Client requests that have been pending for a whole status interval, which the receiver may lack.
     #[kind(retry)]
     Requests(Vec<SignedRequest>),
-    /// A message that a status showed to be missing.
+    /// Retransmits a message that the receiver's status showed to be missing.
     #[kind(retry)]
     Again(Box<Message>),
-    /// The certified block and its ancestors, the youngest first.
+    /// The block that `qc` certifies and its ancestors, newest first.
     #[kind(recovery)]
     Chain {
         qc: Qc,
@@ -65,6 +65,7 @@ impl Qc {
         self.0.as_ref().map_or(Phase::Commit, |vote| vote.phase)
     }
 
+    /// The digest of the certified block.
     pub fn block(&self) -> Digest {
         self.0.as_ref().map_or(GENESIS, |vote| vote.digest)
     }
@@ -75,6 +76,7 @@ impl Qc {
     }
 }
 
+/// A leader's new block. `vote` is the leader's signature on it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Proposal {
     pub vote: Signed<Vote>,
@@ -83,15 +85,18 @@ pub struct Proposal {
     pub justify: Qc,
 }
 
-pub fn vote_for(phase: Phase, block: &Block) -> Vote {
+pub fn vote_for_block(phase: Phase, block: &Block) -> Vote {
     Vote { phase, view: block.view, sequence: 0, digest: Digest::of(block) }
 }
 
+/// A replica's progress, from which its peers work out what to retransmit.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Status {
     pub view: u32,
+    /// The latest view that the replica has asked for.
     pub wish: u32,
     pub high_qc: Qc,
+    /// Whether the replica has the block that `high_qc` certifies.
     pub has_high_block: bool,
     /// The view of the last decided block.
     pub decided_view: u32,
@@ -103,6 +108,7 @@ pub struct HardState {
     pub view: u32,
     /// The latest view that the replica has asked for. Invariant: at least `view`.
     pub wish: u32,
+    /// The latest view in which the replica has proposed a block.
     pub proposed_view: u32,
     /// The view and the phase of the last vote. Later votes must exceed it.
     pub voted: (u32, Phase),

@@ -8,17 +8,18 @@
 //! | a block is decided | at its commit QC | at the QC of its grandchild, if the three have consecutive views |
 //! | a leader has | one view | four views |
 //!
-//! A block's parent is always the block that its QC certifies, and consecutive views take the place of the paper's direct parents.
-//! Blocks are kept for ever, so a replica catches up by fetching them.
+//! A block's parent is always the block that its QC certifies, and consecutive views take the place of the paper's direct
+//! parents. Blocks are kept for ever, so a replica catches up by fetching them.
 //!
-//! The paper leaves the pacemaker open. Here replicas broadcast their timeouts, so a failed view costs a quadratic number of messages.
+//! The paper leaves the pacemaker open. Here replicas broadcast their timeouts, so a failed view costs a quadratic number of
+//! messages.
 
 mod blocks;
-mod lies;
+mod forgery;
 pub mod message;
 mod pacemaker;
 mod replica;
-mod status;
+mod retransmission;
 mod voting;
 
 pub use replica::Replica;

@@ -11,39 +11,47 @@ fn checkpoint_vote(sequence: u32, digest: Digest) -> Vote {
     Vote { phase: Phase::Checkpoint, view: 0, sequence, digest }
 }
 
-pub(super) fn verify_checkpoint(ctx: Ctx<'_, '_>, proof: &CheckpointProof) -> bool {
+/// Whether a quorum has signed the checkpoint. The initial state, at sequence number 0, needs no signatures.
+pub(super) fn verify_checkpoint(ctx: &mut Ctx<'_>, proof: &CheckpointProof) -> bool {
     proof.sequence == 0 || verify_votes(ctx, &proof.votes, checkpoint_vote(proof.sequence, proof.digest), ctx.options().quorum())
 }
 
 impl Replica {
-    pub(super) fn take_checkpoint(&mut self, ctx: Ctx<'_, '_>) {
+    /// Takes a snapshot of the state machine and broadcasts a vote for its digest.
+    pub(super) fn take_checkpoint(&mut self, ctx: &mut Ctx<'_>) {
         let snapshot = Snapshot::new(self.service.machine.clone());
-        self.send_vote(ctx, checkpoint_vote(self.executed, Digest::of(&snapshot)));
-        self.slot(self.executed).snapshot = Some(snapshot);
+        self.send_vote(ctx, checkpoint_vote(self.last_executed, Digest::of(&snapshot)));
+        self.slot_mut(self.last_executed).snapshot = Some(snapshot);
     }
 
     /// Makes this replica's checkpoint stable if a quorum has the same one.
-    pub(super) fn stabilise(&mut self, ctx: Ctx<'_, '_>, sequence: u32) {
-        let slot = self.slot(sequence);
+    pub(super) fn try_stabilise_checkpoint(&mut self, ctx: &mut Ctx<'_>, sequence: u32) {
+        let slot = self.slot_mut(sequence);
         let Some(snapshot) = slot.snapshot.clone() else { return };
         let digest = Digest::of(&snapshot);
-        if let Some(votes) = slot.votes.collect(checkpoint_vote(sequence, digest), ctx.options().quorum()) {
+        if let Some(votes) = slot.votes.matching_votes(checkpoint_vote(sequence, digest), ctx.options().quorum()) {
             let proof = CheckpointProof { sequence, digest, votes };
-            self.log(ctx, Record::Stable(SharedContent::new(StableCheckpoint { proof, snapshot })));
+            self.log_and_apply(ctx, Record::Stable(SharedContent::new(StableCheckpoint { proof, snapshot })));
             ctx.fact(Fact::Checkpoint { sequence });
         }
     }
 
-    pub(super) fn handle_state(&mut self, ctx: Ctx<'_, '_>, checkpoint: SharedContent<StableCheckpoint>) {
+    /// Adopts a peer's stable checkpoint if it is valid and newer than the local one.
+    pub(super) fn handle_state_transfer(&mut self, ctx: &mut Ctx<'_>, checkpoint: SharedContent<StableCheckpoint>) {
         let StableCheckpoint { proof, snapshot } = &*checkpoint;
         let sequence = proof.sequence;
         // More than f byzantine replicas can certify a state that conflicts with the local state. After adopting it and
         // restarting, this replica would contradict its own checkpoint votes.
-        let fits = self.slots.get(&sequence).and_then(|slot| slot.snapshot.as_ref()).is_none_or(|own| own == snapshot);
-        if sequence > self.stable_sequence() && fits && proof.digest == Digest::of(snapshot) && verify_checkpoint(ctx, proof) {
-            ctx.fact(if sequence > self.executed { Fact::Transferred { sequence } } else { Fact::Checkpoint { sequence } });
-            self.log(ctx, Record::Stable(checkpoint));
-            self.execute(ctx);
+        let matches_own_snapshot =
+            self.slots.get(&sequence).and_then(|slot| slot.snapshot.as_ref()).is_none_or(|own| own == snapshot);
+        if sequence > self.stable_sequence()
+            && matches_own_snapshot
+            && proof.digest == Digest::of(snapshot)
+            && verify_checkpoint(ctx, proof)
+        {
+            ctx.fact(if sequence > self.last_executed { Fact::Transferred { sequence } } else { Fact::Checkpoint { sequence } });
+            self.log_and_apply(ctx, Record::Stable(checkpoint));
+            self.execute_committed(ctx);
         }
     }
 }

@@ -6,7 +6,7 @@ use quorate::prelude::*;
 use quorate_engine::SharedContent;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
-#[message(forge_signed = super::lies::forge)]
+#[message(forge_signed = super::forgery::forge)]
 pub enum Message {
     PrePrepare(PrePrepare),
     #[kind("prepare")]
@@ -17,14 +17,16 @@ pub enum Message {
     NewView(Signed<NewView>),
     #[kind(heartbeat)]
     Status(Status),
-    /// Requests that have waited for long.
+    /// Client requests that have been pending for a whole status interval, which the receiver may lack.
     #[kind(retry)]
     Requests(Vec<SignedRequest>),
-    /// A message that a status showed to be missing.
+    /// Retransmits a message that the receiver's status showed to be missing.
     #[kind(retry)]
     Again(Box<Message>),
+    /// Decisions that the receiver has not executed, each with its proof.
     #[kind(recovery)]
     Decisions(Vec<Committed>),
+    /// State transfer to a replica whose stable checkpoint is older.
     #[kind(recovery)]
     State(SharedContent<StableCheckpoint>),
 }
@@ -68,6 +70,7 @@ pub struct StableCheckpoint {
     pub snapshot: Snapshot,
 }
 
+/// Asks to move to `view`, and reports everything that may have committed in earlier views.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct ViewChange {
     pub view: u32,
@@ -76,6 +79,7 @@ pub struct ViewChange {
     pub prepared: Vec<Prepared>,
 }
 
+/// The new primary's proof that a quorum wants `view`, with the proposals that carry over from earlier views.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct NewView {
     pub view: u32,
@@ -84,11 +88,15 @@ pub struct NewView {
     pub pre_prepares: Vec<PrePrepare>,
 }
 
+/// A replica's progress, from which its peers work out what to retransmit.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Status {
     pub view: u32,
+    /// False during a view change.
     pub is_active: bool,
+    /// The sequence number of the stable checkpoint.
     pub stable: u32,
+    /// The highest executed sequence number.
     pub executed: u32,
 }
 
@@ -100,5 +108,6 @@ pub enum Record {
     Stable(SharedContent<StableCheckpoint>),
     /// The replica has stopped participating in all views before this one.
     LeftFor(u32),
+    /// The replica has entered the view that this message starts.
     Entered(Signed<NewView>),
 }

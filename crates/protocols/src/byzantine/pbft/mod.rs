@@ -2,20 +2,20 @@
 //!
 //! | module | part |
 //! |---|---|
-//! | `ordering` | pre-prepare, prepare and commit; execution |
+//! | `normal_case` | pre-prepare, prepare and commit; execution |
 //! | `checkpoints` | stable checkpoints, which truncate the log, and state transfer |
 //! | `view_change` | the replacement of a primary |
-//! | `status` | retransmission: a replica states what it has, and others send what it lacks |
-//! | `lies` | what a byzantine replica sends instead |
+//! | `retransmission` | a replica reports its status, and its peers resend the messages that it lacks |
+//! | `forgery` | the messages of a byzantine replica |
 //!
 //! Clients send to all replicas at once, pre-prepares carry their requests, and reads are ordered like writes.
 
 mod checkpoints;
-mod lies;
+mod forgery;
 pub mod message;
-mod ordering;
+mod normal_case;
 mod replica;
-mod status;
+mod retransmission;
 mod view_change;
 
 pub use replica::Replica;

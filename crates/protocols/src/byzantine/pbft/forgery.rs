@@ -2,20 +2,22 @@
 //! different replicas have matching digests.
 
 use super::message::*;
-use crate::byzantine::lies::{alter_batch, alter_requests, forge_vote, is_recipient_byzantine, select_forgery};
+use crate::byzantine::forgery::{forge_vote, is_recipient_byzantine, select_forgery, tamper_with_batch, tamper_with_requests};
 use crate::byzantine::options::quorum;
 use crate::byzantine::vote::{Batch, Digest, Phase, Vote, empty_batch};
 use crate::replication::machine::Machine;
 use quorate::prelude::{Forger, NodeId, Signed};
 use quorate_engine::SharedContent;
 
+/// Returns a forged replacement for `message`, or `None` to send it unchanged.
 pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Option<Message> {
     if is_recipient_byzantine(forger) {
         return None;
     }
     Some(match message {
         Message::PrePrepare(pre_prepare) => {
-            let batch = if select_forgery(pre_prepare, 4) == 0 { alter_batch(&pre_prepare.batch, forger) } else { empty_batch() };
+            let batch =
+                if select_forgery(pre_prepare, 4) == 0 { tamper_with_batch(&pre_prepare.batch, forger) } else { empty_batch() };
             Message::PrePrepare(replace_batch(pre_prepare, batch, forger))
         }
         Message::Vote(vote) => Message::Vote(forge_vote(**vote, Digest::of(&empty_batch()), choice, forger)),
@@ -23,13 +25,16 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
             Message::ViewChange(forger.sign_as(forger.sender(), forge_view_change(view_change, forger)))
         }
         Message::NewView(new_view) => {
-            let pre_prepares = new_view.pre_prepares.iter().map(|real| replace_batch(real, empty_batch(), forger)).collect();
+            let pre_prepares =
+                new_view.pre_prepares.iter().map(|original| replace_batch(original, empty_batch(), forger)).collect();
             Message::NewView(forger.sign_as(new_view.signer(), NewView { pre_prepares, ..(**new_view).clone() }))
         }
         Message::Status(status) => Message::Status(Status { view: status.view + 1, ..*status }),
-        Message::Requests(requests) => Message::Requests(alter_requests(requests, forger)),
+        Message::Requests(requests) => Message::Requests(tamper_with_requests(requests, forger)),
         Message::Again(message) => Message::Again(Box::new(forge(message, choice, forger)?)),
-        Message::Decisions(decisions) => Message::Decisions(decisions.iter().map(|real| forge_decision(real, forger)).collect()),
+        Message::Decisions(decisions) => {
+            Message::Decisions(decisions.iter().map(|original| forge_decision(original, forger)).collect())
+        }
         Message::State(checkpoint) => {
             let snapshot = Snapshot::new(Machine::default());
             // All empty state machines have the same encoding. If the real snapshot is empty too, there is nothing to forge.
@@ -43,37 +48,42 @@ fn replace_batch(PrePrepare { vote, .. }: &PrePrepare, batch: Batch, forger: &Fo
     PrePrepare { vote: forger.sign_as(vote.signer(), Vote { digest: Digest::of(&batch), ..**vote }), batch }
 }
 
-/// Returns `count` signatures on `vote`, none by `except`. Uses the valid signatures that the adversary has, and fills up with
-/// counterfeits.
-fn forge_certificate(vote: Vote, count: u32, except: Option<NodeId>, forger: &Forger<'_>) -> Vec<Signed<Vote>> {
-    let genuine = forger.possible_signers(&vote);
-    let counterfeit_signers = (0..forger.nodes()).map(NodeId).filter(|node| !genuine.contains(node));
-    let signers = genuine.iter().copied().chain(counterfeit_signers).filter(|signer| Some(*signer) != except);
-    signers.take(count as usize).map(|signer| forger.sign_as(signer, vote)).collect()
+/// Returns `signature_count` signatures on `vote`, none by `excluded_signer`. Uses the valid signatures that the adversary has,
+/// and fills up with counterfeits.
+fn forge_certificate(
+    vote: Vote,
+    signature_count: u32,
+    excluded_signer: Option<NodeId>,
+    forger: &Forger<'_>,
+) -> Vec<Signed<Vote>> {
+    let available_signers = forger.possible_signers(&vote);
+    let counterfeit_signers = (0..forger.nodes()).map(NodeId).filter(|node| !available_signers.contains(node));
+    let signers = available_signers.iter().copied().chain(counterfeit_signers).filter(|signer| Some(*signer) != excluded_signer);
+    signers.take(signature_count as usize).map(|signer| forger.sign_as(signer, vote)).collect()
 }
 
-fn forge_decision(real: &Committed, forger: &Forger<'_>) -> Committed {
+fn forge_decision(original: &Committed, forger: &Forger<'_>) -> Committed {
     let batch = empty_batch();
-    let commit = Vote { phase: Phase::Commit, view: real.view, sequence: real.sequence, digest: Digest::of(&batch) };
-    Committed { batch, commits: forge_certificate(commit, quorum(forger.nodes()), None, forger), ..*real }
+    let commit = Vote { phase: Phase::Commit, view: original.view, sequence: original.sequence, digest: Digest::of(&batch) };
+    Committed { batch, commits: forge_certificate(commit, quorum(forger.nodes()), None, forger), ..*original }
 }
 
 /// Omits the prepared certificates, asks for a later view, or claims that null requests were prepared in the previous view.
-fn forge_view_change(real: &ViewChange, forger: &Forger<'_>) -> ViewChange {
-    let previous_view = real.view - 1;
+fn forge_view_change(original: &ViewChange, forger: &Forger<'_>) -> ViewChange {
+    let previous_view = original.view - 1;
     let primary = NodeId(previous_view % forger.nodes());
-    let invent = |prepared: &Prepared| {
+    let invent_null_certificate = |prepared: &Prepared| {
         let batch = empty_batch();
         let proposal = Vote { view: previous_view, digest: Digest::of(&batch), ..*prepared.pre_prepare.vote };
         let prepares =
             forge_certificate(Vote { phase: Phase::Prepare, ..proposal }, quorum(forger.nodes()) - 1, Some(primary), forger);
         Prepared { pre_prepare: PrePrepare { vote: forger.sign_as(primary, proposal), batch }, prepares }
     };
-    let (view, prepared) = match select_forgery(real, 4) {
+    let (view, prepared) = match select_forgery(original, 4) {
         // Skipping n views keeps the same primary.
-        0 => (real.view + forger.nodes(), real.prepared.clone()),
-        1 => (real.view, real.prepared.iter().map(invent).collect()),
-        _ => (real.view, Vec::new()),
+        0 => (original.view + forger.nodes(), original.prepared.clone()),
+        1 => (original.view, original.prepared.iter().map(invent_null_certificate).collect()),
+        _ => (original.view, Vec::new()),
     };
-    ViewChange { view, checkpoint: real.checkpoint.clone(), prepared }
+    ViewChange { view, checkpoint: original.checkpoint.clone(), prepared }
 }

@@ -4,10 +4,10 @@ use super::vote::{Batch, Digest, SignedRequest, Vote};
 use crate::replication::machine::{Request, Response};
 use quorate::prelude::*;
 
-/// Selects one of `count` forgeries by hashing the original message. All receivers of a message then get the same forgery, and
-/// may agree on it.
-pub(super) fn select_forgery(original: &impl Wire, count: u64) -> u64 {
-    original.wire_digest() % count
+/// Selects one of `forgery_count` forgeries by hashing the original message. All receivers of a message then get the same
+/// forgery, and may agree on it.
+pub(super) fn select_forgery(original: &impl Wire, forgery_count: u64) -> u64 {
+    original.wire_digest() % forgery_count
 }
 
 /// Whether the recipient is byzantine too. Such messages are not forged, because byzantine replicas must keep up with the
@@ -24,8 +24,8 @@ pub(super) fn forge_vote(vote: Vote, digest: Digest, choice: u64, forger: &Forge
 
 /// Tampers with the keys of the requests. The sender signs odd operations itself, and counterfeits the client's signature on even
 /// operations.
-pub(super) fn alter_requests(requests: &[SignedRequest], forger: &Forger<'_>) -> Vec<SignedRequest> {
-    let alter = |signed: &SignedRequest| {
+pub(super) fn tamper_with_requests(requests: &[SignedRequest], forger: &Forger<'_>) -> Vec<SignedRequest> {
+    let tamper = |signed: &SignedRequest| {
         let (operation, mut request) = (**signed).clone();
         match &mut request {
             Request::Read(key) | Request::Write(key, _) | Request::Cas { key, .. } | Request::Add(key, _) => *key ^= 1,
@@ -35,20 +35,20 @@ pub(super) fn alter_requests(requests: &[SignedRequest], forger: &Forger<'_>) ->
         }
         forger.sign_as(if operation.0 % 2 == 1 { forger.sender() } else { signed.signer() }, (operation, request))
     };
-    requests.iter().map(alter).collect()
+    requests.iter().map(tamper).collect()
 }
 
-pub(super) fn alter_batch(batch: &Batch, forger: &Forger<'_>) -> Batch {
-    Batch::new(alter_requests(batch, forger))
+pub(super) fn tamper_with_batch(batch: &Batch, forger: &Forger<'_>) -> Batch {
+    Batch::new(tamper_with_requests(batch, forger))
 }
 
 /// Returns a wrong response that is plausible for the request, or `None` if the response carries no value.
 pub(super) fn forge_response(response: &Response) -> Option<Response> {
-    // No client writes 0.
-    let other = |value: &Option<u64>| if value.is_some() { None } else { Some(0) };
+    // Replaces a value by nothing, and nothing by 0, which no client writes.
+    let wrong_value = |value: &Option<u64>| if value.is_some() { None } else { Some(0) };
     Some(match response {
-        Response::Value(value) => Response::Value(other(value)),
-        Response::Values(values) => Response::Values(values.iter().map(other).collect()),
+        Response::Value(value) => Response::Value(wrong_value(value)),
+        Response::Values(values) => Response::Values(values.iter().map(wrong_value).collect()),
         Response::Swapped => Response::Held(None),
         Response::Held(_) => Response::Swapped,
         Response::List(_) => Response::List(vec![0]),

@@ -9,79 +9,91 @@ use quorate::prelude::{NodeId, Signed};
 
 /// Distance from the low to the high water mark, in checkpoint intervals. The limit stops a byzantine primary from filling the
 /// log.
-const WINDOW_CHECKPOINTS: u32 = 4;
+const WINDOW_IN_CHECKPOINTS: u32 = 4;
 
 impl Replica {
-    fn is_in_window(&self, ctx: Ctx<'_, '_>, sequence: u32) -> bool {
-        let low = self.stable_sequence();
-        sequence > low && sequence - low <= WINDOW_CHECKPOINTS * ctx.options().checkpoint_every
+    /// Whether `sequence` lies between the low and the high water mark.
+    fn is_in_window(&self, ctx: &mut Ctx<'_>, sequence: u32) -> bool {
+        let low_water_mark = self.stable_sequence();
+        sequence > low_water_mark && sequence - low_water_mark <= WINDOW_IN_CHECKPOINTS * ctx.options().checkpoint_interval
     }
 
     /// The pre-prepares of the current view for sequence numbers that are not executed.
     pub(super) fn unexecuted_pre_prepares(&self) -> impl DoubleEndedIterator<Item = &PrePrepare> {
-        let accepted = self.slots.range(self.executed + 1..).filter_map(|(_, slot)| slot.pre_prepare.as_ref());
+        let accepted = self.slots.range(self.last_executed + 1..).filter_map(|(_, slot)| slot.pre_prepare.as_ref());
         accepted.filter(|pre_prepare| pre_prepare.vote.view == self.view)
     }
 
     /// The primary assigns sequence numbers to its pending requests. It uses only half of the window, because the stable
     /// checkpoints of backups may lag.
-    pub(super) fn propose(&mut self, ctx: Ctx<'_, '_>) {
-        while self.is_primary() && !self.service.pending.is_empty() {
-            let assigned = self.unexecuted_pre_prepares().next_back().map_or(self.executed, |last| last.vote.sequence);
-            let sequence = assigned.max(self.new_view_max_sequence) + 1;
-            let batch = self.service.next_batch(ctx.options().batch, self.unexecuted_pre_prepares().map(|open| &open.batch));
-            if batch.is_empty() || sequence > self.stable_sequence() + WINDOW_CHECKPOINTS / 2 * ctx.options().checkpoint_every {
+    pub(super) fn propose(&mut self, ctx: &mut Ctx<'_>) {
+        while self.is_primary() && !self.service.pending_requests.is_empty() {
+            let last_assigned = self.unexecuted_pre_prepares().next_back().map_or(self.last_executed, |last| last.vote.sequence);
+            let sequence = last_assigned.max(self.new_view_max_sequence) + 1;
+            let batch = self
+                .service
+                .next_batch(ctx.options().batch_size_max, self.unexecuted_pre_prepares().map(|in_flight| &in_flight.batch));
+            if batch.is_empty()
+                || sequence > self.stable_sequence() + WINDOW_IN_CHECKPOINTS / 2 * ctx.options().checkpoint_interval
+            {
                 return;
             }
             let pre_prepare = sign_pre_prepare(ctx, self.view, sequence, batch);
-            self.log(ctx, Record::Accepted(pre_prepare.clone()));
+            self.log_and_apply(ctx, Record::Accepted(pre_prepare.clone()));
             self.service.broadcast(ctx, &Message::PrePrepare(pre_prepare));
-            self.advance(ctx, sequence);
+            self.advance_slot(ctx, sequence);
         }
     }
 
     /// Whether the pre-prepare is signed by the primary of the view that it names, and its digest matches the batch.
-    pub(super) fn verify_pre_prepare(&self, ctx: Ctx<'_, '_>, PrePrepare { vote, batch }: &PrePrepare) -> bool {
+    pub(super) fn verify_pre_prepare(&self, ctx: &mut Ctx<'_>, PrePrepare { vote, batch }: &PrePrepare) -> bool {
         vote.phase == Phase::Proposal
             && vote.signer() == self.primary_of(vote.view)
             && vote.digest == Digest::of(batch)
             && verify_vote(ctx, vote)
     }
 
-    pub(super) fn handle_pre_prepare(&mut self, ctx: Ctx<'_, '_>, pre_prepare: PrePrepare) {
+    /// Accepts the primary's first valid pre-prepare for a sequence number in this view, and votes for it.
+    pub(super) fn handle_pre_prepare(&mut self, ctx: &mut Ctx<'_>, pre_prepare: PrePrepare) {
         let Vote { view, sequence, .. } = *pre_prepare.vote;
-        if !self.is_active || view != self.view || sequence <= self.new_view_max_sequence || !self.is_in_window(ctx, sequence) {
+        if !self.is_view_active
+            || view != self.view
+            || sequence <= self.new_view_max_sequence
+            || !self.is_in_window(ctx, sequence)
+        {
             return;
         }
         let accepted = self.slots.get(&sequence).and_then(|slot| slot.pre_prepare.as_ref());
+        // Verify even a conflicting pre-prepare, so that the monitor sees the equivocation.
         if accepted == Some(&pre_prepare) || !self.verify_pre_prepare(ctx, &pre_prepare) {
             return;
         }
-        let is_first = accepted.is_none_or(|accepted| accepted.vote.view < view);
-        if is_first && self.service.admit(ctx, &pre_prepare.batch) {
-            self.log(ctx, Record::Accepted(pre_prepare));
+        let is_first_in_view = accepted.is_none_or(|accepted| accepted.vote.view < view);
+        if is_first_in_view && self.service.verify_and_enqueue(ctx, &pre_prepare.batch) {
+            self.log_and_apply(ctx, Record::Accepted(pre_prepare));
             self.send_prepare(ctx, sequence);
         }
     }
 
     /// Votes for the accepted pre-prepare of the current view, if there is one. The primary's vote is the pre-prepare itself.
-    pub(super) fn send_prepare(&mut self, ctx: Ctx<'_, '_>, sequence: u32) {
+    pub(super) fn send_prepare(&mut self, ctx: &mut Ctx<'_>, sequence: u32) {
         if let Some(pre_prepare) = self.current_pre_prepare(sequence).filter(|_| !self.is_primary()) {
             self.send_vote(ctx, Vote { phase: Phase::Prepare, ..*pre_prepare.vote });
         }
-        self.advance(ctx, sequence);
+        self.advance_slot(ctx, sequence);
     }
 
-    pub(super) fn send_vote(&mut self, ctx: Ctx<'_, '_>, vote: Vote) {
+    pub(super) fn send_vote(&mut self, ctx: &mut Ctx<'_>, vote: Vote) {
         let message = Message::Vote(ctx.sign(vote));
         self.service.broadcast_including_self(ctx, &message);
     }
 
     fn current_pre_prepare(&self, sequence: u32) -> Option<&PrePrepare> {
-        self.slots.get(&sequence)?.pre_prepare.as_ref().filter(|accepted| self.is_active && accepted.vote.view == self.view)
+        self.slots.get(&sequence)?.pre_prepare.as_ref().filter(|accepted| self.is_view_active && accepted.vote.view == self.view)
     }
 
-    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, vote: Signed<Vote>) {
+    /// Stores a prepare, commit or checkpoint vote, and acts if it completes a quorum.
+    pub(super) fn handle_vote(&mut self, ctx: &mut Ctx<'_>, from: NodeId, vote: Signed<Vote>) {
         let Vote { phase, view, sequence, .. } = *vote;
         let is_useful = match phase {
             // Votes for later views are kept, because they may overtake the new-view message.
@@ -94,53 +106,59 @@ impl Replica {
         let slot = self.slots.get(&sequence);
         let is_new = slot.map_or_else(|| self.is_in_window(ctx, sequence), |slot| !slot.votes.contains(&vote));
         if is_useful && is_new && (from == self.id || verify_vote(ctx, &vote)) {
-            self.slot(sequence).votes.insert(vote);
-            if phase == Phase::Checkpoint { self.stabilise(ctx, sequence) } else { self.advance(ctx, sequence) }
+            self.slot_mut(sequence).votes.insert(vote);
+            if phase == Phase::Checkpoint {
+                self.try_stabilise_checkpoint(ctx, sequence)
+            } else {
+                self.advance_slot(ctx, sequence)
+            }
         }
     }
 
     /// Advances `sequence` to *prepared* and then to *committed-local* as each quorum is reached.
-    fn advance(&mut self, ctx: Ctx<'_, '_>, sequence: u32) {
+    fn advance_slot(&mut self, ctx: &mut Ctx<'_>, sequence: u32) {
         let Some(pre_prepare) = self.current_pre_prepare(sequence).cloned() else { return };
         let (view, quorum) = (self.view, ctx.options().quorum());
         let [prepare, commit] = [Phase::Prepare, Phase::Commit].map(|phase| Vote { phase, ..*pre_prepare.vote });
-        if self.slot(sequence).prepared.as_ref().is_none_or(|prepared| prepared.pre_prepare.vote.view < view) {
+        if self.slot_mut(sequence).prepared.as_ref().is_none_or(|prepared| prepared.pre_prepare.vote.view < view) {
             // The pre-prepare counts as the primary's vote.
-            let Some(prepares) = self.slot(sequence).votes.collect(prepare, quorum - 1) else { return };
-            self.log(ctx, Record::Prepared(Prepared { pre_prepare: pre_prepare.clone(), prepares }));
+            let Some(prepares) = self.slot_mut(sequence).votes.matching_votes(prepare, quorum - 1) else { return };
+            self.log_and_apply(ctx, Record::Prepared(Prepared { pre_prepare: pre_prepare.clone(), prepares }));
             self.send_vote(ctx, commit);
         }
-        let slot = self.slot(sequence);
+        let slot = self.slot_mut(sequence);
         if slot.committed.is_none()
-            && let Some(commits) = slot.votes.collect(commit, if ctx.options().has(Mistake::NoCommitPhase) { 0 } else { quorum })
+            && let Some(commits) =
+                slot.votes.matching_votes(commit, if ctx.options().has_mistake(Mistake::NoCommitPhase) { 0 } else { quorum })
         {
             self.commit(ctx, Committed { view, sequence, batch: pre_prepare.batch, commits });
         }
     }
 
-    pub(super) fn commit(&mut self, ctx: Ctx<'_, '_>, committed: Committed) {
+    /// Records the decision on a sequence number, and executes the batches that are now ready.
+    pub(super) fn commit(&mut self, ctx: &mut Ctx<'_>, committed: Committed) {
         let Committed { sequence, batch, .. } = &committed;
         ctx.fact(Fact::Decided { sequence: *sequence, digest: Digest::of(batch), batch: batch.clone() });
-        self.log(ctx, Record::Committed(committed));
-        self.execute(ctx);
+        self.log_and_apply(ctx, Record::Committed(committed));
+        self.execute_committed(ctx);
     }
 
     /// Executes committed batches in order. First installs the stable checkpoint if the replica is behind it.
-    pub(super) fn execute(&mut self, ctx: Ctx<'_, '_>) {
-        if self.executed < self.stable_sequence() {
-            self.service.install(ctx, &self.stable.snapshot);
-            self.executed = self.stable_sequence();
+    pub(super) fn execute_committed(&mut self, ctx: &mut Ctx<'_>) {
+        if self.last_executed < self.stable_sequence() {
+            self.service.install_snapshot(ctx, &self.stable_checkpoint.snapshot);
+            self.last_executed = self.stable_sequence();
         }
-        while let Some(committed) = self.slots.get(&(self.executed + 1)).and_then(|slot| slot.committed.as_ref()) {
+        while let Some(committed) = self.slots.get(&(self.last_executed + 1)).and_then(|slot| slot.committed.as_ref()) {
             self.service.execute(ctx, &committed.batch);
-            self.executed += 1;
-            if self.executed.is_multiple_of(ctx.options().checkpoint_every) {
+            self.last_executed += 1;
+            if self.last_executed.is_multiple_of(ctx.options().checkpoint_interval) {
                 self.take_checkpoint(ctx);
             }
         }
     }
 }
 
-pub(super) fn sign_pre_prepare(ctx: Ctx<'_, '_>, view: u32, sequence: u32, batch: Batch) -> PrePrepare {
+pub(super) fn sign_pre_prepare(ctx: &mut Ctx<'_>, view: u32, sequence: u32, batch: Batch) -> PrePrepare {
     PrePrepare { vote: ctx.sign(Vote { phase: Phase::Proposal, view, sequence, digest: Digest::of(&batch) }), batch }
 }

@@ -1,0 +1,69 @@
+//! Retransmission, and the transfer of blocks. A QC vouches for its block, and each block for its parent, so the receiver need
+//! not trust the sender.
+
+use super::message::{Block, Message, Qc, Status};
+use super::replica::{Ctx, Replica};
+use crate::byzantine::vote::Digest;
+use quorate::prelude::NodeId;
+
+impl Replica {
+    pub(super) fn status(&self) -> Status {
+        Status {
+            view: self.hard_state.view,
+            wish: self.hard_state.wish,
+            high_qc: self.hard_state.high_qc.clone(),
+            has_high_block: self.block_tree.contains(self.hard_state.high_qc.block()),
+            decided_view: self.block_tree.decided_view(),
+        }
+    }
+
+    /// If the block that `qc` certifies is missing, sends `from` a status, to which it replies with the block.
+    pub(super) fn fetch_if_missing(&mut self, ctx: &mut Ctx<'_>, from: NodeId, qc: &Qc) {
+        if !self.block_tree.contains(qc.block()) {
+            self.service.outbox.send(ctx, from, Message::Status(self.status()));
+        }
+    }
+
+    /// Sends a peer what its status shows to be missing: certified blocks, and this replica's messages of the current view.
+    pub(super) fn handle_status(&mut self, ctx: &mut Ctx<'_>, from: NodeId, status: &Status) {
+        if !self.record_entered_view(ctx, from, status.view, &status.high_qc) {
+            return;
+        }
+        self.handle_timeout(ctx, from, status.wish);
+        let high_qc = &self.hard_state.high_qc;
+        let lacks_high_qc =
+            status.high_qc.rank() < high_qc.rank() || (!status.has_high_block && self.block_tree.contains(high_qc.block()));
+        let lacks_decision =
+            status.decided_view < self.block_tree.decided_view() && !(lacks_high_qc && self.decision_qc == *high_qc);
+        let mut replies = Vec::new();
+        replies.extend(lacks_decision.then(|| self.chain_message(&self.decision_qc, status.decided_view)));
+        replies.extend(lacks_high_qc.then(|| self.chain_message(high_qc, status.decided_view)));
+        let is_current_view = |view: u32| view == self.hard_state.view && view >= status.view;
+        let proposal = self
+            .last_proposal
+            .clone()
+            .filter(|proposal| is_current_view(proposal.block.view) && high_qc.view() < self.hard_state.view);
+        let vote = self.last_vote.clone().filter(|vote| is_current_view(vote.view) && self.vote_collector_of(vote.view) == from);
+        let wish =
+            (self.hard_state.wish > status.view && self.hard_state.wish > high_qc.view() + 1).then_some(self.hard_state.wish);
+        let missed = [proposal.map(Message::Propose), vote.map(Message::Vote), wish.map(|wish| Message::Timeout { wish })];
+        replies.extend(missed.into_iter().flatten().map(|message| Message::Again(Box::new(message))));
+        replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));
+    }
+
+    /// Builds a message with `qc` and the blocks of its branch whose views are later than `after_view`.
+    fn chain_message(&self, qc: &Qc, after_view: u32) -> Message {
+        let branch = self.block_tree.branch(qc.block()).map(|(_, block)| block);
+        Message::Chain { qc: qc.clone(), blocks: branch.take_while(|block| block.view > after_view).cloned().collect() }
+    }
+
+    /// Stores a branch of blocks, newest first, if `qc` is valid and each block's digest matches its child's parent.
+    pub(super) fn handle_chain(&mut self, ctx: &mut Ctx<'_>, qc: &Qc, blocks: &[Block]) {
+        let expected_digests = std::iter::once(qc.block()).chain(blocks.iter().map(|block| block.parent));
+        let is_linked = blocks.iter().zip(expected_digests).all(|(block, digest)| Digest::of(block) == digest);
+        if is_linked && self.verify_qc(ctx, qc) {
+            blocks.iter().rev().for_each(|block| self.store_block(ctx, block));
+            self.apply_qc(ctx, qc);
+        }
+    }
+}
