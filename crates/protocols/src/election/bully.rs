@@ -9,28 +9,28 @@
 //! is on. A leader's term is its node number.
 
 use super::clients::{Leader, Request};
-use super::report::{self, Exclusion, Guarantees, LEADER_AGREED, ONE_LEADER, ONE_LEADER_IF_SYNCHRONOUS};
-use super::timing::Timing;
-use super::view::{Fact, View};
+use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER, ONE_LEADER_IF_SYNCHRONOUS, UniqueLeader};
+use super::role::{Fact, Role};
+use super::timing::TimingOptions;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::StateSummary;
 
-type Ctx<'a> = Context<'a, Bully>;
+type Ctx<'a> = Context<'a, BullyNode>;
 
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::validate)]
 pub struct Options {
     #[option(group)]
-    timing: Timing,
+    timing: TimingOptions,
     /// A node waits this much longer for a heartbeat for each node above it, so that high nodes notice a failure first.
     #[option(default = "0s", range = "0s"..="1h")]
     stagger: Nanos,
     /// Whether a node leads only while a majority answers it. The paper has no quorum.
-    #[option(default = false)]
-    quorum: bool,
+    #[option(name = "quorum", default = false)]
+    requires_quorum: bool,
     #[option(mistake)]
     mistake: Option<Mistake>,
 }
@@ -38,8 +38,8 @@ pub struct Options {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// A candidate leads without halting the lower nodes, so the old leader goes on until the announcement reaches it.
-    #[variant(caught_by = ONE_LEADER.name)]
-    NoHalt,
+    #[variant("no-halt", caught_by = ONE_LEADER.name)]
+    SkipsHalt,
     /// A node that has deferred to a higher one waits for its announcement without a timeout.
     #[variant(caught_by = LEADER_AGREED.name)]
     WaitsForever,
@@ -55,11 +55,12 @@ impl Options {
     }
 
     fn validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
-        let confirmation_max = self.timing.heartbeat + self.timing.answer_timeout;
-        if self.quorum && self.quorum_timeout() < confirmation_max {
-            let least = format_duration(2 * confirmation_max);
-            let message =
-                format!("with a quorum, a leader would step down before a heartbeat is answered; write at least \"{least}\"");
+        let confirmation_delay_max = self.timing.heartbeat_interval + self.timing.answer_timeout;
+        if self.requires_quorum && self.quorum_timeout() < confirmation_delay_max {
+            let leader_timeout_min = format_duration(2 * confirmation_delay_max);
+            let message = format!(
+                "with a quorum, a leader would step down before a heartbeat is answered; write at least \"{leader_timeout_min}\""
+            );
             return Err(OptionError { field: "leader-timeout", message });
         }
         Ok(())
@@ -69,18 +70,22 @@ impl Options {
 /// A reply echoes the `round` of its request, so that a stale reply does not count in a later election.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
+    /// Asks a higher node whether it is up.
     Election {
         round: u64,
     },
+    /// The sender is up, and takes over the election.
     Answer {
         round: u64,
     },
+    /// Tells a lower node to stop leading or campaigning.
     Halt {
         round: u64,
     },
     Halted {
         round: u64,
     },
+    /// The sender has won the election.
     Coordinator,
     #[kind(heartbeat)]
     Heartbeat,
@@ -92,13 +97,13 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// The wait of the current phase is over. Each phase has one, so arming it ends the wait of the previous phase.
+    /// The current phase has timed out. All phases share this timer, so setting it cancels the timeout of the previous phase.
     Timeout,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 enum Phase {
-    /// No election is in progress here.
+    /// This node is not taking part in an election.
     #[default]
     Normal,
     /// The node waits for an answer from any higher node.
@@ -110,31 +115,32 @@ enum Phase {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct Bully {
-    view: View,
+pub struct BullyNode {
+    role: Role,
     phase: Phase,
+    /// Identifies this node's current election.
     round: u64,
-    rounds: UniqueNumbers,
+    round_numbers: UniqueNumbers,
     /// For a candidate, the nodes that have halted. For a leader, the nodes that have confirmed it since it last counted a
     /// majority.
     supporters: BTreeSet<NodeId>,
 }
 
-impl Bully {
+impl BullyNode {
     fn start_election(&mut self, ctx: &mut Ctx<'_>) {
-        self.view.become_candidate(ctx);
-        self.round = self.rounds.next(ctx);
-        let higher = ctx.node().0 + 1..ctx.nodes();
-        if higher.is_empty() {
+        self.role.become_candidate(ctx);
+        self.round = self.round_numbers.next(ctx);
+        let higher_nodes = ctx.node().0 + 1..ctx.nodes();
+        if higher_nodes.is_empty() {
             return self.start_halting(ctx);
         }
         self.phase = Phase::Probing;
-        ctx.multicast(higher.map(NodeId), Message::Election { round: self.round });
+        ctx.multicast(higher_nodes.map(NodeId), Message::Election { round: self.round });
         ctx.set_timer(Timer::Timeout, ctx.options().timing.answer_timeout);
     }
 
     fn start_halting(&mut self, ctx: &mut Ctx<'_>) {
-        if ctx.options().mistake == Some(Mistake::NoHalt) {
+        if ctx.options().mistake == Some(Mistake::SkipsHalt) {
             return self.start_leading(ctx);
         }
         self.phase = Phase::Halting;
@@ -148,75 +154,82 @@ impl Bully {
 
     /// Called once every lower node has halted or is presumed down.
     fn finish_halting(&mut self, ctx: &mut Ctx<'_>) {
-        if ctx.options().quorum && !self.has_majority(ctx) { self.defer(ctx) } else { self.start_leading(ctx) }
+        if ctx.options().requires_quorum && !self.has_majority(ctx) {
+            self.defer_to_higher_node(ctx)
+        } else {
+            self.start_leading(ctx)
+        }
     }
 
     fn start_leading(&mut self, ctx: &mut Ctx<'_>) {
         self.phase = Phase::Normal;
-        self.view.become_leader(ctx, u64::from(ctx.node().0));
+        self.role.become_leader(ctx, u64::from(ctx.node().0));
         ctx.multicast((0..ctx.node().0).map(NodeId), Message::Coordinator);
-        ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat);
-        self.await_confirmations(ctx);
+        ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
+        self.restart_quorum_timer(ctx);
     }
 
-    fn await_confirmations(&mut self, ctx: &mut Ctx<'_>) {
+    /// With a quorum, gives the leader a new deadline by which a majority must confirm it.
+    fn restart_quorum_timer(&mut self, ctx: &mut Ctx<'_>) {
         self.supporters.clear();
-        if ctx.options().quorum && ctx.nodes() > 1 {
+        if ctx.options().requires_quorum && ctx.nodes() > 1 {
             ctx.set_timer(Timer::Timeout, ctx.options().quorum_timeout());
         } else {
             ctx.cancel_timer(Timer::Timeout);
         }
     }
 
+    /// Whether the supporters, together with this node, are a majority.
     fn has_majority(&self, ctx: &Ctx<'_>) -> bool {
         self.supporters.len() + 1 >= majority(ctx.nodes()) as usize
     }
 
     /// Leaves the election to higher nodes. The winner may need two answer timeouts, one for each of its phases.
-    fn defer(&mut self, ctx: &mut Ctx<'_>) {
+    fn defer_to_higher_node(&mut self, ctx: &mut Ctx<'_>) {
         self.phase = Phase::Deferring;
-        self.view.become_waiting(ctx);
+        self.role.become_waiting(ctx);
         if ctx.options().mistake == Some(Mistake::WaitsForever) {
             ctx.cancel_timer(Timer::Timeout);
         } else {
-            ctx.set_timer(Timer::Timeout, suspicion_delay(ctx) + 2 * ctx.options().timing.answer_timeout);
+            ctx.set_timer(Timer::Timeout, failure_timeout(ctx) + 2 * ctx.options().timing.answer_timeout);
         }
     }
 
     fn follows_higher_than(&self, node: NodeId) -> bool {
-        self.view.followed_leader().is_some_and(|leader| leader > node)
+        self.role.followed_leader().is_some_and(|leader| leader > node)
     }
 
     fn handle_halt(&mut self, ctx: &mut Ctx<'_>, candidate: NodeId, round: u64) {
         // If only the candidate has lost contact with the leader, halting would make this node part of two majorities.
-        if ctx.options().quorum && self.follows_higher_than(candidate) {
+        if ctx.options().requires_quorum && self.follows_higher_than(candidate) {
             return;
         }
-        self.defer(ctx);
+        self.defer_to_higher_node(ctx);
         ctx.send(candidate, Message::Halted { round });
     }
 
     /// Follows the highest known leader. A lower leader steps down when it hears from this node or from this node's leader.
-    fn handle_leader(&mut self, ctx: &mut Ctx<'_>, leader: NodeId) {
-        let is_ignored = self.view.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
+    fn follow_leader(&mut self, ctx: &mut Ctx<'_>, leader: NodeId) {
+        let is_ignored = self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
         if leader < ctx.node() || self.follows_higher_than(leader) || is_ignored {
             return;
         }
         self.phase = Phase::Normal;
-        self.view.become_follower(ctx, leader, u64::from(leader.0));
-        ctx.set_timer(Timer::Timeout, suspicion_delay(ctx));
-        if ctx.options().quorum {
+        self.role.become_follower(ctx, leader, u64::from(leader.0));
+        ctx.set_timer(Timer::Timeout, failure_timeout(ctx));
+        if ctx.options().requires_quorum {
             ctx.send(leader, Message::Confirm);
         }
     }
 }
 
-fn suspicion_delay(ctx: &Ctx<'_>) -> Nanos {
+/// How long this node waits for a heartbeat. With `stagger`, lower nodes wait longer.
+fn failure_timeout(ctx: &Ctx<'_>) -> Nanos {
     let higher_count = u64::from(ctx.nodes() - 1 - ctx.node().0);
     ctx.options().timing.leader_timeout + higher_count * ctx.options().stagger
 }
 
-impl Actor for Bully {
+impl Actor for BullyNode {
     type Options = Options;
     type Message = Message;
     type Timer = Timer;
@@ -226,37 +239,38 @@ impl Actor for Bully {
     type Response = Leader;
     type Monitor = ();
 
-    fn new(_: NodeId, _: u32, _: &Options) -> Bully {
-        Bully::default()
+    fn new(_: NodeId, _: u32, _: &Options) -> BullyNode {
+        BullyNode::default()
     }
 
     /// At the first start, nodes behave as if their leader had just failed.
     fn recover(&mut self, ctx: &mut Ctx<'_>, _: &[()]) {
         ctx.fact(Fact::Started);
-        if ctx.restarts() > 0 { self.start_election(ctx) } else { ctx.set_timer(Timer::Timeout, suspicion_delay(ctx)) }
+        if ctx.restarts() > 0 { self.start_election(ctx) } else { ctx.set_timer(Timer::Timeout, failure_timeout(ctx)) }
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
             Message::Election { round } => {
                 ctx.send(from, Message::Answer { round });
-                if self.phase == Phase::Normal && !self.view.is_leader() {
+                if self.phase == Phase::Normal && !self.role.is_leader() {
                     self.start_election(ctx);
                 }
             }
-            Message::Answer { round } if self.phase == Phase::Probing && round == self.round => self.defer(ctx),
+            Message::Answer { round } if self.phase == Phase::Probing && round == self.round => self.defer_to_higher_node(ctx),
             Message::Halt { round } => self.handle_halt(ctx, from, round),
             Message::Halted { round } if self.phase == Phase::Halting && round == self.round => {
                 self.supporters.insert(from);
+                // The node's index is the number of lower nodes.
                 if self.supporters.len() == ctx.node().index() {
                     self.finish_halting(ctx);
                 }
             }
-            Message::Coordinator | Message::Heartbeat => self.handle_leader(ctx, from),
-            Message::Confirm if self.view.is_leader() => {
+            Message::Coordinator | Message::Heartbeat => self.follow_leader(ctx, from),
+            Message::Confirm if self.role.is_leader() => {
                 self.supporters.insert(from);
                 if self.has_majority(ctx) {
-                    self.await_confirmations(ctx);
+                    self.restart_quorum_timer(ctx);
                 }
             }
             Message::Answer { .. } | Message::Halted { .. } | Message::Confirm => {}
@@ -265,9 +279,9 @@ impl Actor for Bully {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match (timer, self.phase) {
-            (Timer::Heartbeat, _) if self.view.is_leader() => {
+            (Timer::Heartbeat, _) if self.role.is_leader() => {
                 ctx.broadcast(Message::Heartbeat);
-                ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat);
+                ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
             }
             (Timer::Heartbeat, _) => {}
             (Timer::Timeout, Phase::Normal | Phase::Deferring) => self.start_election(ctx),
@@ -277,16 +291,16 @@ impl Actor for Bully {
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        self.view.handle_request(ctx, operation, request);
+        self.role.handle_request(ctx, operation, request);
     }
 
     fn summary(&self) -> StateSummary {
-        self.view.summary([("", 0); 2])
+        self.role.summary([("", 0); 2])
     }
 }
 
-impl Declaration for Bully {
-    type Actor = Bully;
+impl Declaration for BullyNode {
+    type Actor = BullyNode;
     type Object = Leader;
 
     const NAME: &'static str = "bully";
@@ -304,13 +318,13 @@ impl Declaration for Bully {
         "museum/bully-partition.toml",
     ];
 
-    fn report(run: &RunView<'_, Bully>, report: &mut Report) {
-        let Options { timing, stagger, quorum, .. } = run.options;
+    fn report(run: &RunView<'_, BullyNode>, report: &mut Report) {
+        let Options { timing, stagger, requires_quorum, .. } = run.options;
         let guarantees = Guarantees {
-            exclusion: Exclusion::IfSynchronous { round_trip_max: timing.answer_timeout },
-            needs_majority: *quorum,
-            abstaining_count: 0,
-            attempt: timing.leader_timeout + 2 * timing.answer_timeout + u64::from(run.job.setup.nodes) * stagger,
+            unique_leader: UniqueLeader::IfSynchronous { round_trip_max: timing.answer_timeout },
+            needs_majority: *requires_quorum,
+            non_voter_count: 0,
+            attempt_duration_max: timing.leader_timeout + 2 * timing.answer_timeout + u64::from(run.job.setup.nodes) * stagger,
         };
         report::report(run.job, run.facts, &guarantees, report);
     }

@@ -8,16 +8,16 @@
 //! so terms are not needed and all leaders have term 0.
 
 use super::clients::{Leader, Request};
-use super::report::{self, Exclusion, Guarantees, LEADER_AGREED, ONE_LEADER};
-use super::timing::Timing;
-use super::view::{Fact, View};
+use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER, UniqueLeader};
+use super::role::{Fact, Role};
+use super::timing::TimingOptions;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::StateSummary;
 
-type Ctx<'a> = Context<'a, Lease>;
+type Ctx<'a> = Context<'a, LeaseNode>;
 
 const MILLION: u128 = 1_000_000;
 
@@ -25,7 +25,7 @@ const MILLION: u128 = 1_000_000;
 #[options(complete = Options::validate)]
 pub struct Options {
     #[option(group)]
-    timing: Timing,
+    timing: TimingOptions,
     /// A node waits a random time up to this before it becomes a candidate, so that candidates rarely split the grants.
     #[option(default = "200ms")]
     jitter: Nanos,
@@ -54,19 +54,19 @@ pub enum Mistake {
 
 impl Options {
     /// The length of a lease on its holder's clock, which may be slow while the clocks of the grantors are fast.
-    fn usable_lease(&self) -> Nanos {
+    fn usable_lease_duration(&self) -> Nanos {
         let drift = if self.mistake == Some(Mistake::NoDriftMargin) { 0 } else { u128::from(self.drift_ppm) };
         (u128::from(self.timing.leader_timeout) * (MILLION - drift) / (MILLION + drift)) as Nanos
     }
 
     fn validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         // A renewal starts one heartbeat after the previous one, and its answers must arrive before the lease ends.
-        let needed = self.timing.heartbeat + self.timing.answer_timeout;
-        if self.usable_lease() <= needed {
-            let field = if self.timing.leader_timeout <= needed { "leader-timeout" } else { "drift-ppm" };
-            let (usable, needed) = (format_duration(self.usable_lease()), format_duration(needed));
+        let renewal_time_max = self.timing.heartbeat_interval + self.timing.answer_timeout;
+        if self.usable_lease_duration() <= renewal_time_max {
+            let field = if self.timing.leader_timeout <= renewal_time_max { "leader-timeout" } else { "drift-ppm" };
+            let (usable, renewal_time_max) = (format_duration(self.usable_lease_duration()), format_duration(renewal_time_max));
             let message = format!(
-                "a leader can use {usable} of its lease, but a renewal may take {needed} (heartbeat + answer-timeout); lengthen leader-timeout"
+                "a leader can use {usable} of its lease, but a renewal may take {renewal_time_max} (heartbeat + answer-timeout); lengthen leader-timeout"
             );
             return Err(OptionError { field, message });
         }
@@ -80,6 +80,7 @@ pub enum Message {
     Acquire {
         asked_at: u64,
     },
+    /// Answers `Acquire`. A node that cannot grant the lease stays silent.
     Grant {
         asked_at: u64,
     },
@@ -87,7 +88,7 @@ pub enum Message {
     Release {
         asked_at: u64,
     },
-    /// As `Acquire`, from a leader.
+    /// A leader asks to extend its grant.
     #[kind(heartbeat)]
     Renew {
         asked_at: u64,
@@ -101,13 +102,13 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// The leader's lease or a candidate's attempt is over, or another node may become a candidate.
+    /// For a leader or a candidate, the lease or the attempt has expired. Any other node may now become a candidate.
     Timeout,
 }
 
 /// The last lease that a node has granted.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
-struct Granted {
+struct OutgoingGrant {
     /// `None` after a restart, when the holder is unknown.
     holder: Option<NodeId>,
     asked_at: u64,
@@ -116,31 +117,32 @@ struct Granted {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct Lease {
-    view: View,
-    granted: Granted,
+pub struct LeaseNode {
+    role: Role,
+    outgoing_grant: OutgoingGrant,
     /// When this node last became a candidate. Grants for earlier requests may have been released.
     candidate_since: u64,
     /// For each grantor, the time until which this node may rely on the grant.
-    grants: BTreeMap<NodeId, u64>,
-    /// The time until which a majority of `grants` is valid.
-    leads_until: u64,
+    grant_expiries: BTreeMap<NodeId, u64>,
+    /// The time until which a majority of `grant_expiries` is valid.
+    lease_expiry: u64,
 }
 
-impl Lease {
+impl LeaseNode {
     fn start_election(&mut self, ctx: &mut Ctx<'_>) {
         let now = ctx.elapsed();
         if !self.can_grant(ctx.node(), now) {
-            self.view.become_waiting(ctx);
-            return schedule_candidacy(ctx, self.granted.expires_at - now);
+            self.role.become_waiting(ctx);
+            return schedule_candidacy(ctx, self.outgoing_grant.expires_at - now);
         }
-        self.view.become_candidate(ctx);
+        self.role.become_candidate(ctx);
         self.candidate_since = now;
-        self.grants.clear();
+        self.grant_expiries.clear();
         ctx.set_timer(Timer::Timeout, ctx.options().timing.answer_timeout);
         self.request_grants(ctx, now, Message::Acquire { asked_at: now });
     }
 
+    /// Sends `request` to the other nodes, and asks this node for its own grant.
     fn request_grants(&mut self, ctx: &mut Ctx<'_>, now: u64, request: Message) {
         ctx.broadcast(request);
         if self.try_grant(ctx, ctx.node(), now) {
@@ -150,82 +152,86 @@ impl Lease {
 
     fn renew(&mut self, ctx: &mut Ctx<'_>) {
         let now = ctx.elapsed();
-        ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat);
+        ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
         self.request_grants(ctx, now, Message::Renew { asked_at: now });
     }
 
     fn can_grant(&self, holder: NodeId, now: u64) -> bool {
-        self.granted.holder == Some(holder) || now >= self.granted.expires_at
+        self.outgoing_grant.holder == Some(holder) || now >= self.outgoing_grant.expires_at
     }
 
+    /// Grants `holder` a lease unless another holder's grant is still valid. Returns whether the lease was granted.
     fn try_grant(&mut self, ctx: &mut Ctx<'_>, holder: NodeId, asked_at: u64) -> bool {
         let now = ctx.elapsed();
         if !self.can_grant(holder, now) {
             return false;
         }
         // Keep the newest request time. Otherwise a delayed request would let a stale release cancel a newer grant.
-        let asked_at = if self.granted.holder == Some(holder) { asked_at.max(self.granted.asked_at) } else { asked_at };
-        self.granted = Granted { holder: Some(holder), asked_at, expires_at: now + ctx.options().timing.leader_timeout };
+        let asked_at =
+            if self.outgoing_grant.holder == Some(holder) { asked_at.max(self.outgoing_grant.asked_at) } else { asked_at };
+        self.outgoing_grant =
+            OutgoingGrant { holder: Some(holder), asked_at, expires_at: now + ctx.options().timing.leader_timeout };
         true
     }
 
+    /// Records a grant. Once a majority of the grants is valid, this node becomes the leader or extends its lease.
     fn handle_grant(&mut self, ctx: &mut Ctx<'_>, grantor: NodeId, asked_at: u64) {
         let (options, now) = (ctx.options(), ctx.elapsed());
         let is_released = asked_at < self.candidate_since && options.mistake != Some(Mistake::CountsReleased);
         if !self.is_requesting_grants() || is_released {
             return;
         }
-        let start = if options.mistake == Some(Mistake::CountsFromGrant) { now } else { asked_at };
-        let valid_until = self.grants.entry(grantor).or_default();
-        *valid_until = (*valid_until).max(start + options.usable_lease());
+        let lease_start = if options.mistake == Some(Mistake::CountsFromGrant) { now } else { asked_at };
+        let valid_until = self.grant_expiries.entry(grantor).or_default();
+        *valid_until = (*valid_until).max(lease_start + options.usable_lease_duration());
 
-        // The lease lasts until the expiry that a majority of the grants reach.
-        let Some(surplus) = self.grants.len().checked_sub(majority(ctx.nodes()) as usize) else { return };
-        let mut expiries: Vec<u64> = self.grants.values().copied().collect();
-        let leads_until = *expiries.select_nth_unstable(surplus).1;
-        if leads_until <= now || (self.view.is_leader() && leads_until == self.leads_until) {
+        // In ascending order, the expiries from this index onwards are a majority, so the lease lasts until the first of them.
+        let Some(majority_index) = self.grant_expiries.len().checked_sub(majority(ctx.nodes()) as usize) else { return };
+        let mut expiries: Vec<u64> = self.grant_expiries.values().copied().collect();
+        let lease_expiry = *expiries.select_nth_unstable(majority_index).1;
+        if lease_expiry <= now || (self.role.is_leader() && lease_expiry == self.lease_expiry) {
             return;
         }
-        self.leads_until = leads_until;
-        ctx.set_timer(Timer::Timeout, leads_until - now);
-        if !self.view.is_leader() {
-            self.view.become_leader(ctx, 0);
+        self.lease_expiry = lease_expiry;
+        ctx.set_timer(Timer::Timeout, lease_expiry - now);
+        if !self.role.is_leader() {
+            self.role.become_leader(ctx, 0);
             self.renew(ctx);
         }
     }
 
     /// A leader ignores another node's renewal, which must be stale while the leader's own lease is valid.
     fn handle_renew(&mut self, ctx: &mut Ctx<'_>, leader: NodeId, asked_at: u64) {
-        match self.view {
-            View::Leader => return,
-            View::Candidate => self.release_grants(ctx),
-            View::Waiting | View::Follower { .. } => {}
+        match self.role {
+            Role::Leader => return,
+            Role::Candidate => self.release_grants(ctx),
+            Role::Waiting | Role::Follower { .. } => {}
         }
         if self.try_grant(ctx, leader, asked_at) {
             ctx.send(leader, Message::Renewed { asked_at });
-        } else if self.view.followed_leader().is_some_and(|current| current != leader) {
+        } else if self.role.followed_leader().is_some_and(|current| current != leader) {
             return;
         }
-        self.view.become_follower(ctx, leader, 0);
+        self.role.become_follower(ctx, leader, 0);
         schedule_candidacy(ctx, ctx.options().timing.leader_timeout);
     }
 
     /// Ends a candidacy or a leadership, so that other candidates need not wait until its grants expire.
     fn release_grants(&mut self, ctx: &mut Ctx<'_>) {
         let now = ctx.elapsed();
-        self.view.become_waiting(ctx);
+        self.role.become_waiting(ctx);
         self.handle_release(ctx.node(), now);
         ctx.broadcast(Message::Release { asked_at: now });
     }
 
     fn handle_release(&mut self, holder: NodeId, asked_at: u64) {
-        if self.granted.holder == Some(holder) && self.granted.asked_at <= asked_at {
-            self.granted.expires_at = 0;
+        if self.outgoing_grant.holder == Some(holder) && self.outgoing_grant.asked_at <= asked_at {
+            self.outgoing_grant.expires_at = 0;
         }
     }
 
     fn is_requesting_grants(&self) -> bool {
-        matches!(self.view, View::Candidate | View::Leader)
+        matches!(self.role, Role::Candidate | Role::Leader)
     }
 }
 
@@ -234,7 +240,7 @@ fn schedule_candidacy(ctx: &mut Ctx<'_>, delay: Nanos) {
     ctx.set_timer_within(Timer::Timeout, delay, delay + ctx.options().jitter);
 }
 
-impl Actor for Lease {
+impl Actor for LeaseNode {
     type Options = Options;
     type Message = Message;
     type Timer = Timer;
@@ -244,17 +250,17 @@ impl Actor for Lease {
     type Response = Leader;
     type Monitor = ();
 
-    fn new(_: NodeId, _: u32, _: &Options) -> Lease {
-        Lease::default()
+    fn new(_: NodeId, _: u32, _: &Options) -> LeaseNode {
+        LeaseNode::default()
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, _: &[()]) {
         ctx.fact(Fact::Started);
-        let lease = ctx.options().timing.leader_timeout;
+        let lease_duration = ctx.options().timing.leader_timeout;
         if ctx.restarts() > 0 && ctx.options().mistake != Some(Mistake::GrantsAfterRestart) {
-            self.granted.expires_at = ctx.elapsed() + lease;
+            self.outgoing_grant.expires_at = ctx.elapsed() + lease_duration;
         }
-        schedule_candidacy(ctx, lease);
+        schedule_candidacy(ctx, lease_duration);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
@@ -272,7 +278,7 @@ impl Actor for Lease {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Heartbeat if self.view.is_leader() => self.renew(ctx),
+            Timer::Heartbeat if self.role.is_leader() => self.renew(ctx),
             Timer::Heartbeat => {}
             Timer::Timeout if self.is_requesting_grants() => {
                 self.release_grants(ctx);
@@ -284,14 +290,14 @@ impl Actor for Lease {
 
     /// Checks the clock, because after a pause a request may be handled before the timer that ends the lease.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        if self.view.is_leader() && ctx.elapsed() >= self.leads_until {
+        if self.role.is_leader() && ctx.elapsed() >= self.lease_expiry {
             return ctx.refuse(operation);
         }
-        self.view.handle_request(ctx, operation, request);
+        self.role.handle_request(ctx, operation, request);
     }
 
     fn summary(&self) -> StateSummary {
-        self.view.summary([("", 0); 2])
+        self.role.summary([("", 0); 2])
     }
 
     fn reads_clocks(_: &Options) -> bool {
@@ -299,8 +305,8 @@ impl Actor for Lease {
     }
 }
 
-impl Declaration for Lease {
-    type Actor = Lease;
+impl Declaration for LeaseNode {
+    type Actor = LeaseNode;
     type Object = Leader;
 
     const NAME: &'static str = "lease-election";
@@ -313,10 +319,11 @@ impl Declaration for Lease {
     const SCENARIOS: &'static [&'static str] =
         &["election/lease-partition.toml", "election/lease-drift.toml", "election/lease-swarm.toml"];
 
-    fn report(run: &RunView<'_, Lease>, report: &mut Report) {
+    fn report(run: &RunView<'_, LeaseNode>, report: &mut Report) {
         let Options { timing, jitter, .. } = run.options;
-        let attempt = timing.leader_timeout + timing.answer_timeout + jitter;
-        let guarantees = Guarantees { exclusion: Exclusion::Always, needs_majority: true, abstaining_count: 0, attempt };
+        let attempt_duration_max = timing.leader_timeout + timing.answer_timeout + jitter;
+        let guarantees =
+            Guarantees { unique_leader: UniqueLeader::Always, needs_majority: true, non_voter_count: 0, attempt_duration_max };
         report::report(run.job, run.facts, &guarantees, report);
     }
 }

@@ -1,35 +1,35 @@
-//! Leader election: the nodes choose one of them, and choose again when it fails.
+//! Leader election: the nodes elect a leader, and elect another when it fails.
 //!
 //! | protocol | promise | assumption for safety |
 //! |---|---|---|
 //! | [`bully`] | one leader at a time | a node that does not answer in time is down |
-//! | [`ring`] | one leader at a time | the same |
+//! | [`ring`] | one leader at a time | as for `bully` |
 //! | [`lease`] | one leader at a time | clocks drift within a bound |
 //! | [`consensus`] | one leader per epoch | none; a deposed leader may not know it yet |
 //!
 //! All four also promise that the live nodes agree on a live leader once the network has settled, if round trips are
 //! shorter than the answer timeout. A leader sends heartbeats to all nodes, and a node that misses them starts an election.
 //!
-//! Each node keeps its role in a [`view::View`], which states every change as a fact. `timeline` combines these facts with the
+//! Each node keeps its role in a [`role::Role`], which reports every change as a fact. `timeline` combines these facts with the
 //! crashes and pauses of a run, and `report` derives checks and metrics from the result.
 
 pub mod bully;
 pub mod clients;
 pub mod consensus;
-mod disturbance;
+mod lasting_faults;
 pub mod lease;
 mod report;
 pub mod ring;
+pub mod role;
 mod synchrony;
 mod timeline;
 pub mod timing;
-pub mod view;
 
 use quorate::prelude::*;
 
-pub const BULLY: Protocol = Protocol::of::<bully::Bully>();
-pub const RING: Protocol = Protocol::of::<ring::Ring>();
-pub const LEASE: Protocol = Protocol::of::<lease::Lease>();
-pub const CONSENSUS: Protocol = Protocol::of::<consensus::Consensus>();
+pub const BULLY: Protocol = Protocol::of::<bully::BullyNode>();
+pub const RING: Protocol = Protocol::of::<ring::RingNode>();
+pub const LEASE: Protocol = Protocol::of::<lease::LeaseNode>();
+pub const CONSENSUS: Protocol = Protocol::of::<consensus::ConsensusNode>();
 
 const FAMILY: &str = "election";

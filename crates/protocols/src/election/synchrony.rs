@@ -9,18 +9,18 @@ use quorate_engine::time::format_duration;
 
 const BILLION: u128 = 1_000_000_000;
 
-/// Describes how a live node may have missed the timeout `round_trip_max` by the time `until`. `None` if no node can have missed
-/// it. The ledger counts lost and late messages without their times, so those of the whole run count.
-pub(super) fn broken_assumption(setup: &Setup, outcome: &Outcome, round_trip_max: Nanos, until: Time) -> Option<String> {
+/// Describes how a live node may have failed to answer within `round_trip_max` at some time before `until`. Returns `None` if
+/// that cannot have happened. The ledger does not record when messages were lost or late, so all such messages of the run count.
+pub(super) fn find_synchrony_violation(setup: &Setup, outcome: &Outcome, round_trip_max: Nanos, until: Time) -> Option<String> {
     let earlier_faults =
         || outcome.strikes.iter().filter(|record| record.changed_count > 0 && record.first_applied.is_some_and(|at| at <= until));
-    let is_excuse = |cause| match cause {
+    let breaks_synchrony = |cause| match cause {
         DropCause::Down => false,
         DropCause::Partition => earlier_faults().any(|record| matches!(record.planned.fault, Fault::Partition(..))),
         _ => true,
     };
     let mut dropped = DropCause::ALL.into_iter().zip(outcome.ledger.between_replicas().dropped);
-    if let Some((cause, count)) = dropped.find(|&(cause, count)| count > 0 && is_excuse(cause)) {
+    if let Some((cause, count)) = dropped.find(|&(cause, count)| count > 0 && breaks_synchrony(cause)) {
         return Some(format!("messages were lost ({}: {count})", cause.name()));
     }
     let mut drift_ppb_max = (0..setup.nodes).map(|node| setup.usual_drift(NodeId(node))).max().unwrap_or(0);

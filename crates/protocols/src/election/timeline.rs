@@ -3,7 +3,7 @@
 //! Only running nodes count: a paused leader cannot act, so it counts as a leader again only when it resumes. States of zero
 //! duration are ignored, because one leader may step down and another take over in the same instant.
 
-use super::view::Fact;
+use super::role::Fact;
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::FaultRecord;
@@ -17,8 +17,12 @@ pub(super) enum Event {
     Resume,
 }
 
-/// The facts and the faults of nodes, in order of time. Within an instant the facts come first, because they may trigger faults.
-pub(super) fn events(facts: &[(Time, NodeId, Fact)], faults: &[FaultRecord], node_count: u32) -> Vec<(Time, NodeId, Event)> {
+/// Merges facts and node faults in order of time. At equal times the facts come first, because they may trigger faults.
+pub(super) fn merge_events(
+    facts: &[(Time, NodeId, Fact)],
+    faults: &[FaultRecord],
+    node_count: u32,
+) -> Vec<(Time, NodeId, Event)> {
     let mut events: Vec<_> = facts.iter().map(|&(at, node, fact)| (at, node, Event::Reported(fact))).collect();
     for record in faults {
         for &(at, target) in &record.applications {
@@ -59,14 +63,22 @@ pub(super) struct Overlap {
     pub(super) until: Time,
 }
 
+#[derive(Debug)]
+pub(super) struct Election {
+    pub(super) winner: NodeId,
+    pub(super) won_at: Time,
+    /// Counts from the oldest candidacy that was still unresolved.
+    pub(super) duration: Nanos,
+}
+
+/// The result of replaying a run's events. The private fields are the state during the replay.
 #[derive(Default, Debug)]
 pub(super) struct Timeline {
     /// The states at the end of the run.
     pub(super) nodes: Vec<NodeState>,
     pub(super) overlaps: Vec<Overlap>,
-    pub(super) leaderless: Nanos,
-    /// (time, winner, duration) of each election. The duration counts from the oldest unresolved candidacy.
-    pub(super) elections: Vec<(Time, NodeId, Nanos)>,
+    pub(super) leaderless_time: Nanos,
+    pub(super) won_elections: Vec<Election>,
     /// Whether all running nodes name the same running leader at the end.
     pub(super) is_agreed: bool,
     /// When `is_agreed` last changed.
@@ -77,27 +89,27 @@ pub(super) struct Timeline {
     /// The number of running nodes that report each leader (`None`: no leader). Entries are removed at 0.
     supporter_counts: BTreeMap<Option<NodeId>, u32>,
     /// The time at which each node began trying to replace its leader.
-    candidacies: BTreeMap<NodeId, Time>,
+    candidate_since: BTreeMap<NodeId, Time>,
 }
 
 impl Timeline {
     pub(super) fn new(events: &[(Time, NodeId, Event)], node_count: u32, end: Time) -> Timeline {
         let mut timeline = Timeline { nodes: vec![NodeState::default(); node_count as usize], ..Timeline::default() };
         for &(at, node, event) in events {
-            timeline.advance(at);
+            timeline.advance_to(at);
             timeline.apply(node, event);
         }
-        timeline.advance(end);
+        timeline.advance_to(end);
         timeline
     }
 
     /// Advances to `at`. The state is constant over that interval.
-    fn advance(&mut self, at: Time) {
+    fn advance_to(&mut self, at: Time) {
         if at <= self.now {
             return;
         }
         if self.leaders.is_empty() {
-            self.leaderless += at - self.now;
+            self.leaderless_time += at - self.now;
         } else if self.leaders.len() > 1 {
             match self.overlaps.last_mut() {
                 Some(last) if last.until == self.now && last.leaders.iter().eq(&self.leaders) => last.until = at,
@@ -128,11 +140,11 @@ impl Timeline {
         };
         self.set_state(node, after);
         match event {
-            Event::Reported(Fact::Candidate) => _ = self.candidacies.entry(node).or_insert(self.now),
-            Event::Reported(Fact::Follows { .. } | Fact::Stopped) | Event::Crash => _ = self.candidacies.remove(&node),
+            Event::Reported(Fact::Candidate) => _ = self.candidate_since.entry(node).or_insert(self.now),
+            Event::Reported(Fact::Follows { .. } | Fact::Stopped) | Event::Crash => _ = self.candidate_since.remove(&node),
             Event::Reported(Fact::Elected { .. }) => {
-                let began = std::mem::take(&mut self.candidacies).into_values().min().unwrap_or(self.now);
-                self.elections.push((self.now, node, self.now - began));
+                let first_candidacy_at = std::mem::take(&mut self.candidate_since).into_values().min().unwrap_or(self.now);
+                self.won_elections.push(Election { winner: node, won_at: self.now, duration: self.now - first_candidacy_at });
             }
             _ => {}
         }
@@ -142,7 +154,10 @@ impl Timeline {
         let before = std::mem::replace(&mut self.nodes[node.index()], after);
         if before.status == Status::Running {
             self.leaders.remove(&node);
-            let count = self.supporter_counts.get_mut(&before.leader).expect("the opinion of a running node is counted");
+            let count = self
+                .supporter_counts
+                .get_mut(&before.leader)
+                .expect("every running node is counted as a supporter of its leader");
             *count -= 1;
             if *count == 0 {
                 self.supporter_counts.remove(&before.leader);
@@ -165,28 +180,28 @@ mod tests {
 
     /// Simulates two nodes from time 0 to 100. `expected` is (overlaps, time without a leader, start of agreement).
     #[track_caller]
-    fn check(script: &[(u64, u32, Event)], expected: (&[(u64, u64)], Nanos, Option<u64>)) {
+    fn assert_timeline(script: &[(u64, u32, Event)], expected: (&[(u64, u64)], Nanos, Option<u64>)) {
         let starts = [0, 1].map(|node| (0, node, Event::Reported(Fact::Started)));
         let events: Vec<_> = starts.iter().chain(script).map(|&(at, node, event)| (Time(at), NodeId(node), event)).collect();
         let timeline = Timeline::new(&events, 2, Time(100));
         let overlaps: Vec<(u64, u64)> = timeline.overlaps.iter().map(|overlap| (overlap.from.0, overlap.until.0)).collect();
         let agreed_since = timeline.is_agreed.then_some(timeline.agreement_changed_at.0);
-        assert_eq!((&*overlaps, timeline.leaderless, agreed_since), expected);
+        assert_eq!((&*overlaps, timeline.leaderless_time, agreed_since), expected);
     }
 
     #[test]
     fn only_running_leaders_count() {
-        check(&[(10, 0, ELECTED), (20, 1, FOLLOWS_0)], (&[], 10, Some(20)));
-        check(&[(10, 0, ELECTED), (20, 1, ELECTED), (30, 0, Event::Restart)], (&[(20, 100)], 10, None));
-        check(&[(10, 0, ELECTED), (20, 0, Event::Crash), (25, 1, ELECTED)], (&[], 15, Some(25)));
-        check(&[(10, 0, ELECTED), (10, 1, FOLLOWS_0), (20, 0, Event::Crash)], (&[], 90, None));
+        assert_timeline(&[(10, 0, ELECTED), (20, 1, FOLLOWS_0)], (&[], 10, Some(20)));
+        assert_timeline(&[(10, 0, ELECTED), (20, 1, ELECTED), (30, 0, Event::Restart)], (&[(20, 100)], 10, None));
+        assert_timeline(&[(10, 0, ELECTED), (20, 0, Event::Crash), (25, 1, ELECTED)], (&[], 15, Some(25)));
+        assert_timeline(&[(10, 0, ELECTED), (10, 1, FOLLOWS_0), (20, 0, Event::Crash)], (&[], 90, None));
         let paused = [(10, 0, ELECTED), (20, 0, Event::Pause), (30, 1, ELECTED), (40, 0, Event::Resume), (45, 1, FOLLOWS_0)];
-        check(&paused, (&[(40, 45)], 20, Some(45)));
+        assert_timeline(&paused, (&[(40, 45)], 20, Some(45)));
     }
 
     #[test]
     fn a_handover_within_one_instant_is_no_overlap() {
-        check(&[(10, 0, ELECTED), (20, 1, ELECTED), (20, 0, STEPPED_DOWN)], (&[], 10, None));
-        check(&[(10, 0, ELECTED), (20, 1, ELECTED), (21, 0, STEPPED_DOWN)], (&[(20, 21)], 10, None));
+        assert_timeline(&[(10, 0, ELECTED), (20, 1, ELECTED), (20, 0, STEPPED_DOWN)], (&[], 10, None));
+        assert_timeline(&[(10, 0, ELECTED), (20, 1, ELECTED), (21, 0, STEPPED_DOWN)], (&[(20, 21)], 10, None));
     }
 }

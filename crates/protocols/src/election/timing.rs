@@ -1,15 +1,15 @@
-//! The timeouts that all election protocols have.
+//! The timing options that all election protocols share.
 
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
 
 #[derive(Clone, Debug, Options)]
-#[options(complete = Timing::validate)]
-pub struct Timing {
+#[options(complete = TimingOptions::validate)]
+pub struct TimingOptions {
     /// Time between two heartbeats of a leader.
-    #[option(default = "100ms")]
-    pub heartbeat: Nanos,
+    #[option(name = "heartbeat", default = "100ms")]
+    pub heartbeat_interval: Nanos,
     /// How long a node waits for a heartbeat before it suspects the leader. With leases, this is the length of a lease.
     #[option(default = "500ms")]
     pub leader_timeout: Nanos,
@@ -18,9 +18,9 @@ pub struct Timing {
     pub answer_timeout: Nanos,
 }
 
-impl Timing {
+impl TimingOptions {
     fn validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
-        if self.leader_timeout <= 2 * self.heartbeat {
+        if self.leader_timeout <= 2 * self.heartbeat_interval {
             let message = "one late heartbeat would depose a leader; make it more than twice as long as heartbeat".to_string();
             return Err(OptionError { field: "leader-timeout", message });
         }

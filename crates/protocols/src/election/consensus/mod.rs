@@ -9,9 +9,9 @@
 mod monitor;
 
 use super::clients::{Leader, Request};
-use super::report::{self, Exclusion, Guarantees, LEADER_AGREED};
-use super::timing::Timing;
-use super::view::{Fact, View};
+use super::report::{self, Guarantees, LEADER_AGREED, UniqueLeader};
+use super::role::{Fact, Role};
+use super::timing::TimingOptions;
 use crate::consensus::paxos::acceptor::Acceptor;
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use monitor::{EpochLeaderMonitor, ONE_LEADER_PER_EPOCH};
@@ -19,16 +19,15 @@ use quorate::lost_disk::is_disk_lost;
 use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 
-type Ctx<'a> = Context<'a, Consensus>;
+type Ctx<'a> = Context<'a, ConsensusNode>;
 
-/// The wait for a ballot doubles after each failure, at most this often. The longest wait must stay well within the time that
-/// `leader-agreed` allows.
-const DOUBLINGS_MAX: u32 = 2;
+/// Limits the exponential backoff between ballots. The longest wait must stay well within the time that `leader-agreed` allows.
+const BACKOFF_EXPONENT_MAX: u32 = 2;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
     #[option(group)]
-    timing: Timing,
+    timing: TimingOptions,
     /// A node waits a random time up to this before it starts a ballot, so that proposers rarely preempt each other.
     #[option(default = "200ms")]
     jitter: Nanos,
@@ -83,7 +82,9 @@ pub enum Message {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
     Promised(Ballot),
+    /// The node has accepted this proposal for this epoch.
     Accepted(u64, Proposal<NodeId>),
+    /// This epoch has this leader.
     Decided(u64, NodeId),
     /// The node has lost its disk.
     Abstains,
@@ -101,54 +102,56 @@ pub enum Timer {
 enum Phase {
     #[default]
     Idle,
-    /// The acceptors that have promised, and their highest proposal.
-    Preparing(BTreeSet<NodeId>, Option<Proposal<NodeId>>),
-    /// The acceptors that have accepted, and the proposed leader.
-    Accepting(BTreeSet<NodeId>, NodeId),
+    /// Phase 1 of Paxos. `highest` is the proposal with the highest ballot among the promises so far.
+    Preparing { promised_by: BTreeSet<NodeId>, highest: Option<Proposal<NodeId>> },
+    /// Phase 2 of Paxos, which proposes `leader`.
+    Accepting { accepted_by: BTreeSet<NodeId>, leader: NodeId },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct Consensus {
-    view: View,
+pub struct ConsensusNode {
+    role: Role,
     /// The latest epoch that this node knows to be decided, and its leader.
-    decided: Option<(u64, NodeId)>,
+    latest_decision: Option<(u64, NodeId)>,
     acceptor: Acceptor<u64, NodeId>,
     ballot: Ballot,
     phase: Phase,
     /// The highest round of a ballot that has preempted this node.
     preempting_round: u64,
-    /// The ballots that this node has started since it last knew a leader, up to [`DOUBLINGS_MAX`].
-    doublings: u32,
-    abstains: bool,
+    /// The ballots that this node has started since it last knew a leader, up to [`BACKOFF_EXPONENT_MAX`].
+    backoff_exponent: u32,
+    /// A node that has lost its disk neither votes nor proposes.
+    has_lost_disk: bool,
     outbox: Outbox<Message, Leader>,
 }
 
-impl Consensus {
-    /// Epochs count from 1.
-    fn epoch(&self) -> u64 {
-        self.decided.map_or(0, |(epoch, _)| epoch)
+impl ConsensusNode {
+    /// The latest decided epoch, or 0 before the first decision.
+    fn decided_epoch(&self) -> u64 {
+        self.latest_decision.map_or(0, |(epoch, _)| epoch)
     }
 
-    /// A ballot needs two round trips.
+    /// How long to wait for a ballot's result: two round trips, doubled after each failed ballot.
     fn ballot_timeout(&self, options: &Options) -> Nanos {
-        options.timing.answer_timeout.saturating_mul(2 << self.doublings)
+        options.timing.answer_timeout.saturating_mul(2 << self.backoff_exponent)
     }
 
-    /// Sends the prepare requests only once this node's own promise is durable, so that a ballot is never reused.
+    /// Starts a ballot for the next epoch. The prepare requests wait until this node's own promise is durable, so that a ballot
+    /// is never reused.
     fn start_election(&mut self, ctx: &mut Ctx<'_>) {
-        if self.abstains {
-            return self.view.become_waiting(ctx);
+        if self.has_lost_disk {
+            return self.role.become_waiting(ctx);
         }
-        self.view.become_candidate(ctx);
+        self.role.become_candidate(ctx);
         self.ballot = Ballot::above(self.preempting_round.max(self.acceptor.promised_ballot().round), ctx.node(), None);
-        self.phase = Phase::Preparing(BTreeSet::new(), None);
+        self.phase = Phase::Preparing { promised_by: BTreeSet::new(), highest: None };
         self.acceptor.prepare(self.ballot);
         self.outbox.append(ctx, Record::Promised(self.ballot));
         for node in (0..ctx.nodes()).map(NodeId) {
-            self.outbox.send(ctx, node, Message::Prepare { epoch: self.epoch() + 1, ballot: self.ballot });
+            self.outbox.send(ctx, node, Message::Prepare { epoch: self.decided_epoch() + 1, ballot: self.ballot });
         }
         schedule_candidacy(ctx, self.ballot_timeout(ctx.options()));
-        self.doublings = DOUBLINGS_MAX.min(self.doublings + 1);
+        self.backoff_exponent = BACKOFF_EXPONENT_MAX.min(self.backoff_exponent + 1);
     }
 
     fn handle_prepare(&mut self, ctx: &mut Ctx<'_>, proposer: NodeId, epoch: u64, ballot: Ballot) {
@@ -159,7 +162,7 @@ impl Consensus {
         if ballot > promised {
             self.outbox.append(ctx, Record::Promised(ballot));
             // Give the proposer time to finish before competing with it.
-            if !self.view.is_leader() {
+            if !self.role.is_leader() {
                 schedule_candidacy(ctx, ctx.options().timing.leader_timeout.max(self.ballot_timeout(ctx.options())));
             }
         }
@@ -168,15 +171,16 @@ impl Consensus {
     }
 
     fn handle_promise(&mut self, ctx: &mut Ctx<'_>, from: NodeId, accepted: Option<Proposal<NodeId>>) {
-        let Phase::Preparing(promises, highest) = &mut self.phase else { return };
-        promises.insert(from);
+        let Phase::Preparing { promised_by, highest } = &mut self.phase else { return };
+        promised_by.insert(from);
         if let Some(accepted) = accepted.filter(|_| ctx.options().mistake != Some(Mistake::ProposesItself)) {
             Proposal::keep_higher(highest, accepted);
         }
-        if promises.len() >= majority(ctx.nodes()) as usize {
+        if promised_by.len() >= majority(ctx.nodes()) as usize {
             let leader = highest.take().map_or(ctx.node(), |proposal| proposal.value);
-            self.phase = Phase::Accepting(BTreeSet::new(), leader);
-            let accept = Message::Accept { epoch: self.epoch() + 1, proposal: Proposal { ballot: self.ballot, value: leader } };
+            self.phase = Phase::Accepting { accepted_by: BTreeSet::new(), leader };
+            let accept =
+                Message::Accept { epoch: self.decided_epoch() + 1, proposal: Proposal { ballot: self.ballot, value: leader } };
             ctx.broadcast(accept.clone());
             ctx.send(ctx.node(), accept);
         }
@@ -192,26 +196,26 @@ impl Consensus {
     }
 
     fn handle_accepted(&mut self, ctx: &mut Ctx<'_>, from: NodeId) {
-        let Phase::Accepting(acceptors, leader) = &mut self.phase else { return };
-        acceptors.insert(from);
-        if acceptors.len() >= majority(ctx.nodes()) as usize {
-            let (leader, epoch) = (*leader, self.epoch() + 1);
+        let Phase::Accepting { accepted_by, leader } = &mut self.phase else { return };
+        accepted_by.insert(from);
+        if accepted_by.len() >= majority(ctx.nodes()) as usize {
+            let (leader, epoch) = (*leader, self.decided_epoch() + 1);
             ctx.broadcast(Message::Decided { epoch, leader });
             self.handle_decided(ctx, epoch, leader);
         }
     }
 
     fn handle_decided(&mut self, ctx: &mut Ctx<'_>, epoch: u64, leader: NodeId) {
-        if epoch <= self.epoch() || (self.view.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival)) {
+        if epoch <= self.decided_epoch() || (self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival)) {
             return;
         }
         self.store_decision(epoch, leader);
         self.outbox.append(ctx, Record::Decided(epoch, leader));
         if leader == ctx.node() {
-            (self.phase, self.doublings) = (Phase::Idle, 0);
-            self.view.become_leader(ctx, epoch);
+            (self.phase, self.backoff_exponent) = (Phase::Idle, 0);
+            self.role.become_leader(ctx, epoch);
             ctx.cancel_timer(Timer::Suspect);
-            ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat);
+            ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
         } else {
             self.follow(ctx, leader);
         }
@@ -220,18 +224,18 @@ impl Consensus {
     /// Records a decision. Requests for this or an earlier epoch are now answered with the decision, so their proposals are not
     /// needed.
     fn store_decision(&mut self, epoch: u64, leader: NodeId) {
-        self.decided = Some((epoch, leader));
+        self.latest_decision = Some((epoch, leader));
         self.acceptor.remove_below(epoch + 1);
     }
 
     fn follow(&mut self, ctx: &mut Ctx<'_>, leader: NodeId) {
-        (self.phase, self.doublings) = (Phase::Idle, 0);
-        self.view.become_follower(ctx, leader, self.epoch());
+        (self.phase, self.backoff_exponent) = (Phase::Idle, 0);
+        self.role.become_follower(ctx, leader, self.decided_epoch());
         schedule_candidacy(ctx, ctx.options().timing.leader_timeout);
     }
 
     fn send_decision(&self, ctx: &mut Ctx<'_>, to: NodeId) {
-        if let Some((epoch, leader)) = self.decided {
+        if let Some((epoch, leader)) = self.latest_decision {
             ctx.send(to, Message::Decided { epoch, leader });
         }
     }
@@ -242,7 +246,7 @@ fn schedule_candidacy(ctx: &mut Ctx<'_>, delay: Nanos) {
     ctx.set_timer_within(Timer::Suspect, delay, delay + ctx.options().jitter);
 }
 
-impl Actor for Consensus {
+impl Actor for ConsensusNode {
     type Options = Options;
     type Message = Message;
     type Timer = Timer;
@@ -252,25 +256,25 @@ impl Actor for Consensus {
     type Response = Leader;
     type Monitor = EpochLeaderMonitor;
 
-    fn new(_: NodeId, _: u32, _: &Options) -> Consensus {
-        Consensus::default()
+    fn new(_: NodeId, _: u32, _: &Options) -> ConsensusNode {
+        ConsensusNode::default()
     }
 
     /// A leader does not resume its epoch after a restart.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         ctx.fact(Fact::Started);
         self.outbox = Outbox::recovered(records);
-        let remembered = if ctx.options().mistake == Some(Mistake::AcceptorAmnesia) { &[] } else { records };
-        for record in remembered {
+        let replayed_records = if ctx.options().mistake == Some(Mistake::AcceptorAmnesia) { &[] } else { records };
+        for record in replayed_records {
             match record {
                 Record::Promised(ballot) => _ = self.acceptor.prepare(*ballot),
                 Record::Accepted(epoch, proposal) => _ = self.acceptor.accept(*epoch, proposal.clone(), 0, None),
                 Record::Decided(epoch, leader) => self.store_decision(*epoch, *leader),
-                Record::Abstains => self.abstains = true,
+                Record::Abstains => self.has_lost_disk = true,
             }
         }
-        if !self.abstains && is_disk_lost(ctx) {
-            self.abstains = true;
+        if !self.has_lost_disk && is_disk_lost(ctx) {
+            self.has_lost_disk = true;
             self.outbox.append(ctx, Record::Abstains);
         }
         schedule_candidacy(ctx, ctx.options().timing.leader_timeout);
@@ -278,10 +282,10 @@ impl Actor for Consensus {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Prepare { epoch, .. } | Message::Accept { epoch, .. } if epoch <= self.epoch() => {
+            Message::Prepare { epoch, .. } | Message::Accept { epoch, .. } if epoch <= self.decided_epoch() => {
                 self.send_decision(ctx, from)
             }
-            Message::Prepare { .. } | Message::Accept { .. } if self.abstains => {}
+            Message::Prepare { .. } | Message::Accept { .. } if self.has_lost_disk => {}
             Message::Prepare { epoch, ballot } => self.handle_prepare(ctx, from, epoch, ballot),
             Message::Accept { epoch, proposal } => self.handle_accept(ctx, from, epoch, proposal),
             Message::Promise { ballot, accepted } if ballot == self.ballot => self.handle_promise(ctx, from, accepted),
@@ -289,17 +293,17 @@ impl Actor for Consensus {
             Message::Promise { .. } | Message::Accepted { .. } => {}
             Message::Refuse { promised } => self.preempting_round = self.preempting_round.max(promised.round),
             Message::Decided { epoch, leader } => self.handle_decided(ctx, epoch, leader),
-            Message::Heartbeat { epoch } if epoch < self.epoch() => self.send_decision(ctx, from),
-            Message::Heartbeat { epoch } if epoch == self.epoch() => self.follow(ctx, from),
+            Message::Heartbeat { epoch } if epoch < self.decided_epoch() => self.send_decision(ctx, from),
+            Message::Heartbeat { epoch } if epoch == self.decided_epoch() => self.follow(ctx, from),
             Message::Heartbeat { epoch } => self.handle_decided(ctx, epoch, from),
         }
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Heartbeat if self.view.is_leader() => {
-                ctx.broadcast(Message::Heartbeat { epoch: self.epoch() });
-                ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat);
+            Timer::Heartbeat if self.role.is_leader() => {
+                ctx.broadcast(Message::Heartbeat { epoch: self.decided_epoch() });
+                ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
             }
             Timer::Heartbeat => {}
             Timer::Suspect => self.start_election(ctx),
@@ -317,16 +321,16 @@ impl Actor for Consensus {
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        self.view.handle_request(ctx, operation, request);
+        self.role.handle_request(ctx, operation, request);
     }
 
     fn summary(&self) -> StateSummary {
-        self.view.summary([("epoch", self.epoch()), ("", 0)])
+        self.role.summary([("epoch", self.decided_epoch()), ("", 0)])
     }
 }
 
-impl Declaration for Consensus {
-    type Actor = Consensus;
+impl Declaration for ConsensusNode {
+    type Actor = ConsensusNode;
     type Object = Leader;
 
     const NAME: &'static str = "consensus-election";
@@ -337,13 +341,13 @@ impl Declaration for Consensus {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["election/consensus-partition.toml", "election/consensus-swarm.toml"];
 
-    fn report(run: &RunView<'_, Consensus>, report: &mut Report) {
+    fn report(run: &RunView<'_, ConsensusNode>, report: &mut Report) {
         let Options { timing, jitter, .. } = run.options;
         let guarantees = Guarantees {
-            exclusion: Exclusion::PerEpoch,
+            unique_leader: UniqueLeader::PerEpoch,
             needs_majority: true,
-            abstaining_count: run.live().filter(|(_, node)| node.abstains).count(),
-            attempt: timing.leader_timeout + 2 * timing.answer_timeout + jitter,
+            non_voter_count: run.live().filter(|(_, node)| node.has_lost_disk).count(),
+            attempt_duration_max: timing.leader_timeout + 2 * timing.answer_timeout + jitter,
         };
         report::report(run.job, run.facts, &guarantees, report);
     }

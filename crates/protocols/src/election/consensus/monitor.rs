@@ -1,7 +1,7 @@
 //! Checks at every step that all nodes agree on the leader of each epoch.
 
-use super::{Consensus, Options};
-use crate::election::view::Fact;
+use super::{ConsensusNode, Options};
+use crate::election::role::Fact;
 use quorate::prelude::*;
 
 pub(super) const ONE_LEADER_PER_EPOCH: CheckInfo =
@@ -11,7 +11,7 @@ pub(super) const ONE_LEADER_PER_EPOCH: CheckInfo =
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct EpochLeaderMonitor(BTreeMap<u64, (NodeId, NodeId)>);
 
-impl Monitor<Consensus> for EpochLeaderMonitor {
+impl Monitor<ConsensusNode> for EpochLeaderMonitor {
     const PROPERTIES: &'static [&'static str] = &[ONE_LEADER_PER_EPOCH.name];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
@@ -20,11 +20,11 @@ impl Monitor<Consensus> for EpochLeaderMonitor {
             Fact::Follows { leader, term } => (term, leader),
             _ => return Ok(()),
         };
-        let (first_leader, witness) = *self.0.entry(epoch).or_insert((leader, node));
+        let (first_leader, first_reporter) = *self.0.entry(epoch).or_insert((leader, node));
         if first_leader == leader {
             return Ok(());
         }
-        let evidence = format!("{node} names {leader} as the leader of epoch {epoch}, but {witness} named {first_leader}");
+        let evidence = format!("{node} names {leader} as the leader of epoch {epoch}, but {first_reporter} named {first_leader}");
         Err(PropertyViolation { property: ONE_LEADER_PER_EPOCH.name, evidence })
     }
 }

@@ -12,13 +12,13 @@
 mod options;
 
 use super::clients::{Leader, Request};
-use super::report::{self, Exclusion, Guarantees, LEADER_AGREED, ONE_LEADER_IF_SYNCHRONOUS};
-use super::view::{Fact, View};
+use super::report::{self, Guarantees, LEADER_AGREED, ONE_LEADER_IF_SYNCHRONOUS, UniqueLeader};
+use super::role::{Fact, Role};
 use options::{Mistake, Options};
 use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 
-type Ctx<'a> = Context<'a, Ring>;
+type Ctx<'a> = Context<'a, RingNode>;
 
 /// Candidacies are ordered by epoch, then by id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Wire)]
@@ -30,15 +30,17 @@ pub struct Candidacy {
 }
 
 impl Candidacy {
-    fn own(ctx: &Ctx<'_>, epoch: u32) -> Candidacy {
+    fn of_this_node(ctx: &Ctx<'_>, epoch: u32) -> Candidacy {
         Candidacy { epoch, id: ctx.options().ids[ctx.node().index()], restarts: ctx.restarts() }
     }
 
+    /// Encodes the candidacy as a leader term, preserving its order.
     fn term(self) -> u64 {
         u64::from(self.epoch) << 32 | u64::from(self.id)
     }
 }
 
+/// `hop` is a unique number for one transmission to a successor, which `Ack` echoes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     Election {
@@ -71,77 +73,80 @@ pub enum Timer {
 
 /// A message to the successor that has not been acknowledged yet.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Hop {
-    number: u64,
+struct PendingMessage {
+    /// The `hop` field of `message`, which the acknowledgement echoes.
+    hop: u64,
     to: NodeId,
     message: Message,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub struct Ring {
-    view: View,
+pub struct RingNode {
+    role: Role,
     /// The greatest candidacy seen since the node started. Invariant: a candidate or leader has its own candidacy here.
-    greatest: Candidacy,
+    highest_candidacy: Candidacy,
     /// The last result that this node forwarded. Stops the announcement of a crashed leader from circulating for ever.
-    announced: Candidacy,
-    /// Only the latest message matters, because it supersedes all earlier ones.
-    unacknowledged: Option<Hop>,
-    hops: UniqueNumbers,
+    last_announced: Candidacy,
+    /// The last message to the successor, until it is acknowledged. It supersedes all earlier messages.
+    unacked: Option<PendingMessage>,
+    hop_numbers: UniqueNumbers,
 }
 
-impl Ring {
+impl RingNode {
     fn start_election(&mut self, ctx: &mut Ctx<'_>, epoch: u32) {
-        self.view.become_candidate(ctx);
-        self.forward_candidacy(ctx, Candidacy::own(ctx, epoch));
+        self.role.become_candidate(ctx);
+        self.forward_candidacy(ctx, Candidacy::of_this_node(ctx, epoch));
     }
 
     fn forward_candidacy(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy) {
-        self.greatest = candidacy;
+        self.highest_candidacy = candidacy;
         self.send_to_successor(ctx, |hop| Message::Election { candidacy, hop });
         ctx.set_timer(Timer::Suspect, ctx.options().election_timeout());
     }
 
+    /// Wins if this node's own candidacy has come round the ring. Otherwise forwards the greater of the received candidacy and
+    /// this node's own, unless an even greater one has already passed.
     fn handle_election(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy) {
-        if candidacy == self.greatest && self.view == View::Candidate {
-            self.view.become_leader(ctx, candidacy.term());
+        if candidacy == self.highest_candidacy && self.role == Role::Candidate {
+            self.role.become_leader(ctx, candidacy.term());
             ctx.cancel_timer(Timer::Suspect);
-            ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat);
+            ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
             self.announce(ctx, candidacy, ctx.node());
-        } else if candidacy > self.greatest {
-            if Candidacy::own(ctx, candidacy.epoch) > candidacy {
+        } else if candidacy > self.highest_candidacy {
+            if Candidacy::of_this_node(ctx, candidacy.epoch) > candidacy {
                 self.start_election(ctx, candidacy.epoch);
             } else {
-                self.view.become_waiting(ctx);
+                self.role.become_waiting(ctx);
                 self.forward_candidacy(ctx, candidacy);
             }
         }
     }
 
     fn announce(&mut self, ctx: &mut Ctx<'_>, candidacy: Candidacy, leader: NodeId) {
-        self.announced = candidacy;
+        self.last_announced = candidacy;
         self.send_to_successor(ctx, |hop| Message::Elected { candidacy, leader, hop });
     }
 
     /// Follows `leader` unless a greater candidacy is known. Returns whether the leader was accepted.
-    fn handle_leader(&mut self, ctx: &mut Ctx<'_>, leader: NodeId, candidacy: Candidacy) -> bool {
-        let is_ignored = self.view.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
-        if candidacy < self.greatest || leader == ctx.node() || is_ignored {
+    fn follow_leader(&mut self, ctx: &mut Ctx<'_>, leader: NodeId, candidacy: Candidacy) -> bool {
+        let is_ignored = self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
+        if candidacy < self.highest_candidacy || leader == ctx.node() || is_ignored {
             return false;
         }
-        self.greatest = candidacy;
-        self.view.become_follower(ctx, leader, candidacy.term());
+        self.highest_candidacy = candidacy;
+        self.role.become_follower(ctx, leader, candidacy.term());
         ctx.set_timer(Timer::Suspect, ctx.options().timing.leader_timeout);
         true
     }
 
-    fn send_to_successor(&mut self, ctx: &mut Ctx<'_>, message: impl FnOnce(u64) -> Message) {
-        let number = self.hops.next(ctx);
-        self.send(ctx, Hop { number, to: successor(ctx, ctx.node()), message: message(number) });
+    fn send_to_successor(&mut self, ctx: &mut Ctx<'_>, build_message: impl FnOnce(u64) -> Message) {
+        let hop = self.hop_numbers.next(ctx);
+        self.send_and_await_ack(ctx, PendingMessage { hop, to: successor(ctx, ctx.node()), message: build_message(hop) });
     }
 
-    fn send(&mut self, ctx: &mut Ctx<'_>, hop: Hop) {
-        self.unacknowledged = Some(hop);
-        ctx.send(hop.to, hop.message);
+    fn send_and_await_ack(&mut self, ctx: &mut Ctx<'_>, pending: PendingMessage) {
+        self.unacked = Some(pending);
+        ctx.send(pending.to, pending.message);
         ctx.set_timer(Timer::Skip, ctx.options().timing.answer_timeout);
     }
 }
@@ -150,7 +155,7 @@ fn successor(ctx: &Ctx<'_>, node: NodeId) -> NodeId {
     NodeId((node.0 + 1) % ctx.nodes())
 }
 
-impl Actor for Ring {
+impl Actor for RingNode {
     type Options = Options;
     type Message = Message;
     type Timer = Timer;
@@ -160,8 +165,8 @@ impl Actor for Ring {
     type Response = Leader;
     type Monitor = ();
 
-    fn new(_: NodeId, _: u32, _: &Options) -> Ring {
-        Ring::default()
+    fn new(_: NodeId, _: u32, _: &Options) -> RingNode {
+        RingNode::default()
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, _: &[()]) {
@@ -177,48 +182,48 @@ impl Actor for Ring {
             }
             Message::Elected { candidacy, leader, hop } => {
                 ctx.send(from, Message::Ack { hop });
-                if self.handle_leader(ctx, leader, candidacy) && candidacy > self.announced {
+                if self.follow_leader(ctx, leader, candidacy) && candidacy > self.last_announced {
                     self.announce(ctx, candidacy, leader);
                 }
             }
             Message::Ack { hop } => {
-                if self.unacknowledged.take_if(|waiting| waiting.number == hop).is_some() {
+                if self.unacked.take_if(|pending| pending.hop == hop).is_some() {
                     ctx.cancel_timer(Timer::Skip);
                 }
             }
             Message::Heartbeat { candidacy } => {
-                self.handle_leader(ctx, from, candidacy);
+                self.follow_leader(ctx, from, candidacy);
             }
         }
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Heartbeat if self.view.is_leader() => {
-                ctx.broadcast(Message::Heartbeat { candidacy: self.greatest });
-                ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat);
+            Timer::Heartbeat if self.role.is_leader() => {
+                ctx.broadcast(Message::Heartbeat { candidacy: self.highest_candidacy });
+                ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
             }
             Timer::Heartbeat => {}
-            Timer::Suspect => self.start_election(ctx, self.greatest.epoch + 1),
+            Timer::Suspect => self.start_election(ctx, self.highest_candidacy.epoch + 1),
             Timer::Skip => {
-                let Some(hop) = self.unacknowledged else { return };
-                let to = if ctx.options().mistake == Some(Mistake::NoSkip) { hop.to } else { successor(ctx, hop.to) };
-                self.send(ctx, Hop { to, ..hop });
+                let Some(pending) = self.unacked else { return };
+                let to = if ctx.options().mistake == Some(Mistake::NoSkip) { pending.to } else { successor(ctx, pending.to) };
+                self.send_and_await_ack(ctx, PendingMessage { to, ..pending });
             }
         }
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        self.view.handle_request(ctx, operation, request);
+        self.role.handle_request(ctx, operation, request);
     }
 
     fn summary(&self) -> StateSummary {
-        self.view.summary([("epoch", self.greatest.epoch.into()), ("highest id", self.greatest.id.into())])
+        self.role.summary([("epoch", self.highest_candidacy.epoch.into()), ("highest id", self.highest_candidacy.id.into())])
     }
 }
 
-impl Declaration for Ring {
-    type Actor = Ring;
+impl Declaration for RingNode {
+    type Actor = RingNode;
     type Object = Leader;
 
     const NAME: &'static str = "ring-election";
@@ -231,12 +236,12 @@ impl Declaration for Ring {
     const SCENARIOS: &'static [&'static str] =
         &["election/ring.toml", "election/ring-partition.toml", "election/ring-swarm.toml", "election/ring-network-swarm.toml"];
 
-    fn report(run: &RunView<'_, Ring>, report: &mut Report) {
+    fn report(run: &RunView<'_, RingNode>, report: &mut Report) {
         let guarantees = Guarantees {
-            exclusion: Exclusion::IfSynchronous { round_trip_max: run.options.timing.answer_timeout },
+            unique_leader: UniqueLeader::IfSynchronous { round_trip_max: run.options.timing.answer_timeout },
             needs_majority: false,
-            abstaining_count: 0,
-            attempt: run.options.election_timeout(),
+            non_voter_count: 0,
+            attempt_duration_max: run.options.election_timeout(),
         };
         report::report(run.job, run.facts, &guarantees, report);
     }

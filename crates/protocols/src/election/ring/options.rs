@@ -1,7 +1,7 @@
 //! Options of the ring election, and the ids of its nodes.
 
 use crate::election::report::{LEADER_AGREED, ONE_LEADER};
-use crate::election::timing::Timing;
+use crate::election::timing::TimingOptions;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
@@ -11,10 +11,10 @@ use quorate_engine::random::{StreamKey, mix};
 #[options(complete = Options::assign_ids)]
 pub struct Options {
     #[option(group)]
-    pub timing: Timing,
+    pub timing: TimingOptions,
     /// The order of the ids along the ring, in the direction of the messages.
-    #[option(name = "ids", default = Order::Random)]
-    order: Order,
+    #[option(name = "ids", default = IdOrder::Random)]
+    id_order: IdOrder,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
     /// The id of each node.
@@ -23,7 +23,7 @@ pub struct Options {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-enum Order {
+enum IdOrder {
     /// The seed draws one of all orders.
     Random,
     /// The best case: the next node discards every id but the highest.
@@ -45,24 +45,25 @@ pub enum Mistake {
     IgnoresRival,
 }
 
-/// Separates the draws of ids from the engine's draws for the same seed.
+/// Keeps the random stream for ids independent of the engine's streams for the same seed.
 const IDS_STREAM: u64 = u64::from_be_bytes(*b"ring-ids");
 
 impl Options {
     fn assign_ids(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.ids = (0..job.setup.nodes).collect();
-        match self.order {
-            Order::Ascending => {}
-            Order::Descending => self.ids.reverse(),
-            Order::Random => {
-                // Fisher and Yates: all orders are equally likely, as the mean of n H(n) messages assumes.
-                let key = StreamKey::new(mix(job.setup.seed, IDS_STREAM), mix(IDS_STREAM, job.setup.seed));
+        match self.id_order {
+            IdOrder::Ascending => {}
+            IdOrder::Descending => self.ids.reverse(),
+            IdOrder::Random => {
+                // A Fisher-Yates shuffle. All orders must be equally likely for the mean cost to be n H(n) messages.
+                let random_stream = StreamKey::new(mix(job.setup.seed, IDS_STREAM), mix(IDS_STREAM, job.setup.seed));
                 for last in 1..job.setup.nodes {
-                    self.ids.swap(last as usize, key.below(0, last, u64::from(last) + 1) as usize);
+                    self.ids.swap(last as usize, random_stream.below(0, last, u64::from(last) + 1) as usize);
                 }
             }
         }
         if self.mistake == Some(Mistake::DuplicateIds) {
+            // Halving gives each id to two nodes. The offset ensures that the highest id is shared when the node count is odd.
             self.ids.iter_mut().for_each(|id| *id = (*id + job.setup.nodes % 2) / 2);
         }
         Ok(())

@@ -30,7 +30,7 @@ pub enum Fact {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
-pub enum View {
+pub enum Role {
     /// The node knows no leader and is not a candidate.
     #[default]
     Waiting,
@@ -42,68 +42,70 @@ pub enum View {
     Leader,
 }
 
-impl View {
+impl Role {
     pub fn is_leader(self) -> bool {
-        self == View::Leader
+        self == Role::Leader
     }
 
     /// The leader, if it is another node.
     pub fn followed_leader(self) -> Option<NodeId> {
         match self {
-            View::Follower { leader, .. } => Some(leader),
+            Role::Follower { leader, .. } => Some(leader),
             _ => None,
         }
     }
 
     pub fn become_waiting<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>) {
         match std::mem::take(self) {
-            View::Leader => ctx.fact(Fact::SteppedDown),
-            View::Follower { .. } => ctx.fact(Fact::LostLeader),
-            View::Waiting | View::Candidate => {}
+            Role::Leader => ctx.fact(Fact::SteppedDown),
+            Role::Follower { .. } => ctx.fact(Fact::LostLeader),
+            Role::Waiting | Role::Candidate => {}
         }
     }
 
     pub fn become_candidate<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>) {
-        self.change(ctx, View::Candidate, Fact::Candidate);
+        self.transition(ctx, Role::Candidate, Fact::Candidate);
     }
 
     pub fn become_leader<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>, term: u64) {
-        self.change(ctx, View::Leader, Fact::Elected { term });
+        self.transition(ctx, Role::Leader, Fact::Elected { term });
     }
 
     pub fn become_follower<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>, leader: NodeId, term: u64) {
-        let follower = View::Follower { leader, term };
+        let follower = Role::Follower { leader, term };
         if *self != follower {
-            self.change(ctx, follower, Fact::Follows { leader, term });
+            self.transition(ctx, follower, Fact::Follows { leader, term });
         }
     }
 
-    fn change<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>, next: View, fact: Fact) {
-        if std::mem::replace(self, next).is_leader() {
+    /// Switches to `next_role` and reports `fact`. A leader first reports that it steps down.
+    fn transition<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>, next_role: Role, fact: Fact) {
+        if std::mem::replace(self, next_role).is_leader() {
             ctx.fact(Fact::SteppedDown);
         }
         ctx.fact(fact);
     }
 
+    /// Serves a client. Any node that knows the leader can name it, but only the leader does work.
     pub fn handle_request<A: Actor<Response = Leader>>(self, ctx: &mut Context<'_, A>, operation: OpId, request: Request) {
         match (self, request) {
-            (View::Leader, _) => ctx.reply(operation, Leader(ctx.node())),
-            (View::Follower { leader, .. }, Request::WhoLeads) => ctx.reply(operation, Leader(leader)),
-            (View::Follower { leader, .. }, Request::Work) => ctx.redirect(operation, leader),
-            (View::Waiting | View::Candidate, _) => ctx.refuse(operation),
+            (Role::Leader, _) => ctx.reply(operation, Leader(ctx.node())),
+            (Role::Follower { leader, .. }, Request::WhoLeads) => ctx.reply(operation, Leader(leader)),
+            (Role::Follower { leader, .. }, Request::Work) => ctx.redirect(operation, leader),
+            (Role::Waiting | Role::Candidate, _) => ctx.refuse(operation),
         }
     }
 
     /// The state shown in diagrams, with up to two protocol-specific values.
-    pub fn summary(self, own_values: [(&'static str, u64); 2]) -> StateSummary {
+    pub fn summary(self, protocol_values: [(&'static str, u64); 2]) -> StateSummary {
         let role = match self {
-            View::Waiting => "waiting",
-            View::Candidate => "candidate",
-            View::Follower { .. } => "follower",
-            View::Leader => "leader",
+            Role::Waiting => "waiting",
+            Role::Candidate => "candidate",
+            Role::Follower { .. } => "follower",
+            Role::Leader => "leader",
         };
         let leader = self.followed_leader().map_or(("", 0), |leader| ("leader", u64::from(leader.0)));
-        let mut values = [own_values[0], own_values[1], leader];
+        let mut values = [protocol_values[0], protocol_values[1], leader];
         // Move unused slots to the end.
         values.sort_by_key(|(name, _)| name.is_empty());
         StateSummary { role, is_highlighted: self.is_leader(), values }

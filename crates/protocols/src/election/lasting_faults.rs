@@ -7,50 +7,52 @@ use quorate_engine::outcome::Outcome;
 
 /// Elections must succeed on links that lose up to this share of their messages.
 const LOSS_PERCENT_MAX: u64 = 20;
-/// The factor of a host or a disk at its usual speed, in thousandths.
-const USUAL_FACTOR: u32 = 1_000;
+/// The slowdown factor of a host or a disk that runs at normal speed.
+const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 
-pub(super) fn lasting_disturbance(outcome: &Outcome, node_count: u32) -> Option<String> {
+/// Describes a condition that persists at the end of the run and may prevent an election, if there is one.
+pub(super) fn find_lasting_fault(outcome: &Outcome, node_count: u32) -> Option<String> {
     if has_network_fault(outcome) {
         return Some("the network has not settled".to_string());
     }
-    if let Some((node, fault_name)) = slow_node(outcome, node_count) {
+    if let Some((node, fault_name)) = find_slow_node(outcome, node_count) {
         return Some(format!("the {fault_name} fault of {node} has not ended"));
     }
-    let loss_percent = usual_loss_percent(outcome);
+    let loss_percent = baseline_loss_percent(outcome);
     (loss_percent > LOSS_PERCENT_MAX).then(|| format!("the links lose {loss_percent} % of the messages"))
 }
 
 /// Whether a partition, a degraded link or a byzantine node remains at the end.
 fn has_network_fault(outcome: &Outcome) -> bool {
-    // Faults that began, minus faults that ended.
-    let balance = outcome.strikes.iter().map(|record| match record.planned.fault {
+    // Each fault that began counts as +1, and each repair as -1.
+    let net_changes = outcome.strikes.iter().map(|record| match record.planned.fault {
         Fault::Partition(..) | Fault::Degrade(..) if record.changed_count > 0 => i64::from(record.times_applied),
         Fault::Byzantine(..) => record.changed_count as i64,
         Fault::Heal(_) | Fault::Mend(_) | Fault::Honest(_) => -(record.changed_count as i64),
         _ => 0,
     });
-    balance.sum::<i64>() > 0
+    net_changes.sum::<i64>() > 0
 }
 
 /// A node whose host or disk is still slow at the end, with the name of the fault.
-fn slow_node(outcome: &Outcome, node_count: u32) -> Option<(NodeId, &'static str)> {
-    let mut changes = Vec::new();
+fn find_slow_node(outcome: &Outcome, node_count: u32) -> Option<(NodeId, &'static str)> {
+    let mut speed_changes = Vec::new();
     for record in outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Slow(..) | Fault::SlowDisk(..))) {
-        changes.extend(record.applications.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
+        speed_changes.extend(record.applications.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
     }
-    changes.sort_by_key(|(at, _)| *at);
-    let mut factors = BTreeMap::new();
-    for (_, fault) in &changes {
+    speed_changes.sort_by_key(|(at, _)| *at);
+    let mut final_factors = BTreeMap::new();
+    for (_, fault) in &speed_changes {
         if let Fault::Slow(nodes, factor) | Fault::SlowDisk(nodes, factor) = fault {
-            factors.extend(nodes.iter().map(|node| ((node, fault.name()), *factor)));
+            final_factors.extend(nodes.iter().map(|node| ((node, fault.name()), *factor)));
         }
     }
-    factors.into_iter().find(|(_, factor)| *factor > USUAL_FACTOR).map(|(slow, _)| slow)
+    final_factors.into_iter().find(|(_, factor)| *factor > NORMAL_SPEED_PERMILLE).map(|(node_and_fault, _)| node_and_fault)
 }
 
-/// The share of messages that the links lost by themselves. Degradations do not count, because they have ended.
-fn usual_loss_percent(outcome: &Outcome) -> u64 {
+/// The percentage of messages lost to the links' configured loss. Losses during degradations do not count, because those have
+/// ended.
+fn baseline_loss_percent(outcome: &Outcome) -> u64 {
     let counts = outcome.ledger.between_replicas();
     let by_cause = DropCause::ALL.into_iter().zip(counts.dropped);
     let lost: u64 =
