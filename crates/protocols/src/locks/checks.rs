@@ -5,8 +5,8 @@ use super::fact::Fact;
 use super::faults::NodeFaults;
 use super::message::Access;
 use super::node::{Node, resource_node};
-use super::observations::{Hold, Interleaving, KeyHistory, Observations};
-use super::options::{Guard, Restart, Service};
+use super::observations::{Interleaving, KeyHistory, Observations, Tenure};
+use super::options::{Guard, RestartPolicy, Service};
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, judge_fencing};
 
@@ -14,7 +14,7 @@ pub(super) const MUTUAL_EXCLUSION: CheckInfo = CheckInfo::new(
     "mutual-exclusion",
     "no two holders have valid leases on a lock at the same time; not judged after a clock has exceeded drift-ppm, or after a failover or an immediate restart that may have lost a grant",
 );
-pub(super) const SECTIONS_APART: CheckInfo = CheckInfo::new(
+pub(super) const SECTIONS_DISJOINT: CheckInfo = CheckInfo::new(
     "sections-apart",
     "between a holder's read and its write, the resource accepts no access under another lease; not judged without a guard, or with fencing after an asynchronous failover",
 );
@@ -27,39 +27,44 @@ pub(super) const FENCING_TOKENS: CheckInfo = CheckInfo::new(
 type Finding = (Time, String);
 
 /// The protocol's own checks that apply to the service of the run.
-pub(super) fn checks_of(service: &Service) -> &'static [CheckInfo] {
+pub(super) fn checks_for(service: &Service) -> &'static [CheckInfo] {
     match service {
-        Service::Redlock(_) => &[MUTUAL_EXCLUSION, SECTIONS_APART],
-        _ => &[MUTUAL_EXCLUSION, SECTIONS_APART, FENCING_TOKENS],
+        Service::Redlock(_) => &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT],
+        _ => &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS],
     }
 }
 
-pub(super) fn add_checks(run: &RunView<'_, Node>, observed: &Observations, faults: &NodeFaults, report: &mut Report) {
+pub(super) fn add_checks(run: &RunView<'_, Node>, observations: &Observations, faults: &NodeFaults, report: &mut Report) {
     let options = run.options;
-    let disk_count = if matches!(options.service, Service::Single | Service::Raft(_)) { options.servers } else { 0 };
-    let corrupt_server = (0..disk_count).filter_map(|server| first_corruption(faults, NodeId(server))).min();
+    // Find the first event, if any, that broke the assumptions behind each guarantee.
+    let servers_with_disk = if matches!(options.service, Service::Single | Service::Raft(_)) { options.server_count } else { 0 };
+    let corrupt_server = (0..servers_with_disk).filter_map(|server| first_corruption(faults, NodeId(server))).min();
     let corrupt_resource = first_corruption(faults, resource_node(run.job.setup.nodes));
-    let lost_grants = earliest([first_failover(run), corrupt_server]);
-    let early_expiry = earliest([first_clock_deviation(run, observed), lost_grants.clone(), first_immediate_restart(run)]);
-    let lost_tokens = earliest([lost_grants, corrupt_resource.clone()]);
-    let unguarded = match options.guard {
+    let grant_loss = earliest([first_failover(run), corrupt_server]);
+    let exclusion_excuse = earliest([first_clock_deviation(run, observations), grant_loss.clone(), first_immediate_restart(run)]);
+    let token_loss = earliest([grant_loss, corrupt_resource.clone()]);
+    let interleaving_excuse = match options.guard {
         Guard::None => Some((Time::ZERO, "the resource has no guard".to_string())),
-        Guard::Fencing => lost_tokens.clone(),
+        Guard::Fencing => token_loss.clone(),
         Guard::CheckAndSet => corrupt_resource.clone(),
     };
-    let histories = || observed.by_key.values();
+    // Find the first violation of each guarantee.
+    let histories = || observations.by_key.values();
     let overlap = histories().flat_map(KeyHistory::overlaps).map(describe_overlap).min();
     let interleaving = histories().flat_map(KeyHistory::interleavings).map(describe_interleaving).min();
     let regression = histories().flat_map(KeyHistory::token_regressions).map(describe_regression).min();
     let stale_access = histories().filter(|_| options.guard == Guard::Fencing).find_map(find_stale_access);
-    let verdicts =
-        [verdict(overlap, early_expiry), verdict(interleaving, unguarded), verdict(regression.or(stale_access), lost_tokens)];
+    let verdicts = [
+        verdict_for(overlap, exclusion_excuse),
+        verdict_for(interleaving, interleaving_excuse),
+        verdict_for(regression.or(stale_access), token_loss),
+    ];
     // An interleaving or a corrupt disk of the resource may lose updates, which also shows in the clients' history.
-    let lost_updates = match &verdicts[1] {
+    let lost_update_excuse = match &verdicts[1] {
         Verdict::NotJudged(reason) => Some(reason.clone()),
         _ => corrupt_resource.map(|(_, reason)| format!("violated, but not promised because {reason}")),
     };
-    if let Some(reason) = lost_updates {
+    if let Some(reason) = lost_update_excuse {
         let violated = report.checks.iter_mut().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
         violated
             .filter(|check| check.name == "linearizable")
@@ -67,11 +72,11 @@ pub(super) fn add_checks(run: &RunView<'_, Node>, observed: &Observations, fault
     }
     report
         .checks
-        .extend(checks_of(&options.service).iter().zip(verdicts).map(|(info, verdict)| Check { name: info.name, verdict }));
+        .extend(checks_for(&options.service).iter().zip(verdicts).map(|(info, verdict)| Check { name: info.name, verdict }));
 }
 
 /// The verdict on the first violation of a property, given the first broken assumption.
-fn verdict(violation: Option<Finding>, broken_assumption: Option<Finding>) -> Verdict {
+fn verdict_for(violation: Option<Finding>, broken_assumption: Option<Finding>) -> Verdict {
     match (violation, broken_assumption) {
         (None, _) => Verdict::Ok,
         (Some((at, evidence)), Some((since, reason))) if since <= at => {
@@ -85,11 +90,13 @@ fn earliest<const N: usize>(findings: [Option<Finding>; N]) -> Option<Finding> {
     findings.into_iter().flatten().min()
 }
 
-fn first_clock_deviation(run: &RunView<'_, Node>, observed: &Observations) -> Option<Finding> {
-    let (options, readings) = (run.options, &observed.readings);
-    let fast_server = |server| readings.first_too_fast(NodeId(server), options.clock, options.drift_ppm);
-    let slow_holder = |hold: &Hold| readings.first_too_slow(hold.lease.id.holder, hold.requested..hold.ended, options.drift_ppm);
-    (0..options.servers).filter_map(fast_server).chain(observed.holds().filter_map(slow_holder)).min()
+fn first_clock_deviation(run: &RunView<'_, Node>, observations: &Observations) -> Option<Finding> {
+    let (options, clock_readings) = (run.options, &observations.clock_readings);
+    let find_fast_clock = |server| clock_readings.find_fast_interval(NodeId(server), options.expiry_clock, options.drift_ppm);
+    let find_slow_clock = |tenure: &Tenure| {
+        clock_readings.find_slow_interval(tenure.lease.id.holder, tenure.requested_at..tenure.ended_at, options.drift_ppm)
+    };
+    (0..options.server_count).filter_map(find_fast_clock).chain(observations.tenures().filter_map(find_slow_clock)).min()
 }
 
 /// A corrupt last record looks like a torn write, so recovery drops it although the node has answered.
@@ -104,51 +111,55 @@ fn first_failover(run: &RunView<'_, Node>) -> Option<Finding> {
 }
 
 fn first_immediate_restart(run: &RunView<'_, Node>) -> Option<Finding> {
-    let Service::Redlock(Restart::Immediate) = run.options.service else { return None };
+    let Service::Redlock(RestartPolicy::Immediate) = run.options.service else { return None };
     let (time, node, _) =
-        run.facts.iter().find(|(_, node, fact)| matches!(fact, Fact::Restarted { .. }) && node.0 < run.options.servers)?;
+        run.facts.iter().find(|(_, node, fact)| matches!(fact, Fact::Restarted { .. }) && node.0 < run.options.server_count)?;
     Some((*time, format!("{node} restarted at {time} without its locks and without a delay")))
 }
 
-fn describe_overlap((earlier, later): (Hold, Hold)) -> Finding {
-    let (key, first, second) = (later.lease.key, earlier.lease.id.holder, later.lease.id.holder);
-    let Hold { acquired: from, ended: to, .. } = earlier;
-    (later.acquired, format!("{second} acquired lock {key} at {}, while {first} held it from {from} to {to}", later.acquired))
+fn describe_overlap((earlier, later): (Tenure, Tenure)) -> Finding {
+    let (key, first_holder, second_holder) = (later.lease.key, earlier.lease.id.holder, later.lease.id.holder);
+    let Tenure { acquired_at: from, ended_at: to, .. } = earlier;
+    (
+        later.acquired_at,
+        format!("{second_holder} acquired lock {key} at {}, while {first_holder} held it from {from} to {to}", later.acquired_at),
+    )
 }
 
 fn describe_interleaving(Interleaving { read, other, write }: Interleaving) -> Finding {
-    let (lease, intruder) = (write.1.lease, other.1.lease);
-    let action = if other.1.write.is_some() { "wrote" } else { "read" };
+    let ((read_at, _), (other_at, other_access), (written_at, write_access)) = (read, other, write);
+    let (lease, intruder) = (write_access.lease, other_access.lease);
+    let action = if other_access.write.is_some() { "wrote" } else { "read" };
     let evidence = format!(
         "{} read key {} at {} and wrote it at {} with token {}; in between, {} {action} it at {} with token {}",
-        lease.id.holder, lease.key, read.0, write.0, lease.token, intruder.id.holder, other.0, intruder.token
+        lease.id.holder, lease.key, read_at, written_at, lease.token, intruder.id.holder, other_at, intruder.token
     );
-    (write.0, evidence)
+    (written_at, evidence)
 }
 
-fn describe_regression((earlier, later): (Hold, Hold)) -> Finding {
+fn describe_regression((earlier, later): (Tenure, Tenure)) -> Finding {
     let evidence = format!(
         "{} acquired lock {} at {} with token {}, after {} had acquired it at {} with token {}",
         later.lease.id.holder,
         later.lease.key,
-        later.acquired,
+        later.acquired_at,
         later.lease.token,
         earlier.lease.id.holder,
-        earlier.acquired,
+        earlier.acquired_at,
         earlier.lease.token
     );
-    (later.acquired, evidence)
+    (later.acquired_at, evidence)
 }
 
 /// Finds the first accepted access whose token is lower than an earlier token, or was also used by another holder.
 fn find_stale_access(history: &KeyHistory) -> Option<Finding> {
-    let convert = |(time, access): &(Time, Access)| exclusion::Access {
+    let to_checker_access = |(time, access): &(Time, Access)| exclusion::Access {
         holder: access.lease.id.holder.0.into(),
         token: access.lease.token,
         time_ns: time.0,
         accepted: true,
     };
-    let accesses: Vec<exclusion::Access> = history.accesses.iter().map(convert).collect();
+    let accesses: Vec<exclusion::Access> = history.accesses.iter().map(to_checker_access).collect();
     // Tokens increase up to the first violation, so comparing adjacent accesses is enough.
     let index = accesses.windows(2).position(|pair| judge_fencing(pair) != Verdict::Ok)?;
     let ((_, earlier), (time, later)) = (history.accesses[index], history.accesses[index + 1]);

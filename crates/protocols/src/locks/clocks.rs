@@ -7,7 +7,7 @@ use std::ops::Range;
 
 pub(super) const MILLION: u64 = 1_000_000;
 /// Clocks show whole nanoseconds, so the difference of two readings may be off by this much.
-const ROUNDING_NS: i128 = 4;
+const ROUNDING_ERROR_NS: i128 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Choice)]
 pub enum Clock {
@@ -18,7 +18,7 @@ pub enum Clock {
 }
 
 impl Clock {
-    /// In ns.
+    /// Returns the current reading in ns.
     pub(super) fn read(self, ctx: &mut Ctx<'_>) -> i64 {
         match self {
             Clock::Elapsed => ctx.elapsed().cast_signed(),
@@ -29,31 +29,33 @@ impl Clock {
 
 /// The readings of all clocks in a run, each with its true time, in order.
 #[derive(Default)]
-pub(super) struct Readings {
+pub(super) struct ClockReadings {
     by_clock: BTreeMap<(NodeId, Clock), Vec<(Time, i64)>>,
 }
 
-impl Readings {
+impl ClockReadings {
     pub(super) fn record(&mut self, node: NodeId, clock: Clock, time: Time, reading: i64) {
         self.by_clock.entry((node, clock)).or_default().push((time, reading));
     }
 
-    fn of(&self, node: NodeId, clock: Clock) -> &[(Time, i64)] {
+    fn readings_of(&self, node: NodeId, clock: Clock) -> &[(Time, i64)] {
         self.by_clock.get(&(node, clock)).map_or(&[], Vec::as_slice)
     }
 
     /// The true time at which a node's monotonic clock showed `target`, interpolated between two readings. After the last
     /// reading, this is the earliest time at which a clock that gains at most `drift_ppm_max` can show it.
-    pub(super) fn true_time(&self, node: NodeId, target: i64, drift_ppm_max: impl FnOnce() -> u64) -> Time {
-        let readings = self.of(node, Clock::Elapsed);
+    pub(super) fn to_true_time(&self, node: NodeId, target: i64, drift_ppm_max: impl FnOnce() -> u64) -> Time {
+        let readings = self.readings_of(node, Clock::Elapsed);
         let (earlier, later) = readings.split_at(readings.partition_point(|(_, reading)| *reading < target));
         match (earlier.last(), later.first()) {
-            (Some(&(from, low)), Some(&(to, high))) => {
-                let offset = i128::from(to.0 - from.0) * i128::from(target - low) / i128::from(high - low);
+            (Some(&(from, from_reading)), Some(&(to, to_reading))) => {
+                let offset =
+                    i128::from(to.0 - from.0) * i128::from(target - from_reading) / i128::from(to_reading - from_reading);
                 Time(from.0 + offset as u64)
             }
-            (Some(&(from, low)), None) => {
-                let offset = u128::from(target.abs_diff(low)) * u128::from(MILLION) / u128::from(MILLION + drift_ppm_max());
+            (Some(&(from, from_reading)), None) => {
+                let offset =
+                    u128::from(target.abs_diff(from_reading)) * u128::from(MILLION) / u128::from(MILLION + drift_ppm_max());
                 from + offset as Nanos
             }
             (None, Some(&(time, _))) => time,
@@ -63,18 +65,19 @@ impl Readings {
 
     /// Finds the first interval in which a server's clock was too fast, which ends leases early. A slow clock only lengthens
     /// them. Returns the end of the interval, because a server reads its clock whenever it lets a lease expire.
-    pub(super) fn first_too_fast(&self, server: NodeId, clock: Clock, drift_ppm: u64) -> Option<(Time, String)> {
-        let interval = intervals(self.of(server, clock)).find(|interval| interval.gain() > interval.tolerance(drift_ppm))?;
+    pub(super) fn find_fast_interval(&self, server: NodeId, clock: Clock, drift_ppm: u64) -> Option<(Time, String)> {
+        let interval =
+            intervals(self.readings_of(server, clock)).find(|interval| interval.gain_ns() > interval.tolerance_ns(drift_ppm))?;
         Some((interval.to, interval.describe(server)))
     }
 
     /// Finds the first interval within `lease` in which a holder's clock was too slow, so that the holder relies on its lease for
     /// too long. Returns the start of the interval, because a holder may read its clock only after the harm is done.
-    pub(super) fn first_too_slow(&self, holder: NodeId, lease: Range<Time>, drift_ppm: u64) -> Option<(Time, String)> {
-        let readings = self.of(holder, Clock::Elapsed);
+    pub(super) fn find_slow_interval(&self, holder: NodeId, lease: Range<Time>, drift_ppm: u64) -> Option<(Time, String)> {
+        let readings = self.readings_of(holder, Clock::Elapsed);
         let interval = intervals(&readings[readings.partition_point(|(time, _)| *time < lease.start)..])
             .take_while(|interval| interval.from < lease.end)
-            .find(|interval| -interval.gain() > interval.tolerance(drift_ppm))?;
+            .find(|interval| -interval.gain_ns() > interval.tolerance_ns(drift_ppm))?;
         Some((interval.from, interval.describe(holder)))
     }
 }
@@ -83,27 +86,27 @@ impl Readings {
 struct Interval {
     from: Time,
     to: Time,
-    /// The difference of the readings, in ns.
-    shown: i64,
+    /// The length of the interval according to the clock.
+    measured_ns: i64,
 }
 
 fn intervals(readings: &[(Time, i64)]) -> impl Iterator<Item = Interval> {
-    readings.windows(2).map(|pair| Interval { from: pair[0].0, to: pair[1].0, shown: pair[1].1 - pair[0].1 })
+    readings.windows(2).map(|pair| Interval { from: pair[0].0, to: pair[1].0, measured_ns: pair[1].1 - pair[0].1 })
 }
 
 impl Interval {
-    /// In ns; negative for a slow clock.
-    fn gain(&self) -> i128 {
-        i128::from(self.shown) - i128::from(self.to - self.from)
+    /// How much more than true time the clock measured. Negative for a slow clock.
+    fn gain_ns(&self) -> i128 {
+        i128::from(self.measured_ns) - i128::from(self.to - self.from)
     }
 
-    fn tolerance(&self, drift_ppm: u64) -> i128 {
-        i128::from(self.to - self.from) * i128::from(drift_ppm) / i128::from(MILLION) + ROUNDING_NS
+    fn tolerance_ns(&self, drift_ppm: u64) -> i128 {
+        i128::from(self.to - self.from) * i128::from(drift_ppm) / i128::from(MILLION) + ROUNDING_ERROR_NS
     }
 
     fn describe(&self, node: NodeId) -> String {
-        let (shown, passed) = (format_duration(self.shown.unsigned_abs()), format_duration(self.to - self.from));
-        format!("the clock of {node} advanced by {shown} in {passed}, which exceeds drift-ppm")
+        let (measured, true_duration) = (format_duration(self.measured_ns.unsigned_abs()), format_duration(self.to - self.from));
+        format!("the clock of {node} advanced by {measured} in {true_duration}, which exceeds drift-ppm")
     }
 }
 
@@ -113,8 +116,8 @@ mod tests {
 
     const NODE: NodeId = NodeId(1);
 
-    fn readings(pairs: &[(u64, i64)]) -> Readings {
-        let mut readings = Readings::default();
+    fn readings(pairs: &[(u64, i64)]) -> ClockReadings {
+        let mut readings = ClockReadings::default();
         pairs.iter().for_each(|&(time, reading)| readings.record(NODE, Clock::Elapsed, Time(time), reading));
         readings
     }
@@ -123,7 +126,7 @@ mod tests {
     fn true_time_is_interpolated_between_readings_and_extrapolated_at_the_fastest_rate() {
         let half_speed = readings(&[(1_000, 100), (3_000, 1_100)]);
         for (target, expected) in [(50, 1_000), (100, 1_000), (600, 2_000), (1_100, 3_000), (6_100, 7_000)] {
-            assert_eq!(half_speed.true_time(NODE, target, || 250_000), Time(expected), "reading {target}");
+            assert_eq!(half_speed.to_true_time(NODE, target, || 250_000), Time(expected), "reading {target}");
         }
     }
 
@@ -137,9 +140,9 @@ mod tests {
             (0, false, true),
         ] {
             let readings = readings(&[(0, 0), (1_000_000, 1_000_000), (2_000_000, last)]);
-            let too_fast = readings.first_too_fast(NODE, Clock::Elapsed, 10_000).map(|(time, _)| time);
+            let too_fast = readings.find_fast_interval(NODE, Clock::Elapsed, 10_000).map(|(time, _)| time);
             assert_eq!(too_fast, is_fast.then_some(Time(2_000_000)), "last reading {last}");
-            let too_slow = |end| readings.first_too_slow(NODE, Time::ZERO..Time(end), 10_000).map(|(time, _)| time);
+            let too_slow = |end| readings.find_slow_interval(NODE, Time::ZERO..Time(end), 10_000).map(|(time, _)| time);
             assert_eq!(too_slow(1_500_000), is_slow.then_some(Time(1_000_000)), "last reading {last}");
             assert_eq!(too_slow(1_000_000), None, "last reading {last}, after the lease");
         }

@@ -1,19 +1,20 @@
 //! The four services as protocols. They share one actor, and differ in their options, checks and planted mistakes.
 
-use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_APART};
+use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::node::Node;
-use super::options::{Failover, Guard, Mistake, Options, RaftOptions, Restart, Service, server_count};
+use super::options::{FailoverOptions, Guard, Mistake, Options, RaftOptions, RestartPolicy, Service, limit_server_count};
 use super::report;
 use crate::options::{Field, OptionError, Options as _, Variants};
 use crate::registry::{self, Job};
 use quorate::prelude::*;
 
-const fn variant(mistake: Mistake) -> registry::Variant {
+/// The mistake's entry in the protocol registry.
+const fn variant_info(mistake: Mistake) -> registry::Variant {
     <Mistake as Variants>::VARIANTS[mistake as usize]
 }
 
 /// The items that the declarations of all services share.
-macro_rules! shared_items {
+macro_rules! common_declaration_items {
     () => {
         type Actor = Node;
         type Object = objects::Counter;
@@ -34,24 +35,24 @@ pub(super) struct LeaseLock {
     #[option(default = Guard::Fencing)]
     guard: Guard,
     #[option(group)]
-    shared: Options,
+    common: Options,
 }
 
 impl Declaration for LeaseLock {
-    shared_items!();
+    common_declaration_items!();
 
     const NAME: &'static str = "lease-lock";
     const SUMMARY: &'static str = "one server grants leases with ascending fencing tokens, and logs each grant";
     const SOURCE: &'static str = "Gray and Cheriton 1989; Kleppmann, How to do distributed locking, 2016";
-    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_APART, FENCING_TOKENS];
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const VARIANTS: &'static [registry::Variant] = &[
-        variant(Mistake::NoFencing),
-        variant(Mistake::UnfencedReads),
-        variant(Mistake::ResourceForgetsToken),
-        variant(Mistake::ValidityFromGrant),
-        variant(Mistake::NoDriftAllowance),
-        variant(Mistake::ReleaseAny),
-        variant(Mistake::GrantBeforeSync),
+        variant_info(Mistake::NoFencing),
+        variant_info(Mistake::UnfencedReads),
+        variant_info(Mistake::ResourceForgetsToken),
+        variant_info(Mistake::ValidityFromGrant),
+        variant_info(Mistake::NoDriftAllowance),
+        variant_info(Mistake::ReleaseIgnoresOwner),
+        variant_info(Mistake::GrantBeforeSync),
     ];
     const SCENARIOS: &'static [&'static str] = &[
         "locks/fencing.toml",
@@ -63,96 +64,106 @@ impl Declaration for LeaseLock {
     ];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let LeaseLock { guard, shared } = Self::from_job(job)?;
-        Ok(Options { guard, ..shared })
+        let LeaseLock { guard, common } = Self::from_job(job)?;
+        Ok(Options { guard, ..common })
     }
 }
 
 #[derive(Clone, Options)]
 pub(super) struct ReplicatedLock {
     /// How many nodes, from the first on, are lock servers; at most all but the last node, which is the resource.
-    #[option(default = 2, range = 1..=1_000)]
-    servers: u32,
+    #[option(name = "servers", default = 2, range = 1..=1_000)]
+    server_count: u32,
     /// How the resource protects itself against a holder whose lease has ended.
     #[option(default = Guard::CheckAndSet)]
     guard: Guard,
     #[option(group)]
-    shared: Options,
+    common: Options,
     #[option(group)]
-    failover: Failover,
+    failover: FailoverOptions,
 }
 
 impl Declaration for ReplicatedLock {
-    shared_items!();
+    common_declaration_items!();
 
     const NAME: &'static str = "replicated-lock";
     const SUMMARY: &'static str = "a primary grants leases and replicates them asynchronously; a failover may lose grants";
     const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis";
-    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_APART, FENCING_TOKENS];
-    const VARIANTS: &'static [registry::Variant] = &[variant(Mistake::BackupGrants), variant(Mistake::DuplicateReadMarks)];
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
+    const VARIANTS: &'static [registry::Variant] =
+        &[variant_info(Mistake::BackupGrants), variant_info(Mistake::ReexecutesDuplicateRead)];
     const SCENARIOS: &'static [&'static str] = &["locks/failover.toml", "locks/replicated-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let ReplicatedLock { servers, guard, shared, failover } = Self::from_job(job)?;
-        Ok(Options { guard, servers: server_count(servers, job), service: Service::Replicated(failover), ..shared })
+        let ReplicatedLock { server_count, guard, common, failover } = Self::from_job(job)?;
+        Ok(Options {
+            guard,
+            server_count: limit_server_count(server_count, job),
+            service: Service::Replicated(failover),
+            ..common
+        })
     }
 }
 
 #[derive(Clone, Options)]
 pub(super) struct RaftLock {
     /// How many nodes, from the first on, are lock servers; at most all but the last node, which is the resource.
-    #[option(default = 3, range = 1..=1_000)]
-    servers: u32,
+    #[option(name = "servers", default = 3, range = 1..=1_000)]
+    server_count: u32,
     /// How the resource protects itself against a holder whose lease has ended.
     #[option(default = Guard::Fencing)]
     guard: Guard,
     #[option(group)]
-    shared: Options,
+    common: Options,
     #[option(group)]
     raft: RaftOptions,
 }
 
 impl Declaration for RaftLock {
-    shared_items!();
+    common_declaration_items!();
 
     const NAME: &'static str = "raft-lock";
     const SUMMARY: &'static str = "a Raft cluster commits each lease, so fencing tokens ascend across changes of the leader";
     const SOURCE: &'static str = "Burrows, The Chubby lock service, 2006; Ongaro and Ousterhout 2014";
-    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_APART, FENCING_TOKENS];
-    const VARIANTS: &'static [registry::Variant] = &[variant(Mistake::GrantBeforeCommit), variant(Mistake::NewLeaderExpires)];
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
+    const VARIANTS: &'static [registry::Variant] =
+        &[variant_info(Mistake::GrantBeforeCommit), variant_info(Mistake::NewLeaderIgnoresLeases)];
     const SCENARIOS: &'static [&'static str] =
         &["locks/raft-failover.toml", "locks/server-crashes.toml", "locks/raft-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let RaftLock { servers, guard, shared, raft } = Self::from_job(job)?;
-        Ok(Options { guard, servers: server_count(servers, job), service: Service::Raft(raft), ..shared })
+        let RaftLock { server_count, guard, common, raft } = Self::from_job(job)?;
+        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Raft(raft), ..common })
     }
 }
 
 #[derive(Clone, Options)]
 pub(super) struct Redlock {
     /// How many nodes, from the first on, are lock servers; at most all but the last node, which is the resource.
-    #[option(default = 5, range = 1..=1_000)]
-    servers: u32,
+    #[option(name = "servers", default = 5, range = 1..=1_000)]
+    server_count: u32,
     /// How the resource protects itself against a holder whose lease has ended.
     #[option(default = Guard::CheckAndSet)]
     guard: Guard,
     #[option(group)]
-    shared: Options,
+    common: Options,
     /// What a server does after a crash, in which it has forgotten its locks.
-    #[option(default = Restart::Delayed)]
-    restart: Restart,
+    #[option(default = RestartPolicy::Delayed)]
+    restart: RestartPolicy,
 }
 
 impl Declaration for Redlock {
-    shared_items!();
+    common_declaration_items!();
 
     const NAME: &'static str = "redlock";
     const SUMMARY: &'static str = "a holder needs leases from a majority of independent servers; its token is a random value";
     const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis; Sanfilippo, Is Redlock safe?, 2016";
-    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_APART];
-    const VARIANTS: &'static [registry::Variant] =
-        &[variant(Mistake::ValidityFromGrant), variant(Mistake::CountsDuplicates), variant(Mistake::DelayFromBoot)];
+    const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT];
+    const VARIANTS: &'static [registry::Variant] = &[
+        variant_info(Mistake::ValidityFromGrant),
+        variant_info(Mistake::CountsDuplicates),
+        variant_info(Mistake::DelayFromBoot),
+    ];
     const SCENARIOS: &'static [&'static str] = &[
         "locks/redlock-clock-jump.toml",
         "locks/redlock-restart.toml",
@@ -163,7 +174,7 @@ impl Declaration for Redlock {
     ];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let Redlock { servers, guard, shared, restart } = Self::from_job(job)?;
-        Ok(Options { guard, servers: server_count(servers, job), service: Service::Redlock(restart), ..shared })
+        let Redlock { server_count, guard, common, restart } = Self::from_job(job)?;
+        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Redlock(restart), ..common })
     }
 }

@@ -1,4 +1,4 @@
-//! The injected faults that the checks need. Nodes cannot state them as facts.
+//! Looks up the injected faults that the checks must know about: crashes, disk corruption and clock drift.
 
 use super::node::Node;
 use quorate::prelude::*;
@@ -10,32 +10,35 @@ pub(super) struct NodeFaults(Vec<(Time, Fault)>);
 
 impl NodeFaults {
     pub(super) fn collect(outcome: &Outcome, node_count: u32) -> NodeFaults {
-        let is_needed =
+        let is_relevant =
             |fault: &Fault| matches!(fault, Fault::Crash(..) | Fault::Leave(_) | Fault::Corrupt(..) | Fault::Drift(..));
         let mut faults = Vec::new();
-        for record in outcome.strikes.iter().filter(|record| record.changed_count > 0 && is_needed(&record.planned.fault)) {
+        for record in outcome.strikes.iter().filter(|record| record.changed_count > 0 && is_relevant(&record.planned.fault)) {
             faults.extend(record.applications.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
         }
         faults.sort_by_key(|(at, _)| *at);
         NodeFaults(faults)
     }
 
-    fn of(&self, node: NodeId) -> impl Iterator<Item = &(Time, Fault)> {
+    fn affecting(&self, node: NodeId) -> impl Iterator<Item = &(Time, Fault)> {
         self.0.iter().filter(move |(_, fault)| fault.affected_nodes().is_some_and(|nodes| nodes.contains(node)))
     }
 
     pub(super) fn next_crash(&self, node: NodeId, since: Time) -> Option<Time> {
-        self.of(node).find(|(at, fault)| *at >= since && matches!(fault, Fault::Crash(..) | Fault::Leave(_))).map(|(at, _)| *at)
+        self.affecting(node)
+            .find(|(at, fault)| *at >= since && matches!(fault, Fault::Crash(..) | Fault::Leave(_)))
+            .map(|(at, _)| *at)
     }
 
     pub(super) fn first_corruption(&self, node: NodeId) -> Option<Time> {
-        self.of(node).find(|(_, fault)| matches!(fault, Fault::Corrupt(..))).map(|(at, _)| *at)
+        self.affecting(node).find(|(_, fault)| matches!(fault, Fault::Corrupt(..))).map(|(at, _)| *at)
     }
 
     /// How fast the node's clock may have run: `drift-ppm`, unless the scenario gives the clock a higher drift.
     pub(super) fn drift_ppm_max(&self, run: &RunView<'_, Node>, node: NodeId) -> u64 {
-        let injected = self.of(node).filter_map(|(_, fault)| if let Fault::Drift(_, ppb) = fault { Some(*ppb) } else { None });
-        let drift_ppb_max = injected.fold(run.job.setup.usual_drift(node), i64::max);
+        let injected_drifts_ppb =
+            self.affecting(node).filter_map(|(_, fault)| if let Fault::Drift(_, ppb) = fault { Some(*ppb) } else { None });
+        let drift_ppb_max = injected_drifts_ppb.fold(run.job.setup.usual_drift(node), i64::max);
         u64::try_from(drift_ppb_max).unwrap_or(0).div_ceil(1_000).max(run.options.drift_ppm)
     }
 }

@@ -22,11 +22,11 @@ pub(super) struct Increment {
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Holder {
     /// Queued updates; the first is in progress. Invariant: empty if and only if the phase is [`Phase::Idle`].
-    pub(super) pending: VecDeque<Increment>,
+    pub(super) pending_updates: VecDeque<Increment>,
     phase: Phase,
     /// The server to ask next: the presumed leader or primary. Redlock asks all servers.
-    server: NodeId,
-    attempt_numbers: UniqueNumbers,
+    target_server: NodeId,
+    lease_numbers: UniqueNumbers,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -38,7 +38,7 @@ enum Phase {
     Holding {
         lease: Lease,
         valid_until: u64,
-        step: Step,
+        step: SectionStep,
     },
 }
 
@@ -54,7 +54,7 @@ struct Attempt {
 
 /// Progress through the critical section. The payload is the value to write.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Step {
+enum SectionStep {
     Reading,
     Working(i64),
     Writing(i64),
@@ -66,17 +66,23 @@ fn is_redlock(options: &Options) -> bool {
 
 /// The number of servers asked in one attempt. The holder needs grants from a majority of them.
 fn servers_per_attempt(options: &Options) -> usize {
-    if is_redlock(options) { options.servers as usize } else { 1 }
+    if is_redlock(options) { options.server_count as usize } else { 1 }
 }
 
 impl Holder {
     pub(super) fn new() -> Holder {
-        Holder { pending: VecDeque::new(), phase: Phase::Idle, server: NodeId(0), attempt_numbers: UniqueNumbers::default() }
+        Holder {
+            pending_updates: VecDeque::new(),
+            phase: Phase::Idle,
+            target_server: NodeId(0),
+            lease_numbers: UniqueNumbers::default(),
+        }
     }
 
+    /// Queues a client's update, unless it is a retry of a queued one.
     pub(super) fn enqueue(&mut self, ctx: &mut Ctx<'_>, increment: Increment) {
-        if !self.pending.contains(&increment) {
-            self.pending.push_back(increment);
+        if !self.pending_updates.contains(&increment) {
+            self.pending_updates.push_back(increment);
         }
         if self.phase == Phase::Idle {
             self.start_attempt(ctx);
@@ -85,18 +91,18 @@ impl Holder {
 
     /// Steps 1 and 2: notes the time, then asks for the lock.
     fn start_attempt(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(&Increment { operation, key, .. }) = self.pending.front() else {
+        let Some(&Increment { operation, key, .. }) = self.pending_updates.front() else {
             self.phase = Phase::Idle;
             return ctx.cancel_timer(Timer::Holder);
         };
-        let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.attempt_numbers.next(ctx) }, ctx.elapsed());
+        let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.lease_numbers.next(ctx) }, ctx.elapsed());
         // A hash replaces Redlock's random value, because an exhaustive search would branch on every result of `Context::choose`.
         let lease = Lease { key, id, token: (id, requested_at).wire_digest() };
         self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: BTreeSet::new() });
         ctx.add_cause(operation);
         ctx.fact(Fact::Requested { key, elapsed: requested_at });
         self.send_to_service(ctx, Message::Acquire { key, id });
-        ctx.set_timer(Timer::Holder, ctx.options().timeout);
+        ctx.set_timer(Timer::Holder, ctx.options().reply_timeout);
     }
 
     /// Steps 3 and 4: the holder has the lock if enough servers granted it and some of its validity is left.
@@ -108,7 +114,7 @@ impl Holder {
             // The attempt is over. Without a release, the lock would stay taken until it expires.
             _ => return ctx.send(from, Message::Release(granted)),
         };
-        if !attempt.granted_by.contains(&from) || options.makes(Mistake::CountsDuplicates) {
+        if !attempt.granted_by.contains(&from) || options.has_mistake(Mistake::CountsDuplicates) {
             attempt.granted_by.push(from);
         }
         if 2 * attempt.granted_by.len() <= servers_per_attempt(options) {
@@ -116,18 +122,20 @@ impl Holder {
         }
         let lease = if is_redlock(options) { attempt.lease } else { granted };
         let now = ctx.elapsed();
-        let valid_until = options.validity() + if options.makes(Mistake::ValidityFromGrant) { now } else { attempt.requested_at };
+        let valid_until = options.usable_lease_duration()
+            + if options.has_mistake(Mistake::ValidityFromGrant) { now } else { attempt.requested_at };
         if now >= valid_until {
             self.send_to_service(ctx, Message::Release(lease));
             return self.back_off(ctx);
         }
         ctx.fact(Fact::Acquired { lease, valid_until });
-        self.phase = Phase::Holding { lease, valid_until, step: Step::Reading };
+        self.phase = Phase::Holding { lease, valid_until, step: SectionStep::Reading };
         send_to_resource(ctx, Message::Read(lease));
     }
 
+    /// Abandons the attempt once so many servers have refused that a majority is impossible.
     pub(super) fn handle_busy(&mut self, ctx: &mut Ctx<'_>, from: NodeId, id: LeaseId) {
-        let Some(attempt) = self.attempt(id) else { return };
+        let Some(attempt) = self.current_attempt(id) else { return };
         attempt.refused_by.insert(from);
         if 2 * attempt.refused_by.len() >= servers_per_attempt(ctx.options()) {
             self.abandon_attempt(ctx);
@@ -135,31 +143,33 @@ impl Holder {
     }
 
     pub(super) fn handle_not_leader(&mut self, ctx: &mut Ctx<'_>, id: LeaseId, leader: Option<NodeId>) {
-        if self.attempt(id).is_some() {
-            self.server = leader.unwrap_or(self.next_server(ctx.options()));
+        if self.current_attempt(id).is_some() {
+            self.target_server = leader.unwrap_or(self.next_server(ctx.options()));
             self.abandon_attempt(ctx);
         }
     }
 
+    /// Handles the resource's reply to the read, and starts the work if the lease will outlast it.
     pub(super) fn handle_value(&mut self, ctx: &mut Ctx<'_>, id: LeaseId, value: i64) {
-        let Phase::Holding { lease, valid_until, step: step @ Step::Reading } = &mut self.phase else { return };
+        let Phase::Holding { lease, valid_until, step: step @ SectionStep::Reading } = &mut self.phase else { return };
         if lease.id != id {
             return;
         }
-        // The last check of the lease. However late the check is, a pause can still fall between it and the write.
+        // This is the last check of the lease. No check can be late enough, because a pause may always follow it.
         let elapsed = ctx.elapsed();
-        if elapsed + ctx.options().hold >= *valid_until {
+        if elapsed + ctx.options().work_duration >= *valid_until {
             return self.release_and_retry(ctx);
         }
-        *step = Step::Working(value.wrapping_add(self.pending[0].amount));
-        ctx.set_timer(Timer::Holder, ctx.options().hold);
+        *step = SectionStep::Working(value.wrapping_add(self.pending_updates[0].amount));
+        ctx.set_timer(Timer::Holder, ctx.options().work_duration);
         ctx.fact(Fact::Working { elapsed });
     }
 
+    /// Completes the current update, and starts on the next.
     pub(super) fn handle_written(&mut self, ctx: &mut Ctx<'_>, id: LeaseId) {
-        if self.holds(id) {
+        if self.holds_lease(id) {
             self.release(ctx);
-            if let Some(Increment { operation, .. }) = self.pending.pop_front() {
+            if let Some(Increment { operation, .. }) = self.pending_updates.pop_front() {
                 ctx.reply(operation, Response::Done);
             }
             self.start_attempt(ctx);
@@ -167,30 +177,32 @@ impl Holder {
     }
 
     pub(super) fn handle_rejected(&mut self, ctx: &mut Ctx<'_>, id: LeaseId) {
-        if self.holds(id) {
+        if self.holds_lease(id) {
             self.release_and_retry(ctx);
         }
     }
 
+    /// Handles the holder's single timer. Depending on the phase, it ends a backoff, an attempt, the work, or the wait for the
+    /// resource.
     pub(super) fn handle_timer(&mut self, ctx: &mut Ctx<'_>) {
         let (lease, valid_until, step) = match &mut self.phase {
             Phase::Idle | Phase::BackingOff => return self.start_attempt(ctx),
             Phase::Acquiring(_) => {
-                self.server = self.next_server(ctx.options());
+                self.target_server = self.next_server(ctx.options());
                 return self.abandon_attempt(ctx);
             }
             Phase::Holding { lease, valid_until, step } => (*lease, *valid_until, step),
         };
-        let (operation, has_expired) = (self.pending[0].operation, ctx.elapsed() >= valid_until);
+        let (operation, has_expired) = (self.pending_updates[0].operation, ctx.elapsed() >= valid_until);
         match *step {
-            Step::Working(value) => {
-                *step = Step::Writing(value);
+            SectionStep::Working(value) => {
+                *step = SectionStep::Writing(value);
                 send_to_resource(ctx, Message::Write { lease, operation, value });
             }
             // The write may have been applied. If so, the resource deduplicates the retry under the next lease.
             _ if has_expired => self.release_and_retry(ctx),
-            Step::Reading => send_to_resource(ctx, Message::Read(lease)),
-            Step::Writing(value) => send_to_resource(ctx, Message::Write { lease, operation, value }),
+            SectionStep::Reading => send_to_resource(ctx, Message::Read(lease)),
+            SectionStep::Writing(value) => send_to_resource(ctx, Message::Write { lease, operation, value }),
         }
     }
 
@@ -217,33 +229,34 @@ impl Holder {
         self.back_off(ctx);
     }
 
-    /// The backoff is random, so that holders that split Redlock's servers between them do not collide again.
+    /// Waits before the next attempt. The delay is random, so that holders that split Redlock's servers between them do not
+    /// collide again.
     fn back_off(&mut self, ctx: &mut Ctx<'_>) {
         self.phase = Phase::BackingOff;
-        ctx.set_timer_within(Timer::Holder, ctx.options().backoff / 2, ctx.options().backoff);
+        ctx.set_timer_within(Timer::Holder, ctx.options().backoff_max / 2, ctx.options().backoff_max);
     }
 
     fn send_to_service(&self, ctx: &mut Ctx<'_>, message: Message) {
         if is_redlock(ctx.options()) {
-            (0..ctx.options().servers).for_each(|server| ctx.send(NodeId(server), message.clone()));
+            (0..ctx.options().server_count).for_each(|server| ctx.send(NodeId(server), message.clone()));
         } else {
-            ctx.send(self.server, message);
+            ctx.send(self.target_server, message);
         }
     }
 
     fn next_server(&self, options: &Options) -> NodeId {
-        NodeId((self.server.0 + 1) % options.servers)
+        NodeId((self.target_server.0 + 1) % options.server_count)
     }
 
     /// The current attempt, if it has this id.
-    fn attempt(&mut self, id: LeaseId) -> Option<&mut Attempt> {
+    fn current_attempt(&mut self, id: LeaseId) -> Option<&mut Attempt> {
         match &mut self.phase {
             Phase::Acquiring(attempt) if attempt.lease.id == id => Some(attempt),
             _ => None,
         }
     }
 
-    fn holds(&self, id: LeaseId) -> bool {
+    fn holds_lease(&self, id: LeaseId) -> bool {
         matches!(self.phase, Phase::Holding { lease, .. } if lease.id == id)
     }
 
@@ -259,5 +272,5 @@ impl Holder {
 
 fn send_to_resource(ctx: &mut Ctx<'_>, message: Message) {
     ctx.send(resource_node(ctx.nodes()), message);
-    ctx.set_timer(Timer::Holder, ctx.options().timeout);
+    ctx.set_timer(Timer::Holder, ctx.options().reply_timeout);
 }

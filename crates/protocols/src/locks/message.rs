@@ -38,7 +38,7 @@ pub struct Version {
 pub enum Message {
     #[kind(embedded)]
     Raft(raft::Message),
-    /// Holder to server.
+    /// Holder to server: requests a lease on the lock for `key`.
     Acquire { key: u32, id: LeaseId },
     /// Server to holder: the lease has begun.
     Granted(Lease),
@@ -46,20 +46,20 @@ pub enum Message {
     Busy(LeaseId),
     /// Server to holder: only the leader grants locks.
     NotLeader { id: LeaseId, leader: Option<NodeId> },
-    /// Holder to server. Nobody answers or repeats it, because the lease expires anyway.
+    /// Holder to server. A release is neither acknowledged nor retransmitted, because the lease expires anyway.
     Release(Lease),
     /// Primary to backup: one change.
     Replicate { version: Version, key: u32, lock: Lock },
     /// Primary to backup: a heartbeat with all locks, which repairs lost changes.
     #[kind(heartbeat)]
     PrimaryState { version: Version, locks: Vec<(u32, Lock)> },
-    /// Holder to resource.
+    /// Holder to resource: reads the counter that the lease covers.
     Read(Lease),
-    /// Resource to holder.
+    /// Resource to holder: the result of a read.
     Value { id: LeaseId, value: i64 },
     /// Holder to resource. The resource applies one write for each operation of a client.
     Write { lease: Lease, operation: OpId, value: i64 },
-    /// Resource to holder.
+    /// Resource to holder: the write is durable.
     Written(LeaseId),
     /// Resource to holder: the guard has refused a read or a write.
     Rejected(LeaseId),

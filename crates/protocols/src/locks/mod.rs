@@ -10,7 +10,7 @@
 //! | `redlock` | independent, without disks; a majority must grant | random |
 //!
 //! The first nodes are the `servers`, and the last node is the `resource`. A node acts as a `holder` for the updates that clients
-//! send to it. `checks` judges what a service promises; what it does not promise is measured.
+//! send to it. `checks` verifies the guarantees of each service, and `report` counts anomalies even where they are allowed.
 
 mod checks;
 mod clocks;
@@ -28,13 +28,13 @@ mod servers;
 
 use quorate::prelude::Protocol;
 
-pub const LEASE_LOCK: Protocol = without_leader(Protocol::of::<declarations::LeaseLock>());
+pub const LEASE_LOCK: Protocol = without_elected_fact(Protocol::of::<declarations::LeaseLock>());
 pub const REPLICATED_LOCK: Protocol = Protocol::of::<declarations::ReplicatedLock>();
 pub const RAFT_LOCK: Protocol = Protocol::of::<declarations::RaftLock>();
-pub const REDLOCK: Protocol = without_leader(Protocol::of::<declarations::Redlock>());
+pub const REDLOCK: Protocol = without_elected_fact(Protocol::of::<declarations::Redlock>());
 
 /// Removes the fact `elected` from a service that has no elections. Reports would otherwise measure time without a leader.
-const fn without_leader(protocol: Protocol) -> Protocol {
+const fn without_elected_fact(protocol: Protocol) -> Protocol {
     let (facts, last) = protocol.facts.split_at(protocol.facts.len() - 1);
     assert!(last[0].leads, "`Elected` must be the last named fact");
     Protocol { facts, ..protocol }

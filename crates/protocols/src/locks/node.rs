@@ -33,8 +33,8 @@ enum Role {
     LostDisk,
 }
 
-pub(super) fn resource_node(nodes: u32) -> NodeId {
-    NodeId(nodes - 1)
+pub(super) fn resource_node(node_count: u32) -> NodeId {
+    NodeId(node_count - 1)
 }
 
 impl Actor for Node {
@@ -47,13 +47,13 @@ impl Actor for Node {
     type Response = Response;
     type Monitor = ();
 
-    fn new(node: NodeId, nodes: u32, options: &Options) -> Node {
+    fn new(node: NodeId, node_count: u32, options: &Options) -> Node {
         let role = match &options.service {
-            _ if node == resource_node(nodes) => Role::Resource(Resource::new()),
-            _ if node.0 >= options.servers => Role::HolderOnly,
+            _ if node == resource_node(node_count) => Role::Resource(Resource::new()),
+            _ if node.0 >= options.server_count => Role::HolderOnly,
             Service::Single => Role::Single(SingleServer::default()),
             Service::Replicated(_) => Role::Replicated(ReplicatedServer::default()),
-            Service::Raft(raft) => Role::Raft(Box::new(RaftServer::new(node, nodes, raft))),
+            Service::Raft(raft) => Role::Raft(Box::new(RaftServer::new(node, node_count, raft))),
             Service::Redlock(_) => Role::Redlock(RedlockServer::default()),
         };
         Node { holder: Holder::new(), role }
@@ -115,11 +115,11 @@ impl Actor for Node {
 
     /// An update takes the lock. A read is a single access, so it goes to the resource without one.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        let resource = resource_node(ctx.nodes());
+        let resource_id = resource_node(ctx.nodes());
         match (request, &mut self.role) {
             (Request::Add(key, amount), _) => self.holder.enqueue(ctx, Increment { operation, key, amount }),
             (Request::Read(key), Role::Resource(resource)) => resource.handle_client_read(ctx, operation, key),
-            (Request::Read(_), _) if ctx.node() != resource => ctx.redirect(operation, resource),
+            (Request::Read(_), _) if ctx.node() != resource_id => ctx.redirect(operation, resource_id),
             _ => ctx.refuse(operation),
         }
     }

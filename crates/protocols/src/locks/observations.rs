@@ -1,6 +1,6 @@
 //! Reconstructs from the facts of a run when holders had valid leases, and in which order the resource accepted accesses.
 
-use super::clocks::{Clock, Readings};
+use super::clocks::{Clock, ClockReadings};
 use super::fact::Fact;
 use super::faults::NodeFaults;
 use super::message::{Access, Lease, LeaseId};
@@ -10,19 +10,19 @@ use quorate_check::exclusion::{Section, judge_sections};
 
 /// The interval of true time in which a holder could rely on a lease.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Hold {
+pub(super) struct Tenure {
     pub(super) lease: Lease,
-    pub(super) requested: Time,
-    pub(super) acquired: Time,
+    pub(super) requested_at: Time,
+    pub(super) acquired_at: Time,
     /// The release, the holder's crash, or the end of the validity on the holder's clock, whichever came first.
-    pub(super) ended: Time,
+    pub(super) ended_at: Time,
 }
 
 /// The observations about one key.
 #[derive(Default)]
 pub(super) struct KeyHistory {
     /// In the order of acquisition.
-    pub(super) holds: Vec<Hold>,
+    pub(super) tenures: Vec<Tenure>,
     /// In the order of the resource's log.
     pub(super) accesses: Vec<(Time, Access)>,
 }
@@ -30,62 +30,64 @@ pub(super) struct KeyHistory {
 #[derive(Default)]
 pub(super) struct Observations {
     pub(super) by_key: BTreeMap<u32, KeyHistory>,
-    pub(super) readings: Readings,
+    pub(super) clock_readings: ClockReadings,
     pub(super) rejected_count: usize,
 }
 
 impl Observations {
     pub(super) fn collect(run: &RunView<'_, Node>, faults: &NodeFaults) -> Observations {
         let facts = run.facts;
-        let mut observed = Observations::default();
+        let mut observations = Observations::default();
         for &(time, node, fact) in facts {
             match fact {
-                Fact::ClockRead(clock, reading) => observed.readings.record(node, clock, time, reading),
+                Fact::ClockRead(clock, reading) => observations.clock_readings.record(node, clock, time, reading),
                 Fact::Requested { elapsed, .. }
                 | Fact::Working { elapsed }
                 | Fact::Released { elapsed }
                 | Fact::Restarted { elapsed } => {
-                    observed.readings.record(node, Clock::Elapsed, time, elapsed.cast_signed());
+                    observations.clock_readings.record(node, Clock::Elapsed, time, elapsed.cast_signed());
                 }
                 _ => {}
             }
         }
-        // By holder: the time of its latest request, and the key and index of its current hold.
-        let (mut requests, mut current) = (BTreeMap::new(), BTreeMap::new());
+        // Per holder: the time of its latest request, and the (key, index) of its current tenure.
+        let (mut last_request_times, mut current_tenures) = (BTreeMap::new(), BTreeMap::new());
         let mut access_count = 0;
         for &(time, node, fact) in facts {
             match fact {
                 Fact::Requested { .. } => {
-                    requests.insert(node, time);
+                    last_request_times.insert(node, time);
                 }
                 Fact::Acquired { lease, valid_until } => {
                     let drift_ppm_max = || faults.drift_ppm_max(run, node);
-                    let expiry = observed.readings.true_time(node, valid_until.cast_signed(), drift_ppm_max).max(time);
-                    let ended = faults.next_crash(node, time).map_or(expiry, |crash| crash.min(expiry));
-                    let holds = &mut observed.by_key.entry(lease.key).or_default().holds;
-                    current.insert(node, (lease.key, holds.len()));
-                    holds.push(Hold { lease, requested: requests[&node], acquired: time, ended });
+                    let expiry =
+                        observations.clock_readings.to_true_time(node, valid_until.cast_signed(), drift_ppm_max).max(time);
+                    let ended_at = faults.next_crash(node, time).map_or(expiry, |crash| crash.min(expiry));
+                    let tenures = &mut observations.by_key.entry(lease.key).or_default().tenures;
+                    current_tenures.insert(node, (lease.key, tenures.len()));
+                    tenures.push(Tenure { lease, requested_at: last_request_times[&node], acquired_at: time, ended_at });
                 }
                 Fact::Released { .. } | Fact::Restarted { .. } => {
-                    if let Some((key, index)) = current.remove(&node) {
-                        let hold = &mut observed.by_key.entry(key).or_default().holds[index];
-                        hold.ended = hold.ended.min(time);
+                    if let Some((key, index)) = current_tenures.remove(&node) {
+                        let tenure = &mut observations.by_key.entry(key).or_default().tenures[index];
+                        tenure.ended_at = tenure.ended_at.min(time);
                     }
                 }
+                // Skip a replayed access that was already reported before the crash.
                 Fact::Recovered { index, .. } if index < access_count => {}
                 Fact::Accepted(access) | Fact::Recovered { access, .. } => {
-                    observed.by_key.entry(access.lease.key).or_default().accesses.push((time, access));
+                    observations.by_key.entry(access.lease.key).or_default().accesses.push((time, access));
                     access_count += 1;
                 }
-                Fact::Rejected(_) => observed.rejected_count += 1,
+                Fact::Rejected(_) => observations.rejected_count += 1,
                 Fact::Granted(_) | Fact::Working { .. } | Fact::Elected(_) | Fact::Deposed | Fact::ClockRead(..) => {}
             }
         }
-        observed
+        observations
     }
 
-    pub(super) fn holds(&self) -> impl Iterator<Item = &Hold> {
-        self.by_key.values().flat_map(|history| &history.holds)
+    pub(super) fn tenures(&self) -> impl Iterator<Item = &Tenure> {
+        self.by_key.values().flat_map(|history| &history.tenures)
     }
 }
 
@@ -99,44 +101,50 @@ pub(super) struct Interleaving {
 
 impl KeyHistory {
     /// Returns (earlier, later) for each lease that began while an earlier lease was valid.
-    pub(super) fn overlaps(&self) -> Vec<(Hold, Hold)> {
-        let section =
-            |hold: Hold| Section { holder: hold.lease.id.holder.0.into(), enter: hold.acquired.0, leave: Some(hold.ended.0) };
+    pub(super) fn overlaps(&self) -> Vec<(Tenure, Tenure)> {
+        let section = |tenure: Tenure| Section {
+            holder: tenure.lease.id.holder.0.into(),
+            enter: tenure.acquired_at.0,
+            leave: Some(tenure.ended_at.0),
+        };
         let mut overlaps = Vec::new();
-        let mut last_to_end: Option<Hold> = None;
-        for &hold in &self.holds {
-            let overlapped = last_to_end.filter(|earlier| judge_sections(&[section(*earlier), section(hold)]) != Verdict::Ok);
-            overlaps.extend(overlapped.map(|earlier| (earlier, hold)));
-            last_to_end = last_to_end.filter(|earlier| earlier.ended > hold.ended).or(Some(hold));
+        let mut latest_ending: Option<Tenure> = None;
+        for &tenure in &self.tenures {
+            let overlapped = latest_ending.filter(|earlier| judge_sections(&[section(*earlier), section(tenure)]) != Verdict::Ok);
+            overlaps.extend(overlapped.map(|earlier| (earlier, tenure)));
+            latest_ending = latest_ending.filter(|earlier| earlier.ended_at > tenure.ended_at).or(Some(tenure));
         }
         overlaps
     }
 
     /// Returns (earlier, later) for each lease whose token does not exceed the token of a lease acquired before it was requested.
-    pub(super) fn token_regressions(&self) -> Vec<(Hold, Hold)> {
+    pub(super) fn token_regressions(&self) -> Vec<(Tenure, Tenure)> {
         let mut regressions = Vec::new();
-        // `highest[i]` is the hold with the highest token in `holds[..=i]`.
-        let mut highest: Vec<Hold> = Vec::with_capacity(self.holds.len());
-        for &hold in &self.holds {
-            let earlier_count = self.holds.partition_point(|earlier| earlier.acquired < hold.requested);
-            let earlier = highest[..earlier_count].last().filter(|earlier| earlier.lease.token >= hold.lease.token);
-            regressions.extend(earlier.map(|earlier| (*earlier, hold)));
-            highest.push(highest.last().copied().filter(|earlier| earlier.lease.token > hold.lease.token).unwrap_or(hold));
+        // `highest_so_far[i]` is the tenure with the highest token in `tenures[..=i]`.
+        let mut highest_so_far: Vec<Tenure> = Vec::with_capacity(self.tenures.len());
+        for &tenure in &self.tenures {
+            let earlier_count = self.tenures.partition_point(|earlier| earlier.acquired_at < tenure.requested_at);
+            let earlier = highest_so_far[..earlier_count].last().filter(|earlier| earlier.lease.token >= tenure.lease.token);
+            regressions.extend(earlier.map(|earlier| (*earlier, tenure)));
+            highest_so_far.push(
+                highest_so_far.last().copied().filter(|earlier| earlier.lease.token > tenure.lease.token).unwrap_or(tenure),
+            );
         }
         regressions
     }
 
     /// The critical sections: pairs of a lease's first read and its write, as indices into `accesses`.
     fn sections(&self) -> Vec<(usize, usize)> {
-        let mut first_accesses: BTreeMap<LeaseId, usize> = BTreeMap::new();
+        let mut first_read_indices: BTreeMap<LeaseId, usize> = BTreeMap::new();
         let section = |(index, (_, access)): (usize, &(Time, Access))| {
-            let read = *first_accesses.entry(access.lease.id).or_insert(index);
+            let read = *first_read_indices.entry(access.lease.id).or_insert(index);
             access.write.map(|_| (read, index))
         };
         self.accesses.iter().enumerate().filter_map(section).collect()
     }
 
-    /// A read whose write was rejected or never sent has had no effect, so only sections that end in a write count.
+    /// Finds the critical sections that an access under another lease interrupted. Only sections that end in a write count,
+    /// because a read whose write was rejected or never sent has had no effect.
     pub(super) fn interleavings(&self) -> Vec<Interleaving> {
         let interleaving = |(read, write): (usize, usize)| {
             let id = self.accesses[write].1.lease.id;
@@ -154,12 +162,13 @@ impl KeyHistory {
     /// the value that its holder read.
     pub(super) fn lost_update_count(&self) -> usize {
         let sections = self.sections();
-        let (mut contained, mut earlier) = (0, &sections[..]);
+        // Walk back from the last write, each time to the latest write that preceded its read.
+        let (mut surviving_count, mut earlier) = (0, &sections[..]);
         while let Some(&(read, _)) = earlier.last() {
-            contained += 1;
+            surviving_count += 1;
             earlier = &earlier[..earlier.partition_point(|(_, write)| *write < read)];
         }
-        sections.len() - contained
+        sections.len() - surviving_count
     }
 }
 
@@ -181,28 +190,28 @@ mod tests {
                 let write = letter.is_uppercase().then_some((OpId(0), 0));
                 (Time::ZERO, Access { lease: lease(letter.to_ascii_lowercase().into(), 0), write })
             };
-            let history = KeyHistory { holds: Vec::new(), accesses: order.chars().map(access).collect() };
+            let history = KeyHistory { tenures: Vec::new(), accesses: order.chars().map(access).collect() };
             assert_eq!((history.interleavings().len(), history.lost_update_count()), (interleavings, lost), "{order}");
         }
     }
 
     #[test]
     fn overlaps_and_regressions_follow_from_times_and_tokens() {
-        // Each hold is (requested, acquired, ended, token).
-        for (holds, overlaps, regressions) in [
+        // Each tenure is (requested, acquired, ended, token).
+        for (tenures, overlaps, regressions) in [
             (&[(0, 1, 5, 1), (4, 5, 9, 2)][..], 0, 0),
             (&[(0, 1, 5, 1), (3, 4, 9, 1)], 1, 1),
             (&[(0, 1, 9, 7), (2, 3, 4, 2), (5, 6, 7, 3)], 2, 2),
             (&[(1, 2, 3, 2), (0, 4, 5, 1)], 0, 0),
         ] {
-            let hold = |&(requested, acquired, ended, token): &(u64, u64, u64, u64)| Hold {
+            let tenure = |&(requested, acquired, ended, token): &(u64, u64, u64, u64)| Tenure {
                 lease: lease(0, token),
-                requested: Time(requested),
-                acquired: Time(acquired),
-                ended: Time(ended),
+                requested_at: Time(requested),
+                acquired_at: Time(acquired),
+                ended_at: Time(ended),
             };
-            let history = KeyHistory { holds: holds.iter().map(hold).collect(), accesses: Vec::new() };
-            assert_eq!((history.overlaps().len(), history.token_regressions().len()), (overlaps, regressions), "{holds:?}");
+            let history = KeyHistory { tenures: tenures.iter().map(tenure).collect(), accesses: Vec::new() };
+            assert_eq!((history.overlaps().len(), history.token_regressions().len()), (overlaps, regressions), "{tenures:?}");
         }
     }
 }

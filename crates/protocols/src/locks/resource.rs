@@ -15,17 +15,17 @@ pub(super) struct Resource {
     counters: BTreeMap<u32, Counter>,
     /// Each holder's latest read and the value returned. A duplicate read gets the same value and has no effect.
     last_reads: BTreeMap<NodeId, (LeaseId, i64)>,
-    /// The operations of clients whose writes were applied.
-    applied: BTreeSet<OpId>,
+    /// The client operations whose writes were applied, for deduplication.
+    applied_operations: BTreeSet<OpId>,
     journal: Journal,
-    after_sync: SyncQueue<AfterSync>,
+    deferred_actions: SyncQueue<AfterSync>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
 struct Counter {
     value: i64,
     /// For [`Guard::Fencing`]: the highest token accepted.
-    token: u64,
+    highest_token: u64,
     /// For [`Guard::CheckAndSet`]: the lease of the latest read.
     last_reader: Option<LeaseId>,
 }
@@ -43,9 +43,9 @@ impl Resource {
         Resource {
             counters: BTreeMap::new(),
             last_reads: BTreeMap::new(),
-            applied: BTreeSet::new(),
+            applied_operations: BTreeSet::new(),
             journal: Journal::recovered(0),
-            after_sync: SyncQueue::default(),
+            deferred_actions: SyncQueue::default(),
         }
     }
 
@@ -57,68 +57,69 @@ impl Resource {
                 ctx.fact(Fact::Recovered { index, access });
             }
         }
-        if ctx.options().makes(Mistake::ResourceForgetsToken) {
-            self.counters.values_mut().for_each(|counter| counter.token = 0);
+        if ctx.options().has_mistake(Mistake::ResourceForgetsToken) {
+            self.counters.values_mut().for_each(|counter| counter.highest_token = 0);
         }
     }
 
     pub(super) fn handle_message(&mut self, ctx: &mut Ctx<'_>, message: Message) {
-        let (lease, answer) = match message {
-            Message::Read(lease) => (lease, self.read(ctx, lease)),
-            Message::Write { lease, operation, value } => (lease, Some(self.write(ctx, lease, operation, value))),
+        let (lease, reply) = match message {
+            Message::Read(lease) => (lease, self.handle_read(ctx, lease)),
+            Message::Write { lease, operation, value } => (lease, Some(self.handle_write(ctx, lease, operation, value))),
             _ => return,
         };
-        if let Some(answer) = answer {
-            self.when_durable(ctx, AfterSync::Send(lease.id.holder, answer));
+        if let Some(reply) = reply {
+            self.defer_until_durable(ctx, AfterSync::Send(lease.id.holder, reply));
         }
     }
 
     /// Returns the reply, or `None` if the holder has already moved on to a later lease.
-    fn read(&mut self, ctx: &mut Ctx<'_>, lease: Lease) -> Option<Message> {
+    fn handle_read(&mut self, ctx: &mut Ctx<'_>, lease: Lease) -> Option<Message> {
         let id = lease.id;
         match self.last_reads.get(&id.holder) {
-            _ if ctx.options().makes(Mistake::DuplicateReadMarks) => {}
-            Some(&(last, value)) if last == id => return Some(Message::Value { id, value }),
-            Some(&(last, _)) if last > id => return None,
+            _ if ctx.options().has_mistake(Mistake::ReexecutesDuplicateRead) => {}
+            Some(&(last_id, value)) if last_id == id => return Some(Message::Value { id, value }),
+            Some(&(last_id, _)) if last_id > id => return None,
             _ => {}
         }
         let is_accepted = self.try_access(ctx, Access { lease, write: None });
         Some(if is_accepted { Message::Value { id, value: self.counter(lease.key).value } } else { Message::Rejected(id) })
     }
 
-    fn write(&mut self, ctx: &mut Ctx<'_>, lease: Lease, operation: OpId, value: i64) -> Message {
+    /// Returns the reply. A write for an operation that was applied before succeeds without effect.
+    fn handle_write(&mut self, ctx: &mut Ctx<'_>, lease: Lease, operation: OpId, value: i64) -> Message {
         let access = Access { lease, write: Some((operation, value)) };
-        let is_applied = self.applied.contains(&operation) || self.try_access(ctx, access);
+        let is_applied = self.applied_operations.contains(&operation) || self.try_access(ctx, access);
         if is_applied { Message::Written(lease.id) } else { Message::Rejected(lease.id) }
     }
 
     /// Applies and logs the access if the guard admits it. Returns whether the access was accepted.
     fn try_access(&mut self, ctx: &mut Ctx<'_>, access: Access) -> bool {
-        if !self.admits(ctx.options(), access) {
+        if !self.guard_admits(ctx.options(), access) {
             ctx.fact(Fact::Rejected(access.lease));
             return false;
         }
         self.apply(ctx.options(), access);
         self.journal.append(ctx, Record::Accepted(access));
-        self.when_durable(ctx, AfterSync::Report(Fact::Accepted(access)));
+        self.defer_until_durable(ctx, AfterSync::Report(Fact::Accepted(access)));
         true
     }
 
-    fn admits(&self, options: &Options, Access { lease, write }: Access) -> bool {
+    fn guard_admits(&self, options: &Options, Access { lease, write }: Access) -> bool {
         let counter = self.counter(lease.key);
         match options.guard {
             Guard::None => true,
-            Guard::Fencing if options.makes(Mistake::NoFencing) => true,
-            Guard::Fencing if options.makes(Mistake::UnfencedReads) && write.is_none() => true,
-            Guard::Fencing => lease.token >= counter.token,
+            Guard::Fencing if options.has_mistake(Mistake::NoFencing) => true,
+            Guard::Fencing if options.has_mistake(Mistake::UnfencedReads) && write.is_none() => true,
+            Guard::Fencing => lease.token >= counter.highest_token,
             Guard::CheckAndSet => write.is_none() || counter.last_reader == Some(lease.id),
         }
     }
 
     fn apply(&mut self, options: &Options, Access { lease, write }: Access) {
         let counter = self.counters.entry(lease.key).or_default();
-        if write.is_some() || !options.makes(Mistake::UnfencedReads) {
-            counter.token = counter.token.max(lease.token);
+        if write.is_some() || !options.has_mistake(Mistake::UnfencedReads) {
+            counter.highest_token = counter.highest_token.max(lease.token);
         }
         match write {
             None => {
@@ -127,7 +128,7 @@ impl Resource {
             }
             Some((operation, value)) => {
                 counter.value = value;
-                self.applied.insert(operation);
+                self.applied_operations.insert(operation);
             }
         }
     }
@@ -137,7 +138,7 @@ impl Resource {
     }
 
     pub(super) fn handle_client_read(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32) {
-        self.when_durable(ctx, AfterSync::Reply(operation, self.counter(key).value));
+        self.defer_until_durable(ctx, AfterSync::Reply(operation, self.counter(key).value));
     }
 
     pub(super) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
@@ -145,13 +146,13 @@ impl Resource {
         self.run_durable_actions(ctx);
     }
 
-    fn when_durable(&mut self, ctx: &mut Ctx<'_>, action: AfterSync) {
-        self.after_sync.push(&self.journal, action);
+    fn defer_until_durable(&mut self, ctx: &mut Ctx<'_>, action: AfterSync) {
+        self.deferred_actions.push(&self.journal, action);
         self.run_durable_actions(ctx);
     }
 
     fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some(action) = self.after_sync.pop_durable(&self.journal) {
+        while let Some(action) = self.deferred_actions.pop_durable(&self.journal) {
             match action {
                 AfterSync::Report(fact) => ctx.fact(fact),
                 AfterSync::Send(to, message) => ctx.send(to, message),
@@ -165,6 +166,10 @@ impl Resource {
     pub(super) fn summary(&self) -> StateSummary {
         let sum = self.counters.values().fold(0, |sum: i64, counter| sum.wrapping_add(counter.value));
         let value = u64::try_from(sum).map_or(("", 0), |sum| ("value", sum));
-        StateSummary { role: "resource", is_highlighted: false, values: [("writes", self.applied.len() as u64), value, ("", 0)] }
+        StateSummary {
+            role: "resource",
+            is_highlighted: false,
+            values: [("writes", self.applied_operations.len() as u64), value, ("", 0)],
+        }
     }
 }

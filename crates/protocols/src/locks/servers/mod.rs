@@ -14,19 +14,19 @@ pub(super) use single::SingleServer;
 use super::fact::Fact;
 use super::node::Ctx;
 
-/// Returns the start of a lease that begins now, in ns on the clock on which leases expire.
-fn start_lease(ctx: &mut Ctx<'_>) -> i64 {
-    let clock = ctx.options().clock;
+/// Returns the start time for a lease that begins now, in ns on the expiry clock. Reports the reading to the checks.
+fn read_lease_start(ctx: &mut Ctx<'_>) -> i64 {
+    let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);
     ctx.fact(Fact::ClockRead(clock, now));
     now
 }
 
-/// Whether a lease with this start has expired.
+/// Whether a lease that began at `start` has expired. If so, reports the clock reading to the checks.
 fn has_expired(ctx: &mut Ctx<'_>, start: i64) -> bool {
-    let clock = ctx.options().clock;
+    let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);
-    let has_expired = now - start >= ctx.options().lease.cast_signed();
+    let has_expired = now - start >= ctx.options().lease_duration.cast_signed();
     if has_expired {
         ctx.fact(Fact::ClockRead(clock, now));
     }

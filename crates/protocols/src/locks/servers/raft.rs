@@ -4,7 +4,7 @@
 //! The log contains no times. Each server times a lease from the moment at which it applies the grant, which is after the
 //! holder's request.
 
-use super::{has_expired, start_lease};
+use super::{has_expired, read_lease_start};
 use crate::consensus::raft::server::Raft;
 use crate::consensus::raft::{message as raft, monitor, options as raft_options};
 use crate::locks::fact::Fact;
@@ -20,22 +20,22 @@ const PROPOSAL_BITS: u32 = 20;
 
 /// Encodes a lock as twice the token of the latest grant, plus 1 while the lock is held.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Register(u64);
+struct LockRegister(u64);
 
-impl Register {
-    fn taken(token: u64) -> Register {
-        Register(2 * token + 1)
+impl LockRegister {
+    fn held(token: u64) -> LockRegister {
+        LockRegister(2 * token + 1)
     }
 
-    fn released(token: u64) -> Register {
-        Register(2 * token)
+    fn released(token: u64) -> LockRegister {
+        LockRegister(2 * token)
     }
 
     fn token(self) -> u64 {
         self.0 / 2
     }
 
-    fn is_taken(self) -> bool {
+    fn is_held(self) -> bool {
         self.0 % 2 == 1
     }
 }
@@ -43,128 +43,132 @@ impl Register {
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(in crate::locks) struct RaftServer {
     raft: Raft,
-    /// By key: the applied register, and the time on this server's clock at which it was applied.
-    registers: BTreeMap<u32, (Register, i64)>,
+    /// Per key: the applied register, and the time on this server's clock at which it was applied.
+    registers: BTreeMap<u32, (LockRegister, i64)>,
     /// The digest of Raft's state machine when `registers` was last updated.
-    applied_digest: u64,
+    last_machine_digest: u64,
     /// `None` unless this server is the Raft leader.
-    leading: Option<Leading>,
+    leader_state: Option<LeaderState>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
-struct Leading {
+struct LeaderState {
     term: u64,
     proposal_count: u32,
     /// The proposed grants that are not applied yet, in the order of the log.
-    grants: BTreeMap<OpId, Lease>,
-    /// By key: the token of the latest proposed release. The next grant can follow it in the log without waiting for its commit.
+    proposed_grants: BTreeMap<OpId, Lease>,
+    /// Per key: the token of the latest proposed release. The next grant can follow that release in the log without waiting for
+    /// its commit.
     released_tokens: BTreeMap<u32, u64>,
-    /// For [`Mistake::NewLeaderExpires`]: the keys for which this leader has proposed a grant.
-    own_keys: BTreeSet<u32>,
+    /// For [`Mistake::NewLeaderIgnoresLeases`]: the keys for which this leader has proposed a grant.
+    keys_granted: BTreeSet<u32>,
 }
 
 impl RaftServer {
     pub(in crate::locks) fn new(node: NodeId, nodes: u32, options: &RaftOptions) -> RaftServer {
         let raft = Raft::new(node, nodes, &options.0);
-        RaftServer { applied_digest: raft.machine().digest(), raft, registers: BTreeMap::new(), leading: None }
+        RaftServer { last_machine_digest: raft.machine().digest(), raft, registers: BTreeMap::new(), leader_state: None }
     }
 
     pub(in crate::locks) fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
-        let unwrap = |record: &Record| if let Record::Raft(inner) = record { Some(inner.clone()) } else { None };
-        let records: Vec<raft::Record> = records.iter().filter_map(unwrap).collect();
-        self.run_raft(ctx, |raft, ctx| raft.recover(ctx, &records));
+        let to_raft_record = |record: &Record| if let Record::Raft(inner) = record { Some(inner.clone()) } else { None };
+        let records: Vec<raft::Record> = records.iter().filter_map(to_raft_record).collect();
+        self.with_raft(ctx, |raft, ctx| raft.recover(ctx, &records));
     }
 
     pub(in crate::locks) fn handle_message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
             Message::Acquire { key, id } => self.handle_acquire(ctx, key, id),
             Message::Release(lease) => self.handle_release(ctx, lease),
             _ => {}
         }
     }
 
+    /// Proposes a grant if the lock is free or its lease has expired.
     fn handle_acquire(&mut self, ctx: &mut Ctx<'_>, key: u32, id: LeaseId) {
-        let Some(leading) = &mut self.leading else {
+        let Some(leader_state) = &mut self.leader_state else {
             return ctx.send(id.holder, Message::NotLeader { id, leader: self.raft.leader() });
         };
         // A grant is already proposed, so a second compare-and-set would fail. A duplicate request is answered with the original.
-        if let Some(proposed) = leading.grants.values().find(|lease| lease.key == key) {
+        if let Some(proposed) = leader_state.proposed_grants.values().find(|lease| lease.key == key) {
             if proposed.id != id {
                 ctx.send(id.holder, Message::Busy(id));
             }
             return;
         }
-        let current = self.registers.get(&key).map(|&(register, since)| {
-            let is_released = leading.released_tokens.get(&key) == Some(&register.token());
-            (if is_released { Register::released(register.token()) } else { register }, since)
+        let current = self.registers.get(&key).map(|&(register, applied_at)| {
+            let is_released = leader_state.released_tokens.get(&key) == Some(&register.token());
+            (if is_released { LockRegister::released(register.token()) } else { register }, applied_at)
         });
-        let ignores_lease = ctx.options().makes(Mistake::NewLeaderExpires) && leading.own_keys.insert(key);
-        if current.is_some_and(|(register, since)| register.is_taken() && !has_expired(ctx, since)) && !ignores_lease {
+        let ignores_lease = ctx.options().has_mistake(Mistake::NewLeaderIgnoresLeases) && leader_state.keys_granted.insert(key);
+        if current.is_some_and(|(register, applied_at)| register.is_held() && !has_expired(ctx, applied_at)) && !ignores_lease {
             return ctx.send(id.holder, Message::Busy(id));
         }
         let expected = current.map(|(register, _)| register);
-        let lease = Lease { key, id, token: expected.map_or(0, Register::token) + 1 };
-        let Some(operation) = leading.next_operation() else { return ctx.send(id.holder, Message::Busy(id)) };
-        leading.grants.insert(operation, lease);
-        if ctx.options().makes(Mistake::GrantBeforeCommit) {
+        let lease = Lease { key, id, token: expected.map_or(0, LockRegister::token) + 1 };
+        let Some(operation) = leader_state.next_operation_id() else { return ctx.send(id.holder, Message::Busy(id)) };
+        leader_state.proposed_grants.insert(operation, lease);
+        if ctx.options().has_mistake(Mistake::GrantBeforeCommit) {
             ctx.send(id.holder, Message::Granted(lease));
         }
-        self.propose(ctx, operation, key, expected, Register::taken(lease.token));
+        self.propose(ctx, operation, key, expected, LockRegister::held(lease.token));
     }
 
     fn handle_release(&mut self, ctx: &mut Ctx<'_>, Lease { key, token, .. }: Lease) {
-        let taken = Register::taken(token);
-        if let Some(leading) = &mut self.leading
-            && self.registers.get(&key).is_some_and(|(register, _)| *register == taken)
-            && leading.released_tokens.get(&key) != Some(&token)
-            && let Some(operation) = leading.next_operation()
+        let held = LockRegister::held(token);
+        if let Some(leader_state) = &mut self.leader_state
+            && self.registers.get(&key).is_some_and(|(register, _)| *register == held)
+            && leader_state.released_tokens.get(&key) != Some(&token)
+            && let Some(operation) = leader_state.next_operation_id()
         {
-            leading.released_tokens.insert(key, token);
-            self.propose(ctx, operation, key, Some(taken), Register::released(token));
+            leader_state.released_tokens.insert(key, token);
+            self.propose(ctx, operation, key, Some(held), LockRegister::released(token));
         }
     }
 
-    fn propose(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, expected: Option<Register>, new: Register) {
+    fn propose(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, expected: Option<LockRegister>, new: LockRegister) {
         let request = Request::Cas { key, expected: expected.map(|register| register.0), value: new.0 };
-        self.run_raft(ctx, |raft, ctx| raft.request(ctx, operation, request));
+        self.with_raft(ctx, |raft, ctx| raft.request(ctx, operation, request));
     }
 
     pub(in crate::locks) fn handle_timer(&mut self, ctx: &mut Ctx<'_>, timer: raft::Timer) {
-        self.run_raft(ctx, |raft, ctx| raft.timer(ctx, timer));
+        self.with_raft(ctx, |raft, ctx| raft.timer(ctx, timer));
     }
 
     pub(in crate::locks) fn handle_synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.run_raft(ctx, |raft, ctx| raft.synced(ctx, upto));
+        self.with_raft(ctx, |raft, ctx| raft.synced(ctx, upto));
     }
 
     /// Runs a handler of the embedded Raft, then acts on what it has applied.
-    fn run_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
+    fn with_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
         ctx.embed(|ctx| handler(&mut self.raft, ctx));
         self.update_registers(ctx);
         self.answer_applied_grants(ctx);
         // A deposed leader forgets its proposals. If one of them is committed later, its lease expires unused.
         let term = self.raft.leading_term();
-        if term != self.leading.as_ref().map(|leading| leading.term) {
-            self.leading = term.map(|term| Leading { term, ..Leading::default() });
+        if term != self.leader_state.as_ref().map(|leader_state| leader_state.term) {
+            self.leader_state = term.map(|term| LeaderState { term, ..LeaderState::default() });
         }
     }
 
+    /// Copies changed registers from Raft's state machine, and starts timing their leases.
     fn update_registers(&mut self, ctx: &mut Ctx<'_>) {
         let machine = self.raft.machine();
-        if std::mem::replace(&mut self.applied_digest, machine.digest()) == machine.digest() {
+        if std::mem::replace(&mut self.last_machine_digest, machine.digest()) == machine.digest() {
             return;
         }
         for (key, value) in machine.registers() {
             if self.registers.get(&key).is_none_or(|(register, _)| register.0 != value) {
-                self.registers.insert(key, (Register(value), start_lease(ctx)));
+                self.registers.insert(key, (LockRegister(value), read_lease_start(ctx)));
             }
         }
     }
 
+    /// Tells holders the outcome of the proposed grants that Raft has applied.
     fn answer_applied_grants(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(leading) = &mut self.leading else { return };
-        while let Some(entry) = leading.grants.first_entry()
+        let Some(leader_state) = &mut self.leader_state else { return };
+        while let Some(entry) = leader_state.proposed_grants.first_entry()
             && let Some(response) = self.raft.machine().answer(*entry.key())
         {
             let lease = entry.remove();
@@ -182,10 +186,10 @@ impl RaftServer {
     }
 }
 
-impl Leading {
-    /// An operation that no other proposal has, because a term has one leader. `None` after 4,095 terms, or a million proposals
-    /// in one term.
-    fn next_operation(&mut self) -> Option<OpId> {
+impl LeaderState {
+    /// Returns a Raft operation id that is unique, because a term has only one leader. Returns `None` after 4,095 terms, or after
+    /// a million proposals in one term.
+    fn next_operation_id(&mut self) -> Option<OpId> {
         let count = self.proposal_count + 1;
         if self.term >> (32 - PROPOSAL_BITS) != 0 || count >> PROPOSAL_BITS != 0 {
             return None;
@@ -237,8 +241,8 @@ mod tests {
         for (term, proposal_count, expected) in
             [(1, 0, Some(0x10_0001)), (4_095, 0xf_fffe, Some(u32::MAX)), (4_096, 0, None), (1, 0xf_ffff, None)]
         {
-            let mut leading = Leading { term, proposal_count, ..Leading::default() };
-            assert_eq!(leading.next_operation(), expected.map(OpId), "term {term} after {proposal_count} proposals");
+            let mut leader_state = LeaderState { term, proposal_count, ..LeaderState::default() };
+            assert_eq!(leader_state.next_operation_id(), expected.map(OpId), "term {term} after {proposal_count} proposals");
         }
     }
 }

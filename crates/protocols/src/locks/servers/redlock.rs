@@ -1,10 +1,10 @@
 //! A server of `redlock`. It has no disk and knows no other server; the holder assembles the majority.
 
 use super::table::LockTable;
-use super::{has_expired, start_lease};
+use super::{has_expired, read_lease_start};
 use crate::locks::message::Message;
 use crate::locks::node::Ctx;
-use crate::locks::options::{Mistake, Restart, Service};
+use crate::locks::options::{Mistake, RestartPolicy, Service};
 use quorate_engine::trace::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
@@ -16,18 +16,18 @@ pub(in crate::locks) struct RedlockServer {
 
 impl RedlockServer {
     pub(in crate::locks) fn start(&mut self, ctx: &mut Ctx<'_>) {
-        if ctx.restarts() > 0 && matches!(ctx.options().service, Service::Redlock(Restart::Delayed)) {
-            self.restarted_at = Some(if ctx.options().makes(Mistake::DelayFromBoot) { 0 } else { start_lease(ctx) });
+        if ctx.restarts() > 0 && matches!(ctx.options().service, Service::Redlock(RestartPolicy::Delayed)) {
+            self.restarted_at = Some(if ctx.options().has_mistake(Mistake::DelayFromBoot) { 0 } else { read_lease_start(ctx) });
         }
     }
 
     pub(in crate::locks) fn handle_message(&mut self, ctx: &mut Ctx<'_>, message: Message) {
         match message {
             Message::Acquire { key, id } => {
-                self.restarted_at.take_if(|since| has_expired(ctx, *since));
-                let answer =
-                    if self.restarted_at.is_some() { Message::Busy(id) } else { self.table.acquire(ctx, key, id).answer() };
-                ctx.send(id.holder, answer);
+                self.restarted_at.take_if(|restarted_at| has_expired(ctx, *restarted_at));
+                let reply =
+                    if self.restarted_at.is_some() { Message::Busy(id) } else { self.table.acquire(ctx, key, id).to_reply() };
+                ctx.send(id.holder, reply);
             }
             Message::Release(lease) => {
                 self.table.release(ctx, lease);

@@ -2,47 +2,47 @@
 //! primary replies first and replicates asynchronously, and no server has a disk. A backup that stops hearing from the primary
 //! takes over with the locks that it has received. The old primary keeps serving until it hears from the new primary.
 
-use super::table::{Decision, LockTable};
+use super::table::{AcquireOutcome, LockTable};
 use crate::locks::fact::Fact;
 use crate::locks::message::{Message, Timer, Version};
 use crate::locks::node::Ctx;
-use crate::locks::options::{Failover, Mistake, Service};
+use crate::locks::options::{FailoverOptions, Mistake, Service};
 use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(in crate::locks) struct ReplicatedServer {
     table: LockTable,
-    /// The primary of an epoch is the server `epoch % servers`.
+    /// The primary of an epoch is the server `epoch % server_count`.
     version: Version,
     is_primary: bool,
 }
 
-fn failover(ctx: &Ctx<'_>) -> Failover {
+fn failover_options(ctx: &Ctx<'_>) -> FailoverOptions {
     let Service::Replicated(failover) = ctx.options().service else { unreachable!("only replicated-lock has a primary") };
     failover
 }
 
 fn send_to_backups(ctx: &mut Ctx<'_>, message: Message) {
-    ctx.multicast((0..ctx.options().servers).map(NodeId), message);
+    ctx.multicast((0..ctx.options().server_count).map(NodeId), message);
 }
 
 impl ReplicatedServer {
     pub(in crate::locks) fn start(&mut self, ctx: &mut Ctx<'_>) {
-        if ctx.node() == NodeId(0) && ctx.restarts() == 0 { self.become_primary(ctx) } else { self.wait_for_primary(ctx) }
+        if ctx.node() == NodeId(0) && ctx.restarts() == 0 { self.become_primary(ctx) } else { self.become_backup(ctx) }
     }
 
     pub(in crate::locks) fn handle_message(&mut self, ctx: &mut Ctx<'_>, message: Message) {
         match message {
-            Message::Acquire { key, id } if self.is_primary || ctx.options().makes(Mistake::BackupGrants) => {
-                let decision = self.table.acquire(ctx, key, id);
-                ctx.send(id.holder, decision.answer());
-                if self.is_primary && matches!(decision, Decision::Granted(_)) {
+            Message::Acquire { key, id } if self.is_primary || ctx.options().has_mistake(Mistake::BackupGrants) => {
+                let outcome = self.table.acquire(ctx, key, id);
+                ctx.send(id.holder, outcome.to_reply());
+                if self.is_primary && matches!(outcome, AcquireOutcome::Granted(_)) {
                     self.replicate(ctx, key);
                 }
             }
             Message::Acquire { id, .. } => {
-                let primary = NodeId((self.version.epoch % u64::from(ctx.options().servers)) as u32);
+                let primary = NodeId((self.version.epoch % u64::from(ctx.options().server_count)) as u32);
                 ctx.send(id.holder, Message::NotLeader { id, leader: Some(primary).filter(|primary| *primary != ctx.node()) });
             }
             Message::Release(lease) if self.is_primary => {
@@ -59,7 +59,7 @@ impl ReplicatedServer {
             Message::PrimaryState { version, locks } if version >= self.version => {
                 self.version = version;
                 locks.into_iter().for_each(|(key, lock)| self.table.set(ctx, key, lock));
-                self.wait_for_primary(ctx);
+                self.become_backup(ctx);
             }
             _ => {}
         }
@@ -76,21 +76,22 @@ impl ReplicatedServer {
 
     pub(in crate::locks) fn send_heartbeat(&self, ctx: &mut Ctx<'_>) {
         send_to_backups(ctx, Message::PrimaryState { version: self.version, locks: self.table.locks().collect() });
-        ctx.set_timer(Timer::Heartbeat, failover(ctx).heartbeat);
+        ctx.set_timer(Timer::Heartbeat, failover_options(ctx).heartbeat_interval);
     }
 
     /// The number of epochs until this server is next the primary, from 1 to the number of servers.
     fn epochs_until_primary(&self, ctx: &Ctx<'_>) -> u64 {
-        let servers = u64::from(ctx.options().servers);
-        (u64::from(ctx.node().0) + servers - 1 - self.version.epoch % servers) % servers + 1
+        let server_count = u64::from(ctx.options().server_count);
+        (u64::from(ctx.node().0) + server_count - 1 - self.version.epoch % server_count) % server_count + 1
     }
 
-    fn wait_for_primary(&mut self, ctx: &mut Ctx<'_>) {
+    /// Steps down if this server is the primary, and restarts the failover timer. Backups time out in the order of succession.
+    fn become_backup(&mut self, ctx: &mut Ctx<'_>) {
         if std::mem::take(&mut self.is_primary) {
             ctx.fact(Fact::Deposed);
             ctx.cancel_timer(Timer::Heartbeat);
         }
-        ctx.set_timer(Timer::Failover, self.epochs_until_primary(ctx) * failover(ctx).timeout);
+        ctx.set_timer(Timer::Failover, self.epochs_until_primary(ctx) * failover_options(ctx).failover_timeout);
     }
 
     pub(in crate::locks) fn take_over(&mut self, ctx: &mut Ctx<'_>) {

@@ -1,7 +1,7 @@
 //! The server of `lease-lock`. It forces each grant to disk before it answers, so tokens ascend across crashes. It does not log
 //! releases: after a restart, the last lease of each lock runs again for its full time.
 
-use super::table::{Decision, LockTable};
+use super::table::{AcquireOutcome, LockTable};
 use crate::locks::message::{Lock, Message, Record};
 use crate::locks::node::Ctx;
 use crate::locks::options::Mistake;
@@ -18,26 +18,26 @@ pub(in crate::locks) struct SingleServer {
 impl SingleServer {
     pub(in crate::locks) fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.outbox = Outbox::recovered(records);
-        let mut latest = BTreeMap::new();
+        let mut last_grants = BTreeMap::new();
         for record in records {
             if let Record::Granted(lease) = record {
-                latest.insert(lease.key, Lock { owner: Some(lease.id), token: lease.token });
+                last_grants.insert(lease.key, Lock { owner: Some(lease.id), token: lease.token });
             }
         }
-        latest.into_iter().for_each(|(key, lock)| self.table.set(ctx, key, lock));
+        last_grants.into_iter().for_each(|(key, lock)| self.table.set(ctx, key, lock));
     }
 
     pub(in crate::locks) fn handle_message(&mut self, ctx: &mut Ctx<'_>, message: Message) {
         match message {
             Message::Acquire { key, id } => {
-                let decision = self.table.acquire(ctx, key, id);
-                if let Decision::Granted(lease) = decision {
+                let outcome = self.table.acquire(ctx, key, id);
+                if let AcquireOutcome::Granted(lease) = outcome {
                     self.outbox.append(ctx, Record::Granted(lease));
                 }
-                if ctx.options().makes(Mistake::GrantBeforeSync) {
-                    ctx.send(id.holder, decision.answer());
+                if ctx.options().has_mistake(Mistake::GrantBeforeSync) {
+                    ctx.send(id.holder, outcome.to_reply());
                 } else {
-                    self.outbox.send(ctx, id.holder, decision.answer());
+                    self.outbox.send(ctx, id.holder, outcome.to_reply());
                 }
             }
             Message::Release(lease) => {

@@ -1,7 +1,7 @@
 //! The locks in the memory of one server. `acquire` is Redis's `SET key id NX PX lease` with a counter for tokens, and `release`
 //! deletes the key only if it still has the holder's id.
 
-use super::{has_expired, start_lease};
+use super::{has_expired, read_lease_start};
 use crate::locks::fact::Fact;
 use crate::locks::message::{Lease, LeaseId, Lock, Message};
 use crate::locks::node::Ctx;
@@ -17,45 +17,49 @@ pub(super) struct LockTable {
 
 /// The result of a request for a lock.
 #[derive(Clone, Copy)]
-pub(super) enum Decision {
+pub(super) enum AcquireOutcome {
     Granted(Lease),
     /// The request is a duplicate. It gets the same token, and does not extend the lease.
     AlreadyGranted(Lease),
     Busy(LeaseId),
 }
 
-impl Decision {
-    pub(super) fn answer(self) -> Message {
+impl AcquireOutcome {
+    pub(super) fn to_reply(self) -> Message {
         match self {
-            Decision::Granted(lease) | Decision::AlreadyGranted(lease) => Message::Granted(lease),
-            Decision::Busy(id) => Message::Busy(id),
+            AcquireOutcome::Granted(lease) | AcquireOutcome::AlreadyGranted(lease) => Message::Granted(lease),
+            AcquireOutcome::Busy(id) => Message::Busy(id),
         }
     }
 }
 
 impl LockTable {
-    pub(super) fn acquire(&mut self, ctx: &mut Ctx<'_>, key: u32, id: LeaseId) -> Decision {
-        let (Lock { owner, token }, since) = self.by_key.get(&key).copied().unwrap_or_default();
-        if owner.is_some() && !has_expired(ctx, since) {
-            return if owner == Some(id) { Decision::AlreadyGranted(Lease { key, id, token }) } else { Decision::Busy(id) };
+    pub(super) fn acquire(&mut self, ctx: &mut Ctx<'_>, key: u32, id: LeaseId) -> AcquireOutcome {
+        let (Lock { owner, token }, changed_at) = self.by_key.get(&key).copied().unwrap_or_default();
+        if owner.is_some() && !has_expired(ctx, changed_at) {
+            return if owner == Some(id) {
+                AcquireOutcome::AlreadyGranted(Lease { key, id, token })
+            } else {
+                AcquireOutcome::Busy(id)
+            };
         }
         let lease = Lease { key, id, token: token + 1 };
         self.set(ctx, key, Lock { owner: Some(id), token: lease.token });
         ctx.fact(Fact::Granted(lease));
-        Decision::Granted(lease)
+        AcquireOutcome::Granted(lease)
     }
 
     /// Returns whether the lock has changed.
     pub(super) fn release(&mut self, ctx: &Ctx<'_>, lease: Lease) -> bool {
         let Some((lock, _)) = self.by_key.get_mut(&lease.key) else { return false };
-        lock.owner.take_if(|owner| *owner == lease.id || ctx.options().makes(Mistake::ReleaseAny)).is_some()
+        lock.owner.take_if(|owner| *owner == lease.id || ctx.options().has_mistake(Mistake::ReleaseIgnoresOwner)).is_some()
     }
 
     /// Sets the state of a lock. A lease that is new to this server runs for its full duration from now, so it never expires
     /// early.
     pub(super) fn set(&mut self, ctx: &mut Ctx<'_>, key: u32, lock: Lock) {
         if self.get(key) != lock {
-            self.by_key.insert(key, (lock, start_lease(ctx)));
+            self.by_key.insert(key, (lock, read_lease_start(ctx)));
         }
     }
 
@@ -68,7 +72,7 @@ impl LockTable {
     }
 
     pub(super) fn summary(&self, role: &'static str) -> StateSummary {
-        let taken = self.locks().filter(|(_, lock)| lock.owner.is_some()).count();
-        StateSummary { role, is_highlighted: false, values: [("locks", taken as u64), ("", 0), ("", 0)] }
+        let held_count = self.locks().filter(|(_, lock)| lock.owner.is_some()).count();
+        StateSummary { role, is_highlighted: false, values: [("locks", held_count as u64), ("", 0), ("", 0)] }
     }
 }
