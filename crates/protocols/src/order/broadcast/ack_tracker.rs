@@ -1,0 +1,103 @@
+//! Tracks which processes hold which messages, in order to decide what to retransmit and when a majority has stored a message.
+
+use quorate::prelude::*;
+
+/// Acknowledgement state of the messages that some process may still lack.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(super) struct AckTracker {
+    holders_by_message: BTreeMap<Update, Holders>,
+    /// Processes that have lost their disk and withdrawn. They need no messages.
+    pub(super) withdrawn: BTreeSet<NodeId>,
+    /// Processes heard from since the last retransmission round.
+    pub(super) recently_heard_from: BTreeSet<NodeId>,
+}
+
+/// The other processes known to have one message on disk.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+struct Holders {
+    nodes: BTreeSet<NodeId>,
+    /// Whether this process retransmits the message to the processes that lack it.
+    is_retransmitting: bool,
+    /// Whether the resend timer has fired since retransmission was enabled.
+    has_seen_timer_tick: bool,
+}
+
+impl AckTracker {
+    /// Retransmits the message from now on, until all other processes have it.
+    pub(super) fn start_retransmitting(&mut self, id: Update) {
+        self.holders_by_message.entry(id).or_default().is_retransmitting = true;
+    }
+
+    pub(super) fn is_retransmitting(&self, id: Update) -> bool {
+        self.holders_by_message.get(&id).is_some_and(|holders| holders.is_retransmitting)
+    }
+
+    /// Starts recording which processes have the message.
+    pub(super) fn track(&mut self, id: Update) {
+        self.holders_by_message.entry(id).or_default();
+    }
+
+    /// Records that `node` has the message. Returns whether all processes have it now.
+    pub(super) fn record_holder(&mut self, id: Update, node: NodeId, others: impl Iterator<Item = NodeId>) -> bool {
+        let Some(holders) = self.holders_by_message.get_mut(&id) else { return false };
+        holders.nodes.insert(node);
+        self.is_held_by_all(id, others)
+    }
+
+    /// How many other processes have the message.
+    pub(super) fn holder_count(&self, id: Update) -> u32 {
+        self.holders_by_message.get(&id).map_or(0, |holders| holders.nodes.len() as u32)
+    }
+
+    /// The messages that some process may lack.
+    pub(super) fn tracked_ids(&self) -> Vec<Update> {
+        self.holders_by_message.keys().copied().collect()
+    }
+
+    /// Whether all processes have the message, except those that have lost their disk.
+    pub(super) fn is_held_by_all(&self, id: Update, mut others: impl Iterator<Item = NodeId>) -> bool {
+        let Some(holders) = self.holders_by_message.get(&id) else { return false };
+        others.all(|node| holders.nodes.contains(&node) || self.withdrawn.contains(&node))
+    }
+
+    /// Stops tracking and retransmitting the message.
+    pub(super) fn forget(&mut self, id: Update) {
+        self.holders_by_message.remove(&id);
+    }
+
+    pub(super) fn has_retransmissions(&self) -> bool {
+        self.holders_by_message.values().any(|holders| holders.is_retransmitting)
+    }
+
+    /// Returns the messages to retransmit now, each with its receivers. A receiver gets at most `batch_size_max` messages,
+    /// ordered by sender and then oldest first. A process that has been silent since the last call gets only one, as a probe.
+    pub(super) fn due_retransmissions(
+        &mut self,
+        batch_size_max: usize,
+        others: impl Iterator<Item = NodeId>,
+    ) -> Vec<(Update, Vec<NodeId>)> {
+        let recently_heard_from = std::mem::take(&mut self.recently_heard_from);
+        let with_budget = |node: NodeId| (node, if recently_heard_from.contains(&node) { batch_size_max } else { 1 });
+        // How many more messages each receiver may get in this round.
+        let mut budget_by_node: BTreeMap<NodeId, usize> =
+            others.filter(|node| !self.withdrawn.contains(node)).map(with_budget).collect();
+        let mut due = Vec::new();
+        for (id, holders) in self.holders_by_message.iter_mut().filter(|(_, holders)| holders.is_retransmitting) {
+            // Skip the first timer tick: the message may have been sent just before it.
+            if !std::mem::replace(&mut holders.has_seen_timer_tick, true) {
+                continue;
+            }
+            let mut receivers = Vec::new();
+            for (node, budget) in &mut budget_by_node {
+                if *budget > 0 && !holders.nodes.contains(node) {
+                    *budget -= 1;
+                    receivers.push(*node);
+                }
+            }
+            if !receivers.is_empty() {
+                due.push((*id, receivers));
+            }
+        }
+        due
+    }
+}

@@ -1,0 +1,60 @@
+//! Options: the delivery guarantee, retransmission, and deduplication.
+
+use crate::order::checks::NO_DUPLICATION;
+use quorate::prelude::*;
+
+#[derive(Clone, Debug, Options)]
+pub struct Options {
+    /// The delivery guarantee.
+    #[option(default = Guarantee::ExactlyOnce)]
+    pub guarantee: Guarantee,
+    /// How long a sender waits for an acknowledgement before it repeats a message.
+    #[option(name = "resend", default = "200ms")]
+    pub resend_interval: Nanos,
+    /// Maximum number of unacknowledged messages to one receiver; further messages wait. A receiver remembers the same number of
+    /// messages per sender.
+    #[option(name = "window", default = 64, range = 1..=65_536)]
+    pub window_size: u32,
+    /// How long a receiver remembers a delivered message. This must be longer than retries and delayed messages can keep
+    /// arriving.
+    #[option(name = "remember", default = "24h", range = "1ms"..="8760h")]
+    pub dedup_retention: Nanos,
+    #[option(mistake)]
+    pub mistake: Option<Mistake>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
+pub enum Guarantee {
+    /// Fire and forget: a message is sent once.
+    FireAndForget,
+    /// At least once: a message is repeated until the receiver acknowledges it.
+    Acknowledged,
+    /// Exactly once: the receiver also remembers what it has delivered.
+    ExactlyOnce,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+pub enum Mistake {
+    /// The receiver remembers nothing and delivers every duplicate.
+    #[variant(caught_by = NO_DUPLICATION)]
+    NoDedup,
+    /// The receiver forgets deliveries after half of the first retry interval, before the last duplicate arrives.
+    #[variant("expiry", caught_by = NO_DUPLICATION)]
+    ExpiresEarly,
+}
+
+impl Options {
+    /// How long a receiver remembers a delivery for deduplication, in ns. `None` disables deduplication.
+    pub(super) fn dedup_ttl(&self) -> Option<Nanos> {
+        match (self.guarantee, self.mistake) {
+            (Guarantee::FireAndForget | Guarantee::Acknowledged, _) | (_, Some(Mistake::NoDedup)) => None,
+            (_, Some(Mistake::ExpiresEarly)) => Some(self.resend_interval / 2),
+            (_, None) => Some(self.dedup_retention),
+        }
+    }
+
+    /// Whether the sender retransmits a message until it is acknowledged.
+    pub(super) fn uses_acks(&self) -> bool {
+        self.guarantee != Guarantee::FireAndForget
+    }
+}

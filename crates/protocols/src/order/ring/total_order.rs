@@ -1,0 +1,211 @@
+//! One process's view of the total order: the message at each sequence number, the epoch in which it was accepted, and the
+//! delivered prefix.
+//!
+//! Each regenerated token starts a new epoch and may reassign a sequence number, until a majority has accepted that number and
+//! all lower numbers in one epoch. The message is then *stable*: every later recovery sees the message, because any two
+//! majorities intersect.
+
+use super::message::{Entry, Envelope};
+use crate::order::sequencer::epoch::{Epoch, recover_order};
+use quorate::prelude::*;
+
+/// Whether a message's sequence number is known to be final.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stability {
+    /// A later epoch may still give the number to another message.
+    Tentative,
+    Stable,
+}
+
+impl Stability {
+    pub(super) fn of(entry: &Entry) -> Stability {
+        if entry.epoch.is_none() { Stability::Stable } else { Stability::Tentative }
+    }
+}
+
+/// A message stored under a sequence number.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Accepted {
+    epoch: Epoch,
+    envelope: Envelope,
+    is_stable: bool,
+    is_durable: bool,
+}
+
+impl Accepted {
+    /// Whether the message keeps its sequence number in `epoch`: the message is stable or was accepted in `epoch`.
+    fn is_valid_in(&self, epoch: Epoch) -> bool {
+        self.is_stable || self.epoch == epoch
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(super) struct TotalOrder {
+    accepted: BTreeMap<u64, Accepted>,
+    /// Every message up to this number is delivered, or its delivery is being logged.
+    pub(super) delivered_upto: u64,
+    /// Ids of the messages up to `delivered_upto`.
+    delivered_ids: BTreeSet<Update>,
+    /// The latest epoch for which this process has learned a stable sequence number.
+    stable_epoch: Epoch,
+    /// Messages accepted in `stable_epoch` are stable up to this sequence number.
+    stable_upto: u64,
+}
+
+impl TotalOrder {
+    /// The highest number that this process knows to be stable.
+    pub(super) fn highest_stable(&self) -> u64 {
+        self.stable_upto.max(self.delivered_upto)
+    }
+
+    /// Whether the message is delivered, or its delivery is being logged.
+    pub(super) fn is_delivered(&self, id: Update) -> bool {
+        self.delivered_ids.contains(&id)
+    }
+
+    /// Stores a message under its number. Returns whether it must be logged.
+    pub(super) fn store(&mut self, number: u64, epoch: Epoch, envelope: Envelope, stability: Stability) -> bool {
+        if number <= self.delivered_upto {
+            return false;
+        }
+        let is_stable = stability == Stability::Stable || (self.stable_epoch == epoch && number <= self.stable_upto);
+        match self.accepted.get_mut(&number) {
+            // A stable message is final.
+            Some(accepted) if accepted.is_stable => return false,
+            // The stored message has become stable, and is in the log already.
+            Some(accepted) if is_stable && accepted.envelope == envelope => {
+                accepted.is_stable = true;
+                return false;
+            }
+            // Keep the stored message unless the new one comes from a later epoch.
+            Some(accepted) if !is_stable && accepted.epoch >= epoch => return false,
+            _ => {}
+        }
+        self.accepted.insert(number, Accepted { epoch, envelope, is_stable, is_durable: false });
+        true
+    }
+
+    /// Marks the message at `number` as durable, unless a message from another epoch has replaced it.
+    pub(super) fn mark_durable(&mut self, number: u64, epoch: Epoch) {
+        if let Some(accepted) = self.accepted.get_mut(&number) {
+            accepted.is_durable |= accepted.epoch == epoch;
+        }
+    }
+
+    /// Marks the messages that were accepted in this epoch as stable, up to the number `upto`.
+    pub(super) fn mark_stable(&mut self, epoch: Epoch, upto: u64) {
+        if (epoch, upto) <= (self.stable_epoch, self.stable_upto) {
+            return;
+        }
+        (self.stable_epoch, self.stable_upto) = (epoch, upto);
+        for (_, accepted) in self.accepted.range_mut(self.delivered_upto + 1..).take_while(|(number, _)| **number <= upto) {
+            accepted.is_stable |= accepted.epoch == epoch;
+        }
+    }
+
+    /// Converts a stored message to its wire form, in which a stable message carries no epoch.
+    fn to_entry(&self, number: u64, accepted: &Accepted) -> Entry {
+        let is_stable = accepted.is_stable || number <= self.delivered_upto;
+        Entry { number, epoch: (!is_stable).then_some(accepted.epoch), envelope: accepted.envelope }
+    }
+
+    /// The message with this number, if it is stable or was accepted in this epoch.
+    pub(super) fn entry(&self, number: u64, epoch: Epoch) -> Option<Entry> {
+        let entry = self.to_entry(number, self.accepted.get(&number)?);
+        entry.epoch.is_none_or(|accepted_in| accepted_in == epoch).then_some(entry)
+    }
+
+    /// All stored messages after this number.
+    pub(super) fn entries_after(&self, number: u64) -> Vec<Entry> {
+        self.accepted.range(number + 1..).map(|(number, accepted)| self.to_entry(*number, accepted)).collect()
+    }
+
+    /// The undelivered messages that are stable or were accepted in this epoch.
+    pub(super) fn undelivered_ids(&self, epoch: Epoch) -> BTreeSet<Update> {
+        let undelivered = self.accepted.range(self.delivered_upto + 1..).map(|(_, accepted)| accepted);
+        undelivered.filter(|accepted| accepted.is_valid_in(epoch)).map(|accepted| accepted.envelope.id).collect()
+    }
+
+    /// The highest sequence number up to which every message of `epoch`'s order is durable locally.
+    pub(super) fn durable_upto(&self, epoch: Epoch) -> u64 {
+        let is_durable = |accepted: &Accepted| accepted.is_durable && accepted.is_valid_in(epoch);
+        let mut upto = self.delivered_upto;
+        while self.accepted.get(&(upto + 1)).is_some_and(is_durable) {
+            upto += 1;
+        }
+        upto
+    }
+
+    /// The numbers below `end` that this process lacks.
+    pub(super) fn missing_numbers(&self, epoch: Epoch, end: u64) -> impl Iterator<Item = u64> {
+        (self.delivered_upto + 1..end).filter(move |number| self.entry(*number, epoch).is_none())
+    }
+
+    /// Returns the next message to deliver, with its number. If `waits_for_stable`, only stable messages are ready. If
+    /// `skips_gaps` (a planted mistake), missing sequence numbers are ignored.
+    pub(super) fn next_delivery(&self, epoch: Epoch, waits_for_stable: bool, skips_gaps: bool) -> Option<(u64, Envelope)> {
+        let is_ready = |accepted: &Accepted| accepted.is_stable || (!waits_for_stable && accepted.epoch == epoch);
+        let mut ready = self.accepted.range(self.delivered_upto + 1..).filter(|(_, accepted)| is_ready(accepted));
+        let (number, accepted) = ready.next()?;
+        (*number == self.delivered_upto + 1 || skips_gaps).then_some((*number, accepted.envelope))
+    }
+
+    /// Marks the message with this number as delivered. The record of the delivery need not be durable yet.
+    pub(super) fn mark_delivered(&mut self, number: u64) -> Option<Envelope> {
+        let envelope = self.accepted.get(&number)?.envelope;
+        self.delivered_upto = number;
+        self.delivered_ids.insert(envelope.id);
+        Some(envelope)
+    }
+
+    /// The entries after the locally delivered prefix that a new token must preserve.
+    pub(super) fn recover_order<'a>(&self, accepted: impl Iterator<Item = &'a Entry>) -> Vec<Entry> {
+        recover_order(self.delivered_upto, self.delivered_ids.clone(), accepted, |envelope| envelope.id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_engine::OpId;
+
+    fn envelope(number: u32) -> Envelope {
+        let id = Update { origin: NodeId(0), number };
+        Envelope { id, operation: OpId(number), channel: 0, value: u64::from(number) }
+    }
+
+    fn epoch(round: u32) -> Epoch {
+        Epoch { round, node: NodeId(1) }
+    }
+
+    fn next_stable_delivery(order: &TotalOrder, epoch: Epoch) -> Option<(u64, Envelope)> {
+        let (waits_for_stable, skips_gaps) = (true, false);
+        order.next_delivery(epoch, waits_for_stable, skips_gaps)
+    }
+
+    #[test]
+    fn a_stable_number_covers_only_messages_of_the_same_epoch() {
+        let mut order = TotalOrder::default();
+        assert!(order.store(1, epoch(1), envelope(7), Stability::Tentative));
+        order.mark_stable(epoch(2), 1);
+        assert_eq!(next_stable_delivery(&order, epoch(2)), None, "the later token may have given the number to another message");
+        assert_eq!(order.missing_numbers(epoch(2), 2).collect::<Vec<u64>>(), [1]);
+        assert!(order.store(1, epoch(2), envelope(8), Stability::Tentative));
+        assert_eq!(next_stable_delivery(&order, epoch(2)), Some((1, envelope(8))));
+        assert!(!order.store(1, epoch(3), envelope(9), Stability::Tentative), "a stable message is never replaced");
+    }
+
+    #[test]
+    fn gaps_block_delivery_and_the_durable_prefix() {
+        let mut order = TotalOrder::default();
+        order.store(2, epoch(1), envelope(8), Stability::Stable);
+        assert_eq!(next_stable_delivery(&order, epoch(1)), None);
+        assert_eq!(order.durable_upto(epoch(1)), 0);
+        order.store(1, epoch(1), envelope(7), Stability::Stable);
+        assert_eq!(order.durable_upto(epoch(1)), 0, "the messages are not durable yet");
+        [1, 2].iter().for_each(|number| order.mark_durable(*number, epoch(1)));
+        assert_eq!(order.durable_upto(epoch(1)), 2);
+        assert_eq!(order.mark_delivered(1), Some(envelope(7)));
+        assert_eq!(next_stable_delivery(&order, epoch(1)), Some((2, envelope(8))));
+    }
+}

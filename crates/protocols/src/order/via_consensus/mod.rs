@@ -1,0 +1,65 @@
+//! Total order broadcast by consensus: processes agree on a log and deliver its messages in order (Chandra and Toueg, "Unreliable
+//! failure detectors for reliable distributed systems", JACM 1996, §7; Hadzilacos and Toueg 1994, §5; Cachin, Guerraoui and
+//! Rodrigues 2011, §6.1). The log is that of an embedded [`Raft`](crate::consensus::raft) cluster, with one list per channel.
+//!
+//! | Cachin, Guerraoui and Rodrigues 2011, Algorithm 6.1 | here |
+//! |---|---|
+//! | to-broadcast | `broadcast` of [`node::Process`]: logged, then proposed until it is delivered |
+//! | `unordered` | `own_undelivered` of [`node::Process`] |
+//! | the consensus of a round | an entry of Raft's log |
+//! | to-deliver | `deliver_committed` of [`node::Process`], once the entry is committed |
+//!
+//! A message's sequence number within its channel never changes. A process that loses its disk withdraws and stops voting, so a
+//! majority of the processes must keep their disks.
+
+mod embedding;
+pub mod fact;
+mod log;
+pub mod message;
+pub mod node;
+pub mod options;
+
+use crate::order::checks;
+use crate::order::costs::{self, MessageTimelines};
+use crate::order::request::{self, ChannelBroadcast};
+use node::Process;
+use quorate::prelude::*;
+use serde_json::json;
+
+pub const PROTOCOL: Protocol = Protocol::of::<Process>();
+
+/// Message kinds used for leader election, which are excluded from the cost of a broadcast.
+const ELECTION_KINDS: [&str; 5] = ["request-vote", "pre-vote", "vote", "timeout-now", "removed"];
+
+impl Declaration for Process {
+    type Actor = Process;
+    type Object = ChannelBroadcast;
+
+    const NAME: &'static str = "consensus-broadcast";
+    const FAMILY: &'static str = "order";
+    const SUMMARY: &'static str = "all processes deliver messages in the order of a replicated log; a majority is enough";
+    const SOURCE: &'static str = "Chandra and Toueg 1996, §7; Hadzilacos and Toueg 1994; Ongaro and Ousterhout 2014";
+    const CONVERGES: bool = true;
+    const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
+    const METRICS: &'static [MetricInfo] = &costs::METRICS;
+    const SCENARIOS: &'static [&'static str] =
+        &["order/broadcast-consensus.toml", "order/broadcast-consensus-cost.toml", "order/consensus-swarm.toml"];
+
+    fn report(run: &RunView<'_, Process>, report: &mut Report) {
+        checks::add_to_report(run, report);
+        let timelines = MessageTimelines::collect(run);
+        timelines.add_metrics(run, &ELECTION_KINDS, report);
+        let node_count = run.job.setup.nodes;
+        report.evidence = run.with_evidence(|| {
+            json!({
+                "promised": "all deliver the same in one order, as long as a majority stays",
+                "asked_by_clients": request::count_broadcast_requests(run),
+                "not_everywhere": timelines.describe_missing_deliveries(run),
+                "processes": costs::describe_processes(run, |process| process.delivered.iter().map(|envelope| envelope.id).collect()),
+                "sent": costs::sent_by_kind(report),
+                "closed_form": { "messages": 2 * (node_count - 1), "messages_when_another_leads": 2 * (node_count - 1) + 1 },
+                "measured": costs::metrics_by_name(report),
+            })
+        });
+    }
+}
