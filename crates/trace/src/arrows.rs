@@ -1,7 +1,7 @@
 //! Pairs the send and receive events of each message into an arrow.
 
 use quorate_engine::ledger::DropCause;
-use quorate_engine::trace::{Trace, TraceEventKind};
+use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 use quorate_engine::{NodeId, Time};
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ pub(crate) struct Arrow {
     /// Why the message was lost, if it was.
     pub(crate) loss: Option<DropCause>,
     pub(crate) is_copy: bool,
-    /// Whether handling the message directly caused a violation, or a change of the receiver's role or replicated state. If the
+    /// Whether handling the message caused a violation, or a change of the receiver's role or replicated state. If the
     /// protocol publishes no replicated state, facts count as changes.
     pub(crate) had_effect: bool,
 }
@@ -77,9 +77,8 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
                     TraceEventKind::Fact(_) => !publishes_states,
                     _ => true,
                 };
-                let cause_event = event.cause.map(|cause| &trace.events[cause as usize].kind);
-                if let Some(TraceEventKind::Receive { message, .. }) = cause_event
-                    && let Some(arrow_index) = arrow_index_by_message.get(message)
+                if let Some(message) = causing_message(trace, event)
+                    && let Some(arrow_index) = arrow_index_by_message.get(&message)
                 {
                     arrows[*arrow_index].had_effect |= is_change;
                 }
@@ -88,4 +87,17 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
         }
     }
     arrows
+}
+
+/// The message whose handler caused the event, either at once or through a forced write. Many protocols change their replicated
+/// state only when the write is complete.
+fn causing_message(trace: &Trace, event: &TraceEvent) -> Option<u32> {
+    let mut cause = &trace.events[event.cause? as usize];
+    while matches!(cause.kind, TraceEventKind::Sync(_) | TraceEventKind::Synced(_)) {
+        cause = &trace.events[cause.cause? as usize];
+    }
+    match cause.kind {
+        TraceEventKind::Receive { message, .. } => Some(message),
+        _ => None,
+    }
 }

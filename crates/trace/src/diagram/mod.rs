@@ -118,7 +118,7 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
     };
     diagram.shows_states = !state_labels(trace, diagram.excerpt.until).is_empty();
     let (title, subtitle) = diagram.describe(run_info, evidence);
-    diagram.svg.text((MARGIN, 34.0), &shorten(&title, 118), TEXT_COLOUR, 18, Anchor::Start, " font-weight=\"600\"");
+    diagram.svg.text((MARGIN, 34.0), &shorten(&title, 108), TEXT_COLOUR, 18, Anchor::Start, " font-weight=\"600\"");
     let mut baseline = 56.0;
     for subtitle_line in wrap(&subtitle, 175) {
         diagram.svg.text((MARGIN, baseline), &subtitle_line, MUTED_COLOUR, 13, Anchor::Start, "");
