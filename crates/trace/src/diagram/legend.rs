@@ -52,7 +52,7 @@ impl Diagram<'_> {
         }
         if self.shows_states {
             let explanation = if self.spacing >= 26.0 {
-                "Replicas in the same state have the same letter and colour. Faint messages changed nothing."
+                "Replicas in the same state have the same letter and colour. Faint messages changed no replica's state."
             } else {
                 "Replicas in the same state have lines of the same colour."
             };
