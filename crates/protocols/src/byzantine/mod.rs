@@ -32,9 +32,9 @@ use quorate::prelude::*;
 use service::{BftReplica, Timer};
 use std::marker::PhantomData;
 
-pub const PBFT: Protocol = Protocol::of::<BftProtocol<pbft::Replica, 0>>();
-pub const HOTSTUFF: Protocol = Protocol::of::<BftProtocol<hotstuff::Replica, 1>>();
-pub const CHAINED_HOTSTUFF: Protocol = Protocol::of::<BftProtocol<hotstuff::Replica, 2>>();
+pub const PBFT: Protocol = Protocol::erased::<BftProtocol<pbft::Replica, 0>>();
+pub const HOTSTUFF: Protocol = Protocol::erased::<BftProtocol<hotstuff::Replica, 1>>();
+pub const CHAINED_HOTSTUFF: Protocol = Protocol::erased::<BftProtocol<hotstuff::Replica, 2>>();
 
 /// The associated types that the PBFT and HotStuff actors share.
 pub trait BftActor: Actor<Options = Options, Timer = Timer, Fact = Fact, Request = Request, Response = Response> {}

@@ -27,9 +27,9 @@ pub mod timing;
 
 use quorate::prelude::*;
 
-pub const BULLY: Protocol = Protocol::of::<bully::BullyNode>();
-pub const RING: Protocol = Protocol::of::<ring::RingNode>();
-pub const LEASE: Protocol = Protocol::of::<lease::LeaseNode>();
-pub const CONSENSUS: Protocol = Protocol::of::<consensus::ConsensusNode>();
+pub const BULLY: Protocol = Protocol::erased::<bully::BullyNode>();
+pub const RING: Protocol = Protocol::erased::<ring::RingNode>();
+pub const LEASE: Protocol = Protocol::erased::<lease::LeaseNode>();
+pub const CONSENSUS: Protocol = Protocol::erased::<consensus::ConsensusNode>();
 
 const FAMILY: &str = "election";

@@ -16,7 +16,7 @@ use quorate_engine::{Actor, Context, NoMessage, NoTimer, NodeId, OpId, Time, Upd
 use quorate_harness::declaration::Declaration;
 use std::collections::VecDeque;
 
-pub const PROTOCOL: Protocol = Protocol::of::<LocalProtocol>();
+pub const PROTOCOL: Protocol = Protocol::erased::<LocalProtocol>();
 
 const NO_MESSAGES_CHECK: &str = "no-messages";
 const REGISTER_CHECK: &str = "register";

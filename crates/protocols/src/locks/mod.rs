@@ -28,10 +28,10 @@ mod servers;
 
 use quorate::prelude::Protocol;
 
-pub const LEASE_LOCK: Protocol = without_elected_fact(Protocol::of::<declarations::LeaseLock>());
-pub const REPLICATED_LOCK: Protocol = Protocol::of::<declarations::ReplicatedLock>();
-pub const RAFT_LOCK: Protocol = Protocol::of::<declarations::RaftLock>();
-pub const REDLOCK: Protocol = without_elected_fact(Protocol::of::<declarations::Redlock>());
+pub const LEASE_LOCK: Protocol = without_elected_fact(Protocol::erased::<declarations::LeaseLock>());
+pub const REPLICATED_LOCK: Protocol = Protocol::erased::<declarations::ReplicatedLock>();
+pub const RAFT_LOCK: Protocol = Protocol::erased::<declarations::RaftLock>();
+pub const REDLOCK: Protocol = without_elected_fact(Protocol::erased::<declarations::Redlock>());
 
 /// Removes the fact `elected` from a service that has no elections. Reports would otherwise measure time without a leader.
 const fn without_elected_fact(protocol: Protocol) -> Protocol {

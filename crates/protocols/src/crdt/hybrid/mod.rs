@@ -37,7 +37,7 @@ use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
-pub const PROTOCOL: Protocol = Protocol::of::<HybridCounter>();
+pub const PROTOCOL: Protocol = Protocol::erased::<HybridCounter>();
 
 const FINAL_VALUE_CHECK: &str = "hybrid-value";
 const LOST_INCREMENTS_METRIC: &str = "hybrid.lost";

@@ -23,7 +23,7 @@ use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Payments>();
+pub const PROTOCOL: Protocol = Protocol::erased::<Payments>();
 
 const PAID_IS_CHARGED_CHECK: &str = "paid-is-charged";
 const DOUBLE_CHARGED_METRIC: &str = "payments.double_charged";

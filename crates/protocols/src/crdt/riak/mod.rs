@@ -45,7 +45,7 @@ use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
-pub const PROTOCOL: Protocol = Protocol::of::<RiakCounters>();
+pub const PROTOCOL: Protocol = Protocol::erased::<RiakCounters>();
 
 const FINAL_VALUE_CHECK: &str = "bucket-value";
 const SURVIVORS_KEPT_CHECK: &str = "survivors-kept";

@@ -41,12 +41,12 @@ use options::{Guarantee, Mistake, Options};
 use quorate::prelude::*;
 use report::{METRICS, VALIDITY};
 
-pub const BEST_EFFORT: Protocol = Protocol::of::<BroadcastProtocol<{ Guarantee::BestEffort as usize }>>();
-pub const RELIABLE: Protocol = Protocol::of::<BroadcastProtocol<{ Guarantee::Reliable as usize }>>();
-pub const UNIFORM: Protocol = Protocol::of::<BroadcastProtocol<{ Guarantee::Uniform as usize }>>();
-pub const FIFO: Protocol = Protocol::of::<BroadcastProtocol<{ Guarantee::Fifo as usize }>>();
-pub const CAUSAL: Protocol = Protocol::of::<BroadcastProtocol<{ Guarantee::Causal as usize }>>();
-pub const LAMPORT: Protocol = Protocol::of::<BroadcastProtocol<{ Guarantee::Total as usize }>>();
+pub const BEST_EFFORT: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::BestEffort as usize }>>();
+pub const RELIABLE: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Reliable as usize }>>();
+pub const UNIFORM: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Uniform as usize }>>();
+pub const FIFO: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Fifo as usize }>>();
+pub const CAUSAL: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Causal as usize }>>();
+pub const LAMPORT: Protocol = Protocol::erased::<BroadcastProtocol<{ Guarantee::Total as usize }>>();
 
 /// The parts of a [`Declaration`] that differ between the broadcast protocols.
 #[derive(Clone, Copy)]

@@ -40,7 +40,7 @@ use monitor::ISSUED_ONCE;
 use node::Node;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::of::<UniqueIds>();
+pub const PROTOCOL: Protocol = Protocol::erased::<UniqueIds>();
 
 const IDS_RECEIVED: MetricInfo = metric("ids.given", "", "ids that clients received");
 const MESSAGES_PER_ID: MetricInfo = metric("ids.messages_per_id", "", "messages per id that a client received, without retries");

@@ -40,10 +40,10 @@ use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-pub const LAMPORT: Protocol = Protocol::of::<Node<lamport::Lamport>>();
-pub const RICART_AGRAWALA: Protocol = Protocol::of::<Node<ricart_agrawala::RicartAgrawala>>();
-pub const SUZUKI_KASAMI: Protocol = Protocol::of::<Node<suzuki_kasami::SuzukiKasami>>();
-pub const MAEKAWA: Protocol = Protocol::of::<Node<maekawa::Maekawa>>();
+pub const LAMPORT: Protocol = Protocol::erased::<Node<lamport::Lamport>>();
+pub const RICART_AGRAWALA: Protocol = Protocol::erased::<Node<ricart_agrawala::RicartAgrawala>>();
+pub const SUZUKI_KASAMI: Protocol = Protocol::erased::<Node<suzuki_kasami::SuzukiKasami>>();
+pub const MAEKAWA: Protocol = Protocol::erased::<Node<maekawa::Maekawa>>();
 
 /// A mutual exclusion algorithm, which decides when a node may enter and which messages it sends. [`Node`] handles clients, links
 /// and timers.

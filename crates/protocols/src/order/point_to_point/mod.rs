@@ -30,7 +30,7 @@ use node::Node;
 use options::Options;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Node>();
+pub const PROTOCOL: Protocol = Protocol::erased::<Node>();
 
 impl Declaration for Node {
     type Actor = Node;

@@ -51,8 +51,8 @@ use node::Process;
 use options::{Form, Options};
 use quorate::prelude::*;
 
-pub const TOKEN_RING: Protocol = Protocol::of::<TokenRing>();
-pub const MOVING_SEQUENCER: Protocol = Protocol::of::<MovingSequencer>();
+pub const TOKEN_RING: Protocol = Protocol::erased::<TokenRing>();
+pub const MOVING_SEQUENCER: Protocol = Protocol::erased::<MovingSequencer>();
 
 const TOKEN_WAIT: MetricInfo =
     metric("ring.wait", "s", "mean time from a message's write to its sender's disk until it has a sequence number");

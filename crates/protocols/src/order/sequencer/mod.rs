@@ -47,8 +47,8 @@ use placement::Placement;
 use quorate::prelude::*;
 use std::rc::Rc;
 
-pub const FIXED: Protocol = Protocol::of::<FixedSequencer>();
-pub const PER_CHANNEL: Protocol = Protocol::of::<SequencerPerChannel>();
+pub const FIXED: Protocol = Protocol::erased::<FixedSequencer>();
+pub const PER_CHANNEL: Protocol = Protocol::erased::<SequencerPerChannel>();
 
 /// One sequencer for all messages.
 struct FixedSequencer;

@@ -26,7 +26,7 @@ use node::Process;
 use quorate::prelude::*;
 use serde_json::json;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Process>();
+pub const PROTOCOL: Protocol = Protocol::erased::<Process>();
 
 /// Message kinds used for leader election, which are excluded from the cost of a broadcast.
 const ELECTION_KINDS: [&str; 5] = ["request-vote", "pre-vote", "vote", "timeout-now", "removed"];

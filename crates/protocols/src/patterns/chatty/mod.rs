@@ -26,7 +26,7 @@ use node::Node;
 use options::Options;
 use quorate_harness::declaration::Declaration;
 
-pub const PROTOCOL: Protocol = Protocol::of::<ChattyWorker>();
+pub const PROTOCOL: Protocol = Protocol::erased::<ChattyWorker>();
 
 const MESSAGES_PER_JOB: &str = "work.messages";
 const MESSAGES_PER_ITEM: &str = "work.messages_per_item";

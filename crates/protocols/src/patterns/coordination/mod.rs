@@ -32,7 +32,7 @@ use node::Node;
 use options::Options;
 use quorate_harness::declaration::Declaration;
 
-pub const PROTOCOL: Protocol = Protocol::of::<CoordinationPattern>();
+pub const PROTOCOL: Protocol = Protocol::erased::<CoordinationPattern>();
 
 const MESSAGES_PER_UPDATE: &str = "pattern.messages";
 const RETRIES_PER_UPDATE: &str = "pattern.retries";

@@ -30,7 +30,7 @@ use node::Node;
 use options::{AnnounceTo, Options};
 use quorate_harness::declaration::Declaration;
 
-pub const PROTOCOL: Protocol = Protocol::of::<StateSync>();
+pub const PROTOCOL: Protocol = Protocol::erased::<StateSync>();
 
 const TRANSFERS_PER_UPDATE: &str = "sync.transfers";
 const TRANSFER_BYTES_PER_UPDATE: &str = "sync.transfer_bytes";

@@ -64,7 +64,7 @@ use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::of::<PrimaryBackupNode>();
+pub const PROTOCOL: Protocol = Protocol::erased::<PrimaryBackupNode>();
 
 const LOST_WRITES_METRIC: &str = "replication.lost_writes";
 const FAILOVERS_METRIC: &str = "replication.takeovers";

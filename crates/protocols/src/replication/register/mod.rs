@@ -28,7 +28,7 @@ use actor::{REMEMBERS, RegisterNode};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::of::<RegisterNode>();
+pub const PROTOCOL: Protocol = Protocol::erased::<RegisterNode>();
 
 const RECORDS_PER_FSYNC_METRIC: &str = "replication.per_force";
 

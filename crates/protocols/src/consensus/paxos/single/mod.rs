@@ -30,7 +30,7 @@ use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Paxos>();
+pub const PROTOCOL: Protocol = Protocol::erased::<Paxos>();
 
 const ROUNDS: &str = "paxos.rounds";
 const PREEMPTED: &str = "paxos.preempted";
