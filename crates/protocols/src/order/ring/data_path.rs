@@ -1,0 +1,131 @@
+//! The data path of the ring: broadcasts messages, accepts their sequence numbers, and delivers them.
+
+use super::message::{Entry, Envelope, Message, NumberedMessage, Place, Record};
+use super::monitor::Fact;
+use super::node::{AfterSync, Ctx, Process};
+use super::options::{Form, Mistake};
+use super::total_order::Stability;
+use crate::order::request::Response;
+use crate::order::sequencer::epoch::Epoch;
+use quorate_engine::{Update, Wire};
+
+impl Process {
+    /// Stores a message under its sequence number, and logs the entry if it is new.
+    pub(super) fn accept_message(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        number: u64,
+        epoch: Epoch,
+        envelope: Envelope,
+        stability: Stability,
+    ) {
+        if self.total_order.store(number, epoch, envelope, stability) {
+            self.log.append_and_defer(ctx, Record::Accepted { number, epoch, envelope }, AfterSync::MarkDurable(number, epoch));
+        }
+    }
+
+    /// Starts to broadcast one of this process's messages, which has become durable. With a moving sequencer the message is sent
+    /// to all processes now; otherwise it waits for the token.
+    pub(super) fn start_broadcast(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        ctx.accept(envelope.operation, envelope.id);
+        ctx.fact(Fact::Broadcast(envelope.id));
+        self.undelivered.insert(envelope.id, envelope);
+        if ctx.options().form == Form::MovingSequencer {
+            ctx.broadcast(Message::Data(envelope));
+        }
+        self.process_held_token(ctx);
+    }
+
+    /// Moving sequencer only: handles a message body, which may arrive after its sequence number.
+    pub(super) fn handle_data(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        if self.total_order.is_delivered(envelope.id) {
+            return;
+        }
+        self.undelivered.insert(envelope.id, envelope);
+        let assignment = self.numbers_awaiting_body.iter().find(|(_, (_, id))| *id == envelope.id);
+        if let Some((number, (epoch, _))) = assignment.map(|(number, epoch_and_id)| (*number, *epoch_and_id)) {
+            self.numbers_awaiting_body.remove(&number);
+            self.accept_message(ctx, number, epoch, envelope, Stability::Tentative);
+        }
+        self.process_held_token(ctx);
+    }
+
+    /// Returns whether a message from `place.epoch` should be handled. If so, records the token position and the stable sequence
+    /// number that the message carries.
+    fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, place: Place, stable: u64) -> bool {
+        if place.epoch < self.promised_epoch {
+            return false;
+        }
+        self.adopt_epoch(ctx, place.epoch);
+        self.observe_token(ctx, place);
+        self.total_order.mark_stable(place.epoch, stable);
+        true
+    }
+
+    /// Accepts a message with its sequence number. A stable message is final, so it is accepted even from an outdated epoch.
+    pub(super) fn handle_numbered(&mut self, ctx: &mut Ctx<'_>, message: NumberedMessage) {
+        let NumberedMessage { place, stable, entry } = message;
+        let is_current_epoch = self.check_message_epoch(ctx, place, stable);
+        let stability = Stability::of(&entry);
+        if is_current_epoch || stability == Stability::Stable {
+            self.numbers_awaiting_body.remove(&entry.number);
+            self.accept_message(ctx, entry.number, place.epoch, entry.envelope, stability);
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    /// Moving sequencer only: handles a sequence number, which may arrive before the message body.
+    pub(super) fn handle_sequence_number(&mut self, ctx: &mut Ctx<'_>, place: Place, stable: u64, number: u64, id: Update) {
+        if !self.check_message_epoch(ctx, place, stable) {
+            return;
+        }
+        match self.undelivered.get(&id).copied() {
+            Some(envelope) => self.accept_message(ctx, number, place.epoch, envelope, Stability::Tentative),
+            None if self.total_order.is_delivered(id) => {}
+            None => drop(self.numbers_awaiting_body.insert(number, (place.epoch, id))),
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    /// Wraps an entry for sending, piggybacking the token's last known position and the stable sequence number.
+    pub(super) fn to_numbered_message(&self, entry: Entry) -> NumberedMessage {
+        let place = Place { epoch: self.promised_epoch, hop: self.last_seen_place.hop };
+        NumberedMessage { place, stable: self.total_order.highest_stable(), entry }
+    }
+
+    /// Delivers the messages that are ready. Each delivery is logged before it is reported.
+    pub(super) fn deliver_ready(&mut self, ctx: &mut Ctx<'_>) {
+        let options = ctx.options();
+        let skips_gaps = options.mistake == Some(Mistake::SkipsGaps);
+        while let Some((number, envelope)) =
+            self.total_order.next_delivery(self.promised_epoch, options.waits_for_majority(), skips_gaps)
+        {
+            self.total_order.mark_delivered(number);
+            self.log.append_and_defer(ctx, Record::Delivered(number), AfterSync::ReportDelivery(number, envelope));
+        }
+    }
+
+    /// Reports a durable delivery, and replies to the client if the message originated here.
+    pub(super) fn report_delivery(&mut self, ctx: &mut Ctx<'_>, number: u64, envelope: Envelope) {
+        ctx.add_cause(envelope.operation);
+        self.record_delivery(ctx, envelope);
+        ctx.fact(Fact::Delivered { number, id: envelope.id });
+        ctx.publish(self.digest);
+        if envelope.id.origin == ctx.node() {
+            ctx.reply(envelope.operation, Response::Delivered);
+        }
+    }
+
+    /// Applies a durable delivery to the in-memory state.
+    pub(super) fn record_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        self.delivered.push(envelope);
+        self.digest = extend_digest(self.digest, &envelope);
+        self.undelivered.remove(&envelope.id);
+        ctx.holds(envelope.id);
+    }
+}
+
+/// Extends the order-dependent digest of the deliveries by one message.
+pub(super) fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
+    (digest, *envelope).wire_digest()
+}

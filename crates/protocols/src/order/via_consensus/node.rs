@@ -1,0 +1,296 @@
+//! The actor: proposes client messages to an embedded Raft server and delivers them in commit order.
+
+use super::fact::Fact;
+use super::log::{AfterSync, SharedLog};
+use super::message::{Envelope, Message, Record, Timer};
+use super::options::{Mistake, Options};
+use crate::consensus::raft::server::Raft;
+use crate::order::checks::DeliveryMonitor;
+use crate::order::log::detect_lost_disk;
+use crate::order::request::{Request, Response};
+use crate::replication::machine;
+use quorate::prelude::*;
+use quorate_engine::trace::StateSummary;
+
+pub(super) type Ctx<'a> = Context<'a, Process>;
+
+/// A process that orders its broadcasts through its embedded Raft server.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Process {
+    /// A process that has lost its disk withdraws from the protocol.
+    pub(super) has_lost_disk: bool,
+    log: SharedLog,
+    raft: Raft,
+    /// Digest of Raft's state machine at the last check. A different digest means that new entries were applied.
+    last_machine_digest: u64,
+    /// This process's own broadcasts, used to recognise client retries.
+    envelope_by_operation: BTreeMap<OpId, Envelope>,
+    /// Own messages that are durable but not yet delivered locally, keyed by `id.number`.
+    own_undelivered: BTreeMap<u32, Envelope>,
+    /// Operations that have not been answered yet.
+    waiting_clients: BTreeSet<OpId>,
+    /// Number of deliveries appended to the log per channel, including those not yet durable.
+    logged_delivery_counts: BTreeMap<u32, usize>,
+    /// Ids of the messages counted in `logged_delivery_counts`.
+    logged_delivery_ids: BTreeSet<Update>,
+    /// Durable deliveries in order.
+    pub(super) delivered: Vec<Envelope>,
+    /// Per channel: (count, running digest) of the durable deliveries.
+    digest_by_channel: BTreeMap<u32, (u64, u64)>,
+    is_retry_timer_set: bool,
+}
+
+impl Process {
+    /// Runs a handler of the embedded Raft, then delivers what Raft has committed.
+    fn with_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
+        let records_before = self.raft.records();
+        ctx.embed(|ctx| handler(&mut self.raft, ctx));
+        self.log.record_raft_appends(self.raft.records() - records_before);
+        let digest = self.raft.machine().digest();
+        if digest != self.last_machine_digest {
+            self.last_machine_digest = digest;
+            self.deliver_committed(ctx);
+        }
+    }
+
+    /// Delivers the messages that Raft has committed since the last call.
+    fn deliver_committed(&mut self, ctx: &mut Ctx<'_>) {
+        let logged_delivery_counts = &self.logged_delivery_counts;
+        let new_envelopes = self.raft.machine().lists().flat_map(|(channel, committed)| {
+            let logged_count = logged_delivery_counts.get(&channel).copied().unwrap_or(0).min(committed.len());
+            committed[logged_count..].iter().map(move |packed| Envelope::unpack(channel, *packed))
+        });
+        for envelope in new_envelopes.collect::<Vec<Envelope>>() {
+            self.log_delivery(ctx, envelope);
+        }
+    }
+
+    /// Appends the next delivery of the message's channel to the log.
+    fn log_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
+        self.logged_delivery_ids.insert(envelope.id);
+        self.log.append_and_defer(ctx, Record::Delivered(envelope), AfterSync::Deliver(envelope));
+    }
+
+    /// Applies a durable delivery to the in-memory state. Returns its sequence number in the channel.
+    fn apply_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) -> u64 {
+        self.delivered.push(envelope);
+        if envelope.id.origin == ctx.node() {
+            self.own_undelivered.remove(&envelope.id.number);
+        }
+        let (count, digest) = self.digest_by_channel.entry(envelope.channel).or_default();
+        *count += 1;
+        *digest = (*digest, envelope).wire_digest();
+        let number = *count;
+        ctx.accept(envelope.operation(), envelope.id);
+        number
+    }
+
+    /// Sums the digests of all channels. The result does not depend on how deliveries of different channels interleave.
+    fn combined_digest(&self) -> u64 {
+        let channel_digests = self.digest_by_channel.iter().map(|(channel, (_, digest))| (*channel, *digest).wire_digest());
+        channel_digests.fold(0, u64::wrapping_add)
+    }
+
+    /// Handles a client's broadcast request. A retry of a known operation only waits for the original message.
+    fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
+        self.waiting_clients.insert(operation);
+        if let Some(envelope) = self.envelope_by_operation.get(&operation) {
+            if self.logged_delivery_ids.contains(&envelope.id) {
+                self.log.broadcast_log.defer_until_durable(AfterSync::Reply(operation));
+            }
+            return;
+        }
+        let id = Update { origin: ctx.node(), number: self.envelope_by_operation.len() as u32 + 1 };
+        let envelope = Envelope { id, channel, value };
+        self.envelope_by_operation.insert(operation, envelope);
+        self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Propose(envelope));
+    }
+
+    /// Forwards one of this process's messages to the Raft leader. `to_message` is `Message::Propose` or `Message::ProposeAgain`.
+    fn propose(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, to_message: fn(Envelope) -> Message) {
+        match self.raft.leader() {
+            Some(leader) if leader == ctx.node() => self.submit_to_raft(ctx, envelope),
+            Some(leader) => ctx.send(leader, to_message(envelope)),
+            // No leader is known: the retry timer proposes the message again.
+            None => {}
+        }
+    }
+
+    /// Submits the message to Raft if this process is the leader. Idempotent: Raft deduplicates repeated proposals.
+    fn submit_to_raft(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
+        if self.raft.leading_term().is_none() || self.logged_delivery_ids.contains(&envelope.id) {
+            return;
+        }
+        if ctx.options().mistake == Some(Mistake::DeliversBeforeCommit) {
+            self.log_delivery(ctx, envelope);
+        }
+        let Update { origin, number } = envelope.id;
+        // Raft deduplicates by operation id, so derive a unique one from the message id.
+        let raft_operation = OpId(number * ctx.nodes() + origin.0);
+        self.with_raft(ctx, |raft, ctx| {
+            raft.request(ctx, raft_operation, machine::Request::Write(envelope.channel, envelope.pack()))
+        });
+    }
+
+    /// Replies to the client of a delivered message, at most once.
+    fn reply_if_waiting(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
+        if self.waiting_clients.remove(&operation) {
+            ctx.reply(operation, Response::Delivered);
+        }
+    }
+
+    /// Runs the actions whose records are durable, and sets the retry timer if messages are undelivered.
+    fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
+        while let Some(action) = self.log.broadcast_log.pop_ready_action() {
+            match action {
+                AfterSync::Propose(envelope) => {
+                    ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
+                    self.own_undelivered.insert(envelope.id.number, envelope);
+                    self.propose(ctx, envelope, Message::Propose);
+                }
+                AfterSync::Deliver(envelope) => {
+                    let number = self.apply_delivery(ctx, envelope);
+                    ctx.fact(Fact::Delivered { id: envelope.id, channel: envelope.channel, number });
+                    ctx.publish(self.combined_digest());
+                    self.reply_if_waiting(ctx, envelope.operation());
+                }
+                AfterSync::Reply(operation) => self.reply_if_waiting(ctx, operation),
+            }
+        }
+        self.log.broadcast_log.force_if_needed(ctx);
+        if !self.own_undelivered.is_empty() && !self.is_retry_timer_set {
+            self.is_retry_timer_set = true;
+            ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+        }
+    }
+
+    /// Restores the state from one of the broadcast's own records.
+    fn replay_record(&mut self, ctx: &mut Ctx<'_>, record: &Record) {
+        match *record {
+            Record::Broadcast(envelope) => {
+                self.envelope_by_operation.insert(envelope.operation(), envelope);
+                self.own_undelivered.insert(envelope.id.number, envelope);
+                ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
+            }
+            Record::Delivered(envelope) => {
+                *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
+                self.logged_delivery_ids.insert(envelope.id);
+                let number = self.apply_delivery(ctx, envelope);
+                ctx.fact(Fact::RecoveredDelivery { id: envelope.id, channel: envelope.channel, number });
+            }
+            Record::Raft(_) | Record::LostDisk => {}
+        }
+    }
+}
+
+impl Actor for Process {
+    type Options = Options;
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+    type Fact = Fact;
+    type Request = Request;
+    type Response = Response;
+    type Monitor = DeliveryMonitor;
+
+    fn summary(&self) -> StateSummary {
+        self.raft.summary()
+    }
+
+    fn new(node: NodeId, nodes: u32, options: &Options) -> Process {
+        let raft = Raft::new(node, nodes, &options.raft.0);
+        Process {
+            has_lost_disk: false,
+            log: SharedLog::recovered(0, 0),
+            last_machine_digest: raft.machine().digest(),
+            raft,
+            envelope_by_operation: BTreeMap::new(),
+            own_undelivered: BTreeMap::new(),
+            waiting_clients: BTreeSet::new(),
+            logged_delivery_counts: BTreeMap::new(),
+            logged_delivery_ids: BTreeSet::new(),
+            delivered: Vec::new(),
+            digest_by_channel: BTreeMap::new(),
+            is_retry_timer_set: false,
+        }
+    }
+
+    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+        self.has_lost_disk = detect_lost_disk(ctx, records, Record::LostDisk);
+        if self.has_lost_disk {
+            return ctx.withdraw();
+        }
+        let mut raft_records = Vec::new();
+        for record in records {
+            match record {
+                Record::Raft(inner) => raft_records.push(inner.clone()),
+                broadcast_record => self.replay_record(ctx, broadcast_record),
+            }
+        }
+        self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
+        ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
+        self.log.record_raft_appends(self.raft.records() - raft_records.len() as u64);
+        ctx.publish(self.combined_digest());
+        // Deliver what the recovered Raft has applied and the log does not contain yet.
+        self.with_raft(ctx, |_, _| {});
+        self.run_durable_actions(ctx);
+    }
+
+    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        if self.has_lost_disk {
+            return;
+        }
+        match message {
+            Message::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
+            Message::Propose(envelope) | Message::ProposeAgain(envelope) => self.submit_to_raft(ctx, envelope),
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
+        match timer {
+            Timer::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.timer(ctx, inner)),
+            Timer::Retry => {
+                self.is_retry_timer_set = false;
+                let own_undelivered: Vec<Envelope> = self.own_undelivered.values().copied().collect();
+                for envelope in own_undelivered {
+                    self.propose(ctx, envelope, Message::ProposeAgain);
+                }
+            }
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+        match request {
+            _ if self.has_lost_disk => return ctx.refuse(operation),
+            Request::Broadcast { channel, value } => self.broadcast(ctx, operation, channel, value),
+            Request::Read { channel } => {
+                let delivered = self.delivered.iter().filter(|envelope| envelope.channel == channel);
+                ctx.reply(operation, Response::Values(delivered.map(|envelope| envelope.value).collect()));
+            }
+        }
+        self.run_durable_actions(ctx);
+    }
+
+    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        if self.has_lost_disk {
+            return;
+        }
+        self.log.handle_synced(upto);
+        let raft_durable_count = self.log.raft_durable_count;
+        self.with_raft(ctx, |raft, ctx| raft.synced(ctx, raft_durable_count));
+        self.run_durable_actions(ctx);
+    }
+
+    /// Recomputes the digest of the deliveries from scratch.
+    fn replica_digest(&self) -> Option<u64> {
+        let mut digest_by_channel: BTreeMap<u32, u64> = BTreeMap::new();
+        for envelope in &self.delivered {
+            let digest = digest_by_channel.entry(envelope.channel).or_default();
+            *digest = (*digest, *envelope).wire_digest();
+        }
+        (!self.has_lost_disk).then(|| digest_by_channel.into_iter().map(|entry| entry.wire_digest()).fold(0, u64::wrapping_add))
+    }
+}

@@ -1,0 +1,351 @@
+//! The primary role. In a new view, the primary first brings its backups up to date and has the view server activate the view. It
+//! then orders client commands, replicates them, and replies once they are *safe*, which means that they would survive a crash.
+
+use super::actor::Ctx;
+use super::log::{Entry, Log, Position};
+use super::message::{Append, AppendReason, Message, Timer, View};
+use super::monitor::Fact;
+use super::options::{Mistake, Mode};
+use super::replica::{Replica, Role};
+use crate::replication::machine::{Command, Request};
+use quorate_engine::{NodeId, OpId, SharedContent};
+use std::collections::VecDeque;
+use std::ops::Range;
+
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
+pub(super) struct PrimaryState {
+    /// Whether the view has been activated. Only then does the primary serve clients.
+    pub(super) is_active: bool,
+    view: u32,
+    /// Length of the log when the view began.
+    view_start: u32,
+    /// The latest read-confirmation round started. In each round, all backups confirm that they are still in this view.
+    read_round: u32,
+    backups: Vec<BackupProgress>,
+    /// Reads that are waiting for confirmation: `(round that all backups must confirm, request id, request)`.
+    pending_reads: VecDeque<(u32, OpId, Request)>,
+    is_resend_timer_set: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct BackupProgress {
+    node: NodeId,
+    /// Number of entries that are safe at the backup. `None` until the backup has caught up.
+    safe_entries: Option<u32>,
+    /// Number of entries that were sent to the backup.
+    sent_entries: u32,
+    /// The latest read-confirmation round that the backup has answered.
+    read_round: u32,
+    /// How often the resend timer has fired since the backup's last reply. Retransmission starts at the second tick, because at
+    /// the first tick the reply may still be in flight.
+    unanswered_ticks: u32,
+}
+
+impl PrimaryState {
+    pub(super) fn new(view: &View, view_start: u32) -> PrimaryState {
+        let initial_progress = |node: &NodeId| BackupProgress {
+            node: *node,
+            safe_entries: None,
+            sent_entries: view_start,
+            read_round: 0,
+            unanswered_ticks: 0,
+        };
+        let backups = view.backups.iter().map(initial_progress).collect();
+        PrimaryState { view: view.number, view_start, backups, ..PrimaryState::default() }
+    }
+
+    /// Number of entries that are safe at every backup; `u32::MAX` if there are no backups.
+    fn safe_at_backups(&self) -> u32 {
+        self.backups.iter().map(|backup| backup.safe_entries.unwrap_or(0)).min().unwrap_or(u32::MAX)
+    }
+
+    /// The latest round that every backup has confirmed.
+    fn confirmed_round(&self) -> u32 {
+        self.backups.iter().map(|backup| backup.read_round).min().unwrap_or(self.read_round)
+    }
+
+    /// Sends the log entries at `indices` to one backup. An empty range probes the backup without sending entries.
+    fn send_entries(&self, ctx: Ctx<'_, '_>, log: &Log, committed: u32, to: NodeId, reason: AppendReason, indices: Range<u32>) {
+        let first = indices.start.min(indices.end);
+        let append = Append {
+            view: self.view,
+            view_start: self.view_start,
+            round: self.read_round,
+            view_before: log.view_before(first),
+            first,
+            committed,
+            entries: SharedContent::new(log.range(first..indices.end).to_vec()),
+        };
+        ctx.send(to, Message::Append(reason, append));
+    }
+
+    fn set_resend_timer(&mut self, ctx: Ctx<'_, '_>) {
+        if !self.is_resend_timer_set {
+            self.is_resend_timer_set = true;
+            ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
+        }
+    }
+
+    /// Sends the commit index to all backups, if the view is active.
+    pub(super) fn send_heartbeat(&self, ctx: Ctx<'_, '_>, committed: u32) {
+        if self.is_active {
+            ctx.multicast(self.backups.iter().map(|backup| backup.node), Message::Heartbeat { view: self.view, committed });
+        }
+    }
+}
+
+impl Replica {
+    fn primary_state(&mut self) -> Option<&mut PrimaryState> {
+        match &mut self.role {
+            Role::Primary(primary) => Some(primary),
+            _ => None,
+        }
+    }
+
+    /// Sends each backup an empty `Append` to find out how far its log matches. Called once the primary's own log is durable, so
+    /// that a restart cannot change the entries on which the view starts.
+    pub(super) fn probe_backups(&mut self, ctx: Ctx<'_, '_>) {
+        let (log, committed) = (&self.log, self.committed);
+        let Role::Primary(primary) = &mut self.role else { return };
+        for backup in &primary.backups {
+            primary.send_entries(ctx, log, committed, backup.node, AppendReason::New, primary.view_start..primary.view_start);
+        }
+        primary.set_resend_timer(ctx);
+        self.try_activate(ctx);
+    }
+
+    /// Activates the view, or asks the view server to do so, once the primary has durably joined the view and, in synchronous
+    /// mode, all backups have caught up.
+    fn try_activate(&mut self, ctx: Ctx<'_, '_>) {
+        let options = ctx.options();
+        let joined_view = self.joined_view();
+        let Role::Primary(primary) = &mut self.role else { return };
+        let are_backups_ready =
+            options.mode == Mode::Asynchronous || primary.backups.iter().all(|backup| backup.safe_entries.is_some());
+        if primary.is_active || joined_view != primary.view || !are_backups_ready {
+            return;
+        }
+        match options.view_server {
+            None => self.activate(ctx),
+            Some(server) => {
+                ctx.send(server, Message::Activate(primary.view));
+                primary.set_resend_timer(ctx);
+            }
+        }
+    }
+
+    /// Handles `Activated`: the view server has recorded the view as active.
+    pub(super) fn handle_activated(&mut self, ctx: Ctx<'_, '_>, view: u32) {
+        if self.primary_state().is_some_and(|primary| primary.view == view && !primary.is_active) {
+            self.activate(ctx);
+        }
+    }
+
+    /// Starts serving clients.
+    fn activate(&mut self, ctx: Ctx<'_, '_>) {
+        let Some(primary) = self.primary_state() else { return };
+        primary.is_active = true;
+        let (view, view_start) = (primary.view, primary.view_start);
+        ctx.fact(Fact::Primary { view, entry_count: view_start });
+        // The entries inherited from earlier views include everything acknowledged so far, and all of them are safe by now.
+        if self.commit(ctx, view_start) {
+            ctx.fact(Fact::Acknowledged { view, entry_count: self.committed });
+        }
+        self.serve_queued_requests(ctx);
+        self.send_new_entries(ctx);
+    }
+
+    /// Handles a client's request as the active primary.
+    pub(super) fn handle_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
+        if let Some(answer) = self.machine().answer(operation) {
+            return ctx.reply(operation, answer.clone());
+        }
+        if !request.may_change_state() {
+            return self.handle_read(ctx, operation, request);
+        }
+        self.waiting_for_commit.insert(operation);
+        if !self.log.has_unapplied(operation) {
+            let (view, primary) = (self.latest_view, self.id);
+            self.append_entry(ctx, Entry { view, primary, command: Command { operation, request } });
+            if self.journal.force(ctx) {
+                self.send_new_entries(ctx);
+            }
+            self.commit_and_answer(ctx);
+        }
+    }
+
+    /// Serves a read. To rule out writes by a newer primary, every backup must confirm, after the read has arrived, that it is
+    /// still in this view. The read is answered immediately in asynchronous mode, or if no newer primary can exist because there
+    /// is no view server or no backup.
+    fn handle_read(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
+        let options = ctx.options();
+        let has_no_backups = self.primary_state().is_none_or(|primary| primary.backups.is_empty());
+        if options.mode == Mode::Asynchronous || options.view_server.is_none() || has_no_backups {
+            return ctx.reply(operation, self.machine().read(&request));
+        }
+        let Some(primary) = self.primary_state() else { return };
+        primary.pending_reads.push_back((primary.read_round + 1, operation, request));
+        // If a round is in flight, the next one starts when that round completes.
+        if primary.confirmed_round() == primary.read_round {
+            self.start_confirmation_round(ctx);
+        }
+    }
+
+    /// Asks every backup, with an empty `Append`, to confirm that it is still in this view.
+    fn start_confirmation_round(&mut self, ctx: Ctx<'_, '_>) {
+        let (log, committed) = (&self.log, self.committed);
+        let Role::Primary(primary) = &mut self.role else { return };
+        primary.read_round += 1;
+        for backup in &primary.backups {
+            primary.send_entries(ctx, log, committed, backup.node, AppendReason::New, backup.sent_entries..backup.sent_entries);
+        }
+        primary.set_resend_timer(ctx);
+    }
+
+    /// Replicates unsent entries to the backups that have caught up.
+    fn send_new_entries(&mut self, ctx: Ctx<'_, '_>) {
+        let sendable_len = self.sendable_entry_count(ctx);
+        let (log, committed) = (&self.log, self.committed);
+        let Role::Primary(primary) = &mut self.role else { return };
+        let mut has_sent = false;
+        for index in 0..primary.backups.len() {
+            let BackupProgress { node, safe_entries, sent_entries, .. } = primary.backups[index];
+            if safe_entries.is_some() && sent_entries < sendable_len {
+                primary.send_entries(ctx, log, committed, node, AppendReason::New, sent_entries..sendable_len);
+                primary.backups[index].sent_entries = sendable_len;
+                has_sent = true;
+            }
+        }
+        if has_sent {
+            primary.set_resend_timer(ctx);
+        }
+    }
+
+    /// Length of the log prefix that may be replicated: the whole log in synchronous mode, and only the locally safe entries in
+    /// asynchronous mode.
+    fn sendable_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
+        match ctx.options().mode {
+            Mode::Synchronous => self.log.len(),
+            Mode::Asynchronous => self.safe_entry_count(ctx),
+        }
+    }
+
+    /// Called when more of the log has become durable. `has_started_write` is true if the next fsync has just started. In
+    /// synchronous mode, entries are replicated when their local fsync starts, so that the two proceed in parallel.
+    pub(super) fn handle_durable_entries(&mut self, ctx: Ctx<'_, '_>, has_started_write: bool) {
+        self.try_activate(ctx);
+        self.commit_and_answer(ctx);
+        if has_started_write || ctx.options().mode == Mode::Asynchronous {
+            self.send_new_entries(ctx);
+        }
+    }
+
+    /// Commits the entries that are safe and answers their clients, then answers the reads whose round is confirmed.
+    fn commit_and_answer(&mut self, ctx: Ctx<'_, '_>) {
+        let safe_len = self.safe_entry_count(ctx);
+        let Some(primary) = self.primary_state().filter(|primary| primary.is_active) else { return };
+        let view = primary.view;
+        let commit_len = match ctx.options().mode {
+            Mode::Synchronous => safe_len.min(primary.safe_at_backups()),
+            Mode::Asynchronous => safe_len,
+        };
+        if self.commit(ctx, commit_len) {
+            ctx.fact(Fact::Acknowledged { view, entry_count: self.committed });
+        }
+        let Some(primary) = self.primary_state() else { return };
+        let last_confirmed_round = primary.confirmed_round();
+        let ready_count = primary.pending_reads.iter().take_while(|(read_round, ..)| *read_round <= last_confirmed_round).count();
+        let ready_reads: Vec<_> = primary.pending_reads.drain(..ready_count).collect();
+        let needs_round = !primary.pending_reads.is_empty() && last_confirmed_round == primary.read_round;
+        for (_, operation, request) in ready_reads {
+            ctx.reply(operation, self.machine().read(&request));
+        }
+        if needs_round {
+            self.start_confirmation_round(ctx);
+        }
+    }
+
+    /// Handles `Acked`: records how many entries are safe at a backup.
+    pub(super) fn handle_acked(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, read_round: u32, safe_entries: u32) {
+        let safe_entries = safe_entries.min(self.log.len());
+        let Some(primary) = self.primary_state().filter(|primary| primary.view == view) else { return };
+        let Some(backup) = primary.backups.iter_mut().find(|backup| backup.node == from) else { return };
+        let is_first_ack = backup.safe_entries.is_none();
+        backup.safe_entries = Some(safe_entries.max(backup.safe_entries.unwrap_or(0)));
+        backup.sent_entries = backup.sent_entries.max(safe_entries);
+        backup.read_round = backup.read_round.max(read_round);
+        backup.unanswered_ticks = 0;
+        if primary.is_active {
+            self.commit_and_answer(ctx);
+            if is_first_ack {
+                self.send_new_entries(ctx);
+            }
+        } else {
+            self.try_activate(ctx);
+        }
+    }
+
+    /// Handles `LogMismatch`: sends the backup all entries after the prefix that its log shares with the primary's.
+    pub(super) fn handle_log_mismatch(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, view_ends: &[Position]) {
+        let sendable_len = self.sendable_entry_count(ctx);
+        let (log, committed) = (&self.log, self.committed);
+        let Role::Primary(primary) = &mut self.role else { return };
+        if primary.view != view {
+            return;
+        }
+        let Some(index) = primary.backups.iter().position(|backup| backup.node == from) else { return };
+        primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, log.common_prefix_len(view_ends)..sendable_len);
+        let backup = &mut primary.backups[index];
+        (backup.sent_entries, backup.unanswered_ticks) = (sendable_len, 0);
+        primary.set_resend_timer(ctx);
+    }
+
+    /// Retransmits the messages that have gone unanswered.
+    pub(super) fn handle_resend_timer(&mut self, ctx: Ctx<'_, '_>) {
+        let options = ctx.options();
+        let sendable_len = self.sendable_entry_count(ctx);
+        let (log, committed, joined_view) = (&self.log, self.committed, self.joined_view());
+        let Role::Primary(primary) = &mut self.role else { return };
+        primary.is_resend_timer_set = false;
+        if joined_view != primary.view {
+            return; // the backups have not been probed yet
+        }
+        let mut awaits_answers = !primary.is_active;
+        for index in 0..primary.backups.len() {
+            let BackupProgress { node, safe_entries, sent_entries, read_round, .. } = primary.backups[index];
+            if safe_entries.is_none_or(|safe_entries| safe_entries < sent_entries) || read_round < primary.read_round {
+                primary.backups[index].unanswered_ticks += 1;
+                awaits_answers = true;
+                if primary.backups[index].unanswered_ticks > 1 {
+                    let unacknowledged_entries = match safe_entries {
+                        Some(safe_entries) => safe_entries..sent_entries,
+                        // The backup's position is unknown, so resend from the start of this view.
+                        None => primary.view_start..sendable_len,
+                    };
+                    primary.backups[index].sent_entries = unacknowledged_entries.end;
+                    primary.send_entries(ctx, log, committed, node, AppendReason::Retry, unacknowledged_entries);
+                }
+            }
+        }
+        // The planted mistake drops unresponsive backups without a view change, so a deposed primary keeps serving clients.
+        if options.mistake == Some(Mistake::TwoPrimaries) && primary.is_active {
+            let ticks_max = options.failure_timeout.div_ceil(options.resend_interval);
+            primary.backups.retain(|backup| u64::from(backup.unanswered_ticks) < ticks_max);
+        }
+        if awaits_answers {
+            primary.set_resend_timer(ctx);
+        }
+        self.try_activate(ctx);
+        self.commit_and_answer(ctx);
+    }
+
+    /// Steps down as primary. Pending reads are requeued, to be served in the next view or redirected.
+    pub(super) fn step_down(&mut self, ctx: Ctx<'_, '_>) {
+        let Role::Primary(primary) = std::mem::replace(&mut self.role, Role::Idle) else { return };
+        ctx.cancel_timer(Timer::Resend);
+        if primary.is_active {
+            ctx.fact(Fact::Deposed(primary.view));
+        }
+        self.queued_requests.extend(primary.pending_reads.into_iter().map(|(_, operation, request)| (operation, request)));
+    }
+}
