@@ -125,6 +125,7 @@ impl<M> TimedSchedule<M> {
     /// Removes the next entry. [`TimedSchedule::unpack`] gives its event.
     #[inline(always)]
     pub(crate) fn pop(&mut self) -> Option<Entry> {
+        self.wheel.prefetch_next();
         self.wheel.pop()
     }
 

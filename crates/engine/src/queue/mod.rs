@@ -13,7 +13,7 @@
 //! | `chunks` | the memory behind the slots |
 //! | `bucket` | the open bucket: sorted entries, ready to pop |
 //! | `tick` | adapts the width of buckets to the observed entries |
-//! | `prefetch` | loads the destinations of a bucket into the processor's cache |
+//! | `prefetch` | loads the destinations of the next bucket into the processor's cache |
 //! | `hold` | [`Hold`]: the classic benchmark of event queues, for the wheel and for std's heap |
 
 mod bucket;

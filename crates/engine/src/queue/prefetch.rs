@@ -1,23 +1,49 @@
 //! Hints to the processor which nodes the next events will touch. This affects only speed.
-
-/// The place in memory of a slice that is indexed by the destinations of entries. The slice is never read, so it may move or be
-/// freed; the hints are then merely useless.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct DestinationTable {
-    address: usize,
-    element_bytes: usize,
-}
+//!
+//! While one bucket is being popped, the destinations of the next are prefetched a few at a time. They are not all prefetched at
+//! once, because a processor may drop hints when too many loads are outstanding.
 
 const CACHE_LINE_BYTES: usize = 64;
 
-impl DestinationTable {
+/// Prefetches elements of a slice that is indexed by the destinations of entries. The slice is never read, so it may move or be
+/// freed; the hints are then merely useless.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Prefetcher {
+    address: usize,
+    /// 0 if there is no slice.
+    element_bytes: usize,
+    /// The destinations that are yet to be prefetched.
+    pub(super) upcoming: Vec<u32>,
+}
+
+impl Prefetcher {
     pub(super) fn new<T>(table: &[T]) -> Self {
-        Self { address: table.as_ptr().addr(), element_bytes: size_of::<T>() }
+        Self { address: table.as_ptr().addr(), element_bytes: size_of::<T>(), upcoming: Vec::new() }
+    }
+
+    #[inline]
+    pub(super) fn is_on(&self) -> bool {
+        self.element_bytes > 0
+    }
+
+    /// Prefetches two destinations, so that it keeps up even if the next bucket is twice as large as the current one.
+    #[inline(always)]
+    pub(super) fn advance(&mut self) {
+        for _ in 0..2 {
+            let Some(destination) = self.upcoming.pop() else { return };
+            self.prefetch_element(destination);
+        }
+    }
+
+    pub(super) fn finish(&mut self) {
+        while let Some(destination) = self.upcoming.pop() {
+            self.prefetch_element(destination);
+        }
     }
 
     /// Prefetches the first and the last cache line of an element.
-    #[inline]
-    pub(super) fn prefetch(self, destination: u32) {
+    #[inline(always)]
+    fn prefetch_element(&self, destination: u32) {
         let start = self.address.wrapping_add((destination as usize).wrapping_mul(self.element_bytes));
         prefetch(start);
         if self.element_bytes > CACHE_LINE_BYTES {

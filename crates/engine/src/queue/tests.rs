@@ -276,6 +276,7 @@ fn peek_iter_and_clone_agree_with_pop() {
     // Most destinations lie beyond this table, as those of clients do.
     copy.prefetch_from(&[0_u64; 10]);
     while let Some(entry) = wheel.pop() {
+        copy.prefetch_next();
         assert_eq!(copy.pop().map(|entry| entry.key), Some(entry.key));
         assert_eq!(wheel.peek(), wheel.iter().map(|entry| entry.key).min());
     }

@@ -14,7 +14,7 @@ use super::bucket::Bucket;
 use super::chunks::Bag;
 use super::entry::EarliestFirst;
 use super::levels::Levels;
-use super::prefetch::DestinationTable;
+use super::prefetch::Prefetcher;
 use super::tick::Tick;
 use super::{Entry, Key, Payload, Tag};
 use std::collections::BinaryHeap;
@@ -51,7 +51,8 @@ pub struct Wheel {
     tick: Tick,
     /// The number of late entries since the last opening whose keys fall in the middle of the open bucket.
     crowding_entries: usize,
-    destinations: Option<DestinationTable>,
+    prefetcher: Prefetcher,
+    /// Whether the prefetcher was given the destinations of the slot after the open bucket.
     is_next_slot_prefetched: bool,
     /// Whether the queue has ever outgrown a single bucket.
     uses_slots: bool,
@@ -75,7 +76,7 @@ impl Wheel {
             levels: Levels::new(tick.bit() % 8),
             tick,
             crowding_entries: 0,
-            destinations: None,
+            prefetcher: Prefetcher::default(),
             is_next_slot_prefetched: false,
             uses_slots: false,
         }
@@ -126,7 +127,13 @@ impl Wheel {
 
     /// From now on, loads `table[entry.destination]` into the processor's cache shortly before an entry is popped.
     pub fn prefetch_from<T>(&mut self, table: &[T]) {
-        self.destinations = Some(DestinationTable::new(table));
+        self.prefetcher = Prefetcher::new(table);
+    }
+
+    /// Issues the next few hints of [`Wheel::prefetch_from`]. Call this once for each pop.
+    #[inline(always)]
+    pub fn prefetch_next(&mut self) {
+        self.prefetcher.advance();
     }
 
     /// All pending entries, in no particular order.
@@ -227,8 +234,8 @@ impl Wheel {
     fn open_slot(&mut self, bag: Bag, level: u32, counts_for_tick: bool) {
         let count = bag.count();
         let bits = self.levels.bits_below(level);
-        if let Some(table) = self.destinations {
-            self.prefetch(table, bag);
+        if self.prefetcher.is_on() {
+            self.plan_prefetches(bag);
         }
         self.cursor = self.open_bucket.fill(&mut self.levels.chunks, bag, bits).0;
         self.crowding_entries = 0;
@@ -239,17 +246,23 @@ impl Wheel {
         }
     }
 
-    /// Prefetches the destinations of the slot after `opened`, so that the loads have the time of a whole bucket to complete.
-    /// Prefetches those of `opened` too, unless the previous call has.
+    /// Completes the prefetches for the slot that is being opened, and gives the prefetcher the destinations of the next slot.
     #[inline(never)]
-    fn prefetch(&mut self, table: DestinationTable, opened: Bag) {
+    fn plan_prefetches(&mut self, opened: Bag) {
         let next = self.levels.first().filter(|next| next.count() <= SORT_MAX);
-        let was_prefetched = std::mem::replace(&mut self.is_next_slot_prefetched, next.is_some());
-        let prefetch_bag = |bag: Bag| self.levels.chunks.iter(bag).for_each(|entry| table.prefetch(entry.destination));
-        if !was_prefetched {
-            prefetch_bag(opened);
+        let add_destinations = |prefetcher: &mut Prefetcher, mut bag: Bag| {
+            while let Some((entries, older)) = self.levels.chunks.newest_chunk(bag) {
+                prefetcher.upcoming.extend(entries.iter().map(|entry| entry.destination));
+                bag = older;
+            }
+        };
+        if !std::mem::replace(&mut self.is_next_slot_prefetched, next.is_some()) {
+            add_destinations(&mut self.prefetcher, opened);
         }
-        next.into_iter().for_each(prefetch_bag);
+        self.prefetcher.finish();
+        if let Some(next) = next {
+            add_destinations(&mut self.prefetcher, next);
+        }
     }
 
     /// Moves the late entries and all but the first entry of the open bucket back into the wheel's slots.
