@@ -136,7 +136,7 @@ impl CrdtDeclaration for ResettableCounter {
 impl CrdtDeclaration for EventLog {
     const NAME: &'static str = "event-log";
     const SUMMARY: &'static str = "an account as a log of events; its balance is their sum";
-    const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml", "course/kitty.toml"];
     const KIND: CrdtKind = CrdtKind::Log;
     const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
     const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];

@@ -37,7 +37,8 @@ impl Declaration for LocalProtocol {
         CheckInfo::new(NO_MESSAGES_CHECK, "replicas send each other no messages"),
         CheckInfo::new(REGISTER_CHECK, "each replica returns what was last written there"),
     ];
-    const SCENARIOS: &'static [&'static str] = &["local/baseline.toml", "world/overload.toml", "world/retries.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["local/baseline.toml", "world/overload.toml", "world/retries.toml", "course/silent.toml"];
 
     /// The protocol has no options and no planted mistakes, so only the variant `right` is valid.
     fn options(job: &Job<'_>) -> Result<(), OptionError> {

@@ -44,7 +44,7 @@ impl CommitProtocol for Node {
         "acceptors replicate every participant's vote, so that any node can learn the decision and none has to be waited for";
     const SOURCE: &'static str = "Gray and Lamport 2006";
     const SCENARIOS: &'static [&'static str] =
-        &["commit/paxos-commit.toml", "commit/paxos-commit-cost.toml", "commit/paxos-commit-swarm.toml"];
+        &["commit/paxos-commit.toml", "commit/paxos-commit-cost.toml", "commit/paxos-commit-swarm.toml", "course/committee.toml"];
 
     /// The paper's formulas (§5, table II) for N participants and F tolerated acceptor failures.
     fn closed_form(options: &Options) -> Value {

@@ -73,6 +73,7 @@ impl CommitProtocol for Node {
         "museum/2pc-coord-forgets.toml",
         "museum/2pc-prepared-amnesia.toml",
         "museum/2pc-unilateral-abort.toml",
+        "course/bill.toml",
     ];
 
     /// The key `asked` names the kind of node that the client must contact for the formula to hold.

@@ -183,6 +183,7 @@ impl Declaration for ReplicatedLog {
         "museum/raft-truncate-always.toml",
         "museum/raft-vote-amnesia.toml",
         "museum/raft-vote-no-uptodate.toml",
+        "course/booking.toml",
     ];
 
     /// Raft handles membership changes and leadership transfers itself, and delegates all other requests to the object.

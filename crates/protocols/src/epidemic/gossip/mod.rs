@@ -60,6 +60,8 @@ impl Declaration for Gossip {
         "world/relay.toml",
         "world/clocks.toml",
         "world/byzantine.toml",
+        "course/chat.toml",
+        "course/restaurant.toml",
     ];
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {

@@ -71,8 +71,12 @@ impl Declaration for CoordinationPattern {
         MetricInfo::ratio(REACHED_SHARE, "Mean share of live nodes that have an update at the end"),
         MetricInfo::count(UNCONFIRMED_NODES, "Mean number of nodes that an answer to a client does not confirm"),
     ];
-    const SCENARIOS: &'static [&'static str] =
-        &["patterns/coordination.toml", "patterns/coordination-crash.toml", "patterns/coordination-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "patterns/coordination.toml",
+        "patterns/coordination-crash.toml",
+        "patterns/coordination-swarm.toml",
+        "course/dinner.toml",
+    ];
 
     fn converges(options: &Options) -> bool {
         options.non_convergence_reason().is_none()

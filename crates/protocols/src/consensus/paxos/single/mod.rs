@@ -68,6 +68,8 @@ impl Declaration for Paxos {
         "museum/paxos-acceptor-amnesia.toml",
         "museum/paxos-ballot-reuse.toml",
         "museum/paxos-state-ttl.toml",
+        "course/number.toml",
+        "course/duel.toml",
     ];
 
     /// An update becomes a compare-and-set that succeeds only if the key is unset. Every update proposes a distinct value.
