@@ -96,7 +96,7 @@ fn the_json_document_has_all_keys() {
         &[],
     );
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>().join(" ");
-    assert_eq!(keys(&document), "quorate commit table summary source word note runs columns rows");
+    assert_eq!(keys(&document), "quorate commit table summary question answer source word note runs columns rows");
     assert_eq!(keys(&document["rows"][0]), "name measure note cells");
     let cell = &document["rows"][0]["cells"][0];
     assert_eq!(
@@ -142,6 +142,46 @@ fn output_does_not_depend_on_the_number_of_threads() {
             run_table(&table, &["--threads", "4", "--seeds", "20", "--format", format]).stdout,
             "{format}"
         );
+    }
+}
+
+#[test]
+fn quick_limits_the_seeds_and_leaves_out_columns_and_rows() {
+    let table = small_table("claimed = [1, 2]\n\n[[rows]]\nname = \"bytes\"\nmeasure = \"bytes.total\"");
+    let table = table.replace("seeds = 3\n", "seeds = 3\nquick = { seeds = 2, without = [\"four\", \"bytes\"] }\n");
+    assert_eq!(cells(&run_table_as_json(&table, &[])).len(), 4);
+    let quick = run_table_as_json(&table, &["--quick"]);
+    assert_eq!((&quick["runs"], &quick["note"]), (&2.into(), &"--quick leaves out: four; bytes.".into()));
+    let two_seeds = run_table_as_json(&table, &["--seeds", "2"]);
+    assert_eq!(cells(&quick), [cells(&two_seeds)[1]], "the remaining cell keeps its claim and its runs");
+    assert_eq!(run_table_as_json(&table, &["--quick", "--seeds", "5"])["runs"], 5);
+}
+
+#[test]
+fn an_answer_has_measured_values_and_appears_only_for_the_runs_of_the_file() {
+    let keys = "seeds = 3\nset = { \"network.loss\" = 0 }\nquestion = \"How many?\"\nanswer = \"Six send {messages | six}.\"\n";
+    let table = small_table("").replace("seeds = 3\n", keys);
+    let document = run_table_as_json(&table, &[]);
+    let answer = format!("Six send {}.", cells(&document)[1]["measured"]);
+    assert_eq!(document["answer"], answer);
+    assert!(run_table(&table, &[]).stdout.contains(&format!("\nHow many?\nAnswer: {answer}\n")));
+    for flags in [["--seeds", "2"], ["--set", "nodes=5"]] {
+        assert_eq!(run_table_as_json(&table, &flags)["answer"], Value::Null, "{flags:?}");
+    }
+}
+
+#[test]
+fn references_to_unknown_rows_and_columns_are_errors() {
+    for (key, message) in [
+        ("answer = \"{mesages | six}\"", "there is no row \"mesages\"; did you mean \"messages\"?"),
+        ("answer = \"{messages | 6}\"", "there is no column \"6\""),
+        ("answer = \"{messages}\"", "names no column; write {ROW | COLUMN}"),
+        ("answer = \"{messages | six\"", "is not closed"),
+        ("quick = { without = [\"seven\"] }", "there is no column or row \"seven\""),
+        ("quick = { without = [\"four\", \"six\"] }", "this leaves out every column"),
+    ] {
+        let output = run_table(&small_table("").replace("seeds = 3\n", &format!("{key}\n")), &[]);
+        assert!(output.status == 2 && output.stderr.contains(message), "{key}: {}", output.stderr);
     }
 }
 
@@ -328,7 +368,7 @@ fn the_manual_is_correct_and_covers_every_key() {
 fn the_manual_of_the_museum_is_correct_and_covers_every_key() {
     let manual = fs::read_to_string(root().join("docs/museum.md")).unwrap();
     let block = manual.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
-    for key in MUSEUM.iter().chain(BUG).filter(|key| !["note", "set"].contains(&key.name)) {
+    for key in MUSEUM.iter().chain(BUG).filter(|key| !["note", "set", "question", "answer", "quick"].contains(&key.name)) {
         assert!(
             block.contains(&format!("\n{} = ", key.name)) || block.starts_with(key.name) || key.name == "bugs",
             "{}",

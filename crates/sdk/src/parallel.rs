@@ -52,6 +52,8 @@ pub(crate) fn thread_pool(threads: Option<u16>) -> Result<rayon::ThreadPool, Cli
 /// A progress bar, if standard error is a terminal.
 pub(crate) fn progress_bar(count: u64, unit: &str) -> ProgressBar {
     let target = if std::io::stderr().is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-    let style = ProgressStyle::with_template(&format!("{{bar:40}} {{pos}}/{{len}} {unit}, {{per_sec}}, {{eta}} left"));
+    // The bar gives way to a long label, so that the line fits 80 columns.
+    let bar_width = 44_usize.saturating_sub(unit.len()).clamp(8, 40);
+    let style = ProgressStyle::with_template(&format!("{{bar:{bar_width}}} {{pos}}/{{len}} {unit}, {{per_sec}}, {{eta}} left"));
     ProgressBar::with_draw_target(Some(count), target).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
 }

@@ -11,16 +11,19 @@ use crate::version::with_commit;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, SeedResult};
-use quorate_lab::table::{Job, TablePlan, TableReport, TableScenario};
+use quorate_lab::table::{Job, Table, TablePlan, TableReport, TableScenario};
 use quorate_lab::text::Errors;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Runs a table and prints its report; without a name, lists the tables.
 pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> {
+    if flags.all {
+        return run_all(registry, flags);
+    }
     let Some(name_or_path) = &flags.table else {
         return tables::list(if flags.format == TableFormat::Json { Format::Json } else { Format::Text });
     };
-    let plan = load_plan(registry, &tables::resolve(name_or_path)?, &flags.set, flags.seeds)?;
+    let plan = load_plan_for_flags(registry, &tables::resolve(name_or_path)?, flags)?;
     let report = run_plan(&plan, flags.threads)?;
     match flags.format {
         TableFormat::Text => print(&report.to_text())?,
@@ -31,10 +34,54 @@ pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Statu
     Ok(Status::Held)
 }
 
+/// Runs every table. Text, Markdown and CSV are printed as each table ends, so that a log shows the progress.
+fn run_all(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> {
+    // Load all tables first, so that a mistake in the last one does not come after minutes of runs.
+    let load = |path: &PathBuf| load_plan_for_flags(registry, path, flags);
+    let plans = tables::files_by_name()?.values().map(load).collect::<Result<Vec<_>, _>>()?;
+    let mut documents = Vec::new();
+    for (index, plan) in plans.iter().enumerate() {
+        let label = format!("runs of {} ({}/{})", plan.name(), index + 1, plans.len());
+        let report = run_plan_with_label(plan, flags.threads, &label)?;
+        let separator = if index == 0 { "" } else { "\n" };
+        match flags.format {
+            TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,
+            TableFormat::Md => print(&format!("{separator}{}", report.to_markdown()))?,
+            TableFormat::Csv => {
+                let repeated_headers = usize::from(index > 0);
+                print(&report.to_csv().split_inclusive('\n').skip(repeated_headers).collect::<String>())?;
+            }
+            TableFormat::Json => documents.push(with_commit(report.to_json())),
+        }
+    }
+    if flags.format == TableFormat::Json {
+        print_json(&documents.into())?;
+    }
+    Ok(Status::Held)
+}
+
+fn load_plan_for_flags(registry: &Registry, path: &Path, flags: &TableFlags) -> Result<TablePlan, CliError> {
+    let (table, texts) = tables::load(path)?;
+    let table = if flags.quick { table.quick() } else { table };
+    plan_table(registry, path, table, &texts, &flags.set, flags.seeds)
+}
+
 /// Reads a table and its scenarios, and applies `--set` and `--seeds`.
 pub(crate) fn load_plan(registry: &Registry, path: &Path, sets: &[String], seeds: Option<u32>) -> Result<TablePlan, CliError> {
-    let overrides = scenario_file::overrides(sets)?;
     let (table, texts) = tables::load(path)?;
+    plan_table(registry, path, table, &texts, sets, seeds)
+}
+
+/// Reads the scenarios of a table that was parsed from `texts`, the file at `path`.
+fn plan_table(
+    registry: &Registry,
+    path: &Path,
+    table: Table,
+    texts: &SourceTexts,
+    sets: &[String],
+    seeds: Option<u32>,
+) -> Result<TablePlan, CliError> {
+    let overrides = scenario_file::overrides(sets)?;
     let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let scenarios = table.scenarios(registry, &overrides, seeds).map_err(&invalid_table)?;
     let folder = path.parent().unwrap_or(Path::new(""));
@@ -73,8 +120,13 @@ const SHRINKING_RUNS_MIN: u64 = 20_000;
 
 /// Runs all jobs of the table. For a table of known bugs, also shrinks the first run that found each bug.
 pub(crate) fn run_plan(plan: &TablePlan, threads: Option<u16>) -> Result<TableReport, CliError> {
+    run_plan_with_label(plan, threads, "runs")
+}
+
+/// Like [`run_plan`]. `label` follows the number of runs in the progress bar.
+fn run_plan_with_label(plan: &TablePlan, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
     let jobs = plan.jobs();
-    let results: Vec<SeedResult> = run_jobs(threads, jobs.len() as u64, "runs", |index| {
+    let results: Vec<SeedResult> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];
         plan.run(job).map_err(|failure| run_error(plan, job, &failure))
     })?;

@@ -27,7 +27,7 @@ fn find_folder() -> Option<PathBuf> {
 }
 
 /// All tables by name. Tables in the folder take precedence over built-in ones.
-fn files_by_name() -> Result<BTreeMap<String, PathBuf>, CliError> {
+pub(crate) fn files_by_name() -> Result<BTreeMap<String, PathBuf>, CliError> {
     let mut files: Vec<PathBuf> = library::tables().collect();
     if let Some(folder) = find_folder() {
         let entries = std::fs::read_dir(&folder).map_err(|error| CliError::io("read", &folder, &error))?;
@@ -81,6 +81,7 @@ impl TableFile {
         json!({
             "name": self.table.name,
             "summary": self.table.summary,
+            "question": self.table.question,
             "source": self.table.source,
             "file": self.path.display().to_string(),
             "columns": self.table.columns.iter().map(|column| column.name.as_str()).collect::<Vec<_>>(),
@@ -114,6 +115,7 @@ pub(crate) fn page(entry: &TableFile) -> String {
     append_wrapped(&mut text, "  ", &table.summary);
     let file = entry.path.display().to_string();
     let mut facts = vec![("source", table.source.as_str()), ("file", &file)];
+    facts.extend(table.question.as_deref().map(|question| ("question", question)));
     facts.extend(table.note.as_deref().map(|note| ("note", note)));
     append_rows(&mut text, 2, &facts);
     if table.bugs.is_empty() {

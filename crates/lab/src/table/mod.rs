@@ -8,16 +8,22 @@
 //! A *museum* is a table file that lists published bugs instead of columns and rows. Its report has fixed columns and one row per
 //! bug.
 
+mod answer;
 mod closed_form;
 mod measure;
 mod museum;
 mod plan;
 mod print;
+mod quick;
 mod report;
 mod scenarios;
 
+pub use answer::Answer;
+pub(crate) use answer::AnswerPart;
 pub use museum::BugFound;
+pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
 pub use plan::{Job, TablePlan};
+pub(crate) use quick::{QUICK_SEEDS_DEFAULT, Quick};
 pub use report::{Cell, CellVerdict, FailedCheck, Provenance, RowReport, TableReport};
 pub use scenarios::{TableScenario, TableScenarios};
 
@@ -33,6 +39,8 @@ pub struct Table {
     pub name: String,
     /// One sentence on what the table compares.
     pub summary: String,
+    pub question: Option<String>,
+    pub answer: Option<Answer>,
     /// The origin of the claimed numbers.
     pub source: String,
     /// Whether reports call the source's numbers "claimed" or "published".
@@ -45,6 +53,9 @@ pub struct Table {
     /// The bugs of a museum; empty for other tables.
     pub bugs: Vec<Bug>,
     pub(crate) settings: RunSettings,
+    pub(crate) quick: Quick,
+    /// No cell runs more seeds than this, unless `--seeds` says so.
+    pub(crate) seeds_max: u32,
     /// Names for closed forms with their expressions, as defined under `[where]`.
     pub(crate) names: Vec<(String, UnparsedValue)>,
 }

@@ -13,7 +13,7 @@ use crate::statistics::Latencies;
 use crate::text::Override;
 
 /// The columns of a museum, as `(JSON name, heading)`.
-pub(super) const COLUMNS: [(&str, &str); 5] = [
+pub(crate) const COLUMNS: [(&str, &str); 5] = [
     ("found_in_seeds", "seeds"),
     // Always empty, because the exhaustive search does not support a swarm's random clients.
     ("found_in_states", "states"),
@@ -38,7 +38,7 @@ pub struct BugFound {
 /// The runs of a scenario with and without its bug.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BugRuns {
-    planted: CellRuns,
+    pub(super) planted: CellRuns,
     without_bug: CellRuns,
 }
 

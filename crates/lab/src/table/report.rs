@@ -16,6 +16,9 @@ use quorate_engine::outcome::Digest;
 pub struct TableReport {
     pub name: String,
     pub summary: String,
+    pub question: Option<String>,
+    /// `None` if the file has no answer, or if flags changed or left out runs that it depends on.
+    pub answer: Option<String>,
     pub source: String,
     pub source_kind: SourceKind,
     pub note: Option<String>,
@@ -134,9 +137,11 @@ impl TablePlan {
             true => museum::COLUMNS.iter().map(|(name, _)| name.to_string()).collect(),
             false => table.columns.iter().map(|column| column.name.clone()).collect(),
         };
-        TableReport {
+        let mut report = TableReport {
             name: table.name.clone(),
             summary: table.summary.clone(),
+            question: table.question.clone(),
+            answer: None,
             source: table.source.clone(),
             source_kind: table.source_kind,
             note: table.note.clone(),
@@ -144,7 +149,9 @@ impl TablePlan {
             rows: rows.chain(bugs).collect(),
             is_museum,
             runs: results.len() as u64,
-        }
+        };
+        report.answer = table.answer.as_ref().and_then(|answer| answer.fill(|row, column| report.cell(row, column).cloned()));
+        report
     }
 
     /// Splits the results of [`TablePlan::jobs`] by scenario.

@@ -47,10 +47,10 @@ impl Table {
     ///
     /// # Errors
     /// Fails if neither the table, the column nor the row names a scenario for some cell.
-    pub fn scenarios(self, registry: &Registry, flags: &[Override], seeds: Option<u32>) -> Result<TableScenarios, Errors> {
+    pub fn scenarios(mut self, registry: &Registry, flags: &[Override], seeds: Option<u32>) -> Result<TableScenarios, Errors> {
         let mut scenarios: Vec<TableScenario> = Vec::new();
         let mut problems = Vec::new();
-        let mut cells = Vec::new();
+        let mut cells: Vec<Vec<Result<CellRuns, String>>> = Vec::new();
         for row in &self.rows {
             let mut row_runs = Vec::new();
             for column in &self.columns {
@@ -74,7 +74,13 @@ impl Table {
         if !problems.is_empty() {
             return Err(Errors::new(&self.file, problems));
         }
-        let bugs = self.bugs.iter().map(|bug| BugRuns::add(&self, bug, &mut scenarios, flags, seeds)).collect();
+        let bugs: Vec<BugRuns> = self.bugs.iter().map(|bug| BugRuns::add(&self, bug, &mut scenarios, flags, seeds)).collect();
+        // The wording of the answer was written for the file's own runs, and may be false for others.
+        let has_fewer_seeds = |runs: &CellRuns| runs.seeds < runs.seeds_wanted;
+        let mut all_runs = cells.iter().flatten().flatten().chain(bugs.iter().map(|bug| &bug.planted));
+        if !flags.is_empty() || all_runs.any(has_fewer_seeds) {
+            self.answer = None;
+        }
         Ok(TableScenarios { table: self, cells, bugs, scenarios })
     }
 
@@ -89,7 +95,7 @@ impl Table {
     ) -> Option<CellRuns> {
         let scenario_source = most_specific(levels, |level| level.scenario.clone())?;
         let seeds_wanted = most_specific(levels, |level| level.seeds).unwrap_or(1);
-        let seeds = seeds.unwrap_or(seeds_wanted);
+        let seeds = seeds.unwrap_or(seeds_wanted.min(self.seeds_max));
         let settings = merge_changes(levels, flags);
         let overrides = overrides(&settings, flags);
         let is_same = |existing: &TableScenario| existing.path == scenario_source.text() && existing.overrides == overrides;

@@ -41,6 +41,7 @@ pub mod schema;
 pub(crate) mod sends;
 mod spanned_value;
 mod table;
+mod table_references;
 mod targets;
 mod timeline;
 mod topology;

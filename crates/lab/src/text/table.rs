@@ -5,10 +5,11 @@ use super::error::{Errors, ParseResult, Problem, Problems};
 use super::scenario::{check_format_version, parse_name};
 use super::schema::{MUSEUM, TABLE};
 use super::spanned_value::SpannedValue;
+use super::table_references::{CellNames, parse_answer, parse_quick};
 use super::tree::{Content, SyntaxNode};
 use super::{Override, Source, check_keys, parse_document, with_empty_context};
 use crate::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
-use crate::table::{Bug, ClaimedValue, Column, Row, RunSettings, ScenarioChange, SourceKind, Table, Tolerance};
+use crate::table::{Bug, ClaimedValue, Column, MUSEUM_COLUMNS, Row, RunSettings, ScenarioChange, SourceKind, Table, Tolerance};
 use crate::units::{self, quoted};
 use std::collections::BTreeSet;
 
@@ -106,14 +107,28 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
     let columns = parse_entries(root, "columns", problems, parse_column);
     let rows = parse_entries(root, "rows", problems, |value, problems| parse_row(value, columns.len(), problems));
     let bugs = parse_entries(root, "bugs", problems, parse_bug);
+    let question = problems.optional(root, "question", non_empty_text);
+    let mut cell_names = CellNames {
+        rows: rows.iter().map(|row| &*row.name).chain(bugs.iter().map(|bug| &*bug.name)).collect(),
+        columns: columns.iter().map(|column| &*column.name).collect(),
+    };
+    let quick = parse_quick(root, &cell_names, problems);
+    if !bugs.is_empty() {
+        cell_names.columns = MUSEUM_COLUMNS.iter().map(|(name, _)| *name).collect();
+    }
+    let answer = problems.optional(root, "answer", |answer| parse_answer(answer, &cell_names));
     Some(Table {
         file: file.to_string(),
         name: name?,
         summary: summary?,
+        question,
+        answer,
         source: source?,
         source_kind,
         note,
         settings,
+        quick,
+        seeds_max: u32::MAX,
         names,
         columns,
         rows,

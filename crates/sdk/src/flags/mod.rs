@@ -90,7 +90,7 @@ pub(crate) enum Command {
         Without --kind, the figure shows what the result is about. All kinds, with examples: docs/plots.md")]
     Plot(PlotFlags),
     /// Compare published claims with measurements, side by side. Without a name, list the tables.
-    #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate table raft-elections --seeds 20\n\n\
+    #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate table raft-elections --quick\n\n\
         The exit status is 0 whether the claims hold or not; --format json has the verdicts. How to write a table: docs/tables.md")]
     Table(TableFlags),
     /// Check scenario and table files for errors without running them.

@@ -394,6 +394,12 @@ pub(crate) struct TableFlags {
     /// Name of a table (see quorate list tables), or table file. Without it, the tables are listed.
     #[arg(value_name = "NAME|FILE", value_hint = ValueHint::FilePath)]
     pub(crate) table: Option<PathBuf>,
+    /// Run every table, in the order of their names.
+    #[arg(long, conflicts_with = "table")]
+    pub(crate) all: bool,
+    /// Run fewer seeds, and leave out the most expensive columns and rows.
+    #[arg(long)]
+    pub(crate) quick: bool,
     /// Number of seeds for each cell. Default: the number in the file.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,

@@ -12,6 +12,8 @@ impl TableReport {
             "quorate": env!("CARGO_PKG_VERSION"),
             "table": self.name,
             "summary": self.summary,
+            "question": self.question,
+            "answer": self.answer,
             "source": self.source,
             "word": self.source_kind.name(),
             "note": self.note,

@@ -20,8 +20,16 @@ impl TableReport {
             text += &self.format_row(row);
         }
         text.push('\n');
+        text += &self.format_answer();
         text += &paragraph("", &self.count_verdicts());
         text
+    }
+
+    /// The question with its answer, followed by an empty line. Empty if there is no answer.
+    fn format_answer(&self) -> String {
+        let Some(answer) = &self.answer else { return String::new() };
+        let question = self.question.as_ref().map_or_else(String::new, |question| paragraph("", question));
+        format!("{question}{}\n", paragraph("Answer: ", answer))
     }
 
     /// Formats a row: its name, its measure, a line for each cell, and the notes.

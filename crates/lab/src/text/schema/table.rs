@@ -10,7 +10,7 @@ pub const TABLE: &[Key] = &[
     key("source", "text", "Source of the published values: authors, title, year, and the figure or section.").required(),
     key("claimed", "\"claimed\" or \"published\"", "Word for the source's values in the report. Default: \"claimed\"."),
     key("note", "text", "Note for readers of the table, such as a convention it follows."),
-    SCENARIO, SEEDS, SET,
+    QUESTION, ANSWER, SCENARIO, SEEDS, SET, QUICK,
     key("where", "[where]", "Named expressions for use in `closed`: NAME = \"expression\".").with_shape(ValueShape::Names),
     key("columns", "[[columns]]", "The cases to compare.").required().tables(COLUMN),
     key("rows", "[[rows]]", "The quantities to measure.").required().tables(ROW),
@@ -23,7 +23,7 @@ pub const MUSEUM: &[Key] = &[
     key("summary", "text", "What the museum shows, in one sentence.").required(),
     key("source", "text", "Where the bugs come from.").required(),
     key("note", "text", "Note for readers of the museum."),
-    SEEDS, SET,
+    QUESTION, ANSWER, SEEDS, SET, QUICK,
     key("bugs", "[[bugs]]", "The bugs to find.").required().tables(BUG),
 ];
 
@@ -55,6 +55,12 @@ pub const ROW: &[Key] = &[
     SCENARIO, SEEDS, SET,
 ];
 
+const QUESTION: Key = key("question", "text", "The question that the table answers.");
+const ANSWER: Key = key("answer", "text", "The answer in a sentence, in which {ROW | COLUMN} stands for the value of that cell.");
+const QUICK: Key = key("quick", "{ seeds = 5 }", "What --quick changes.").table(&[
+    key("seeds", "whole number", "Largest number of seeds for a cell. Default: 20."),
+    key("without", "[\"n = 100\", …]", "Names of the columns, rows or bugs to leave out."),
+]);
 const SCENARIO: Key = key("scenario", "path",
     "Scenario to run, relative to this file. A row's scenario overrides the column's, which overrides the table's.");
 const SEEDS: Key = key("seeds", "whole number",

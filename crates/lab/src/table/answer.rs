@@ -1,0 +1,51 @@
+//! The answer of a table: a sentence in which `{ROW | COLUMN}` stands for the measured value of that cell.
+
+use super::{Cell, TableReport};
+use crate::metrics::Unit;
+use crate::report::text::numbers::{format_number, format_value};
+
+/// A sentence whose numbers are references to cells.
+#[derive(Clone, Debug)]
+pub struct Answer {
+    pub(crate) parts: Vec<AnswerPart>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum AnswerPart {
+    Text(String),
+    Cell { row: String, column: String },
+}
+
+impl Answer {
+    /// Writes the sentence with the cells that `find_cell` returns for the names of a row and a column. Returns `None` if one of
+    /// them is missing or has no value.
+    pub fn fill(&self, find_cell: impl Fn(&str, &str) -> Option<Cell>) -> Option<String> {
+        let fill_part = |part: &AnswerPart| match part {
+            AnswerPart::Text(text) => Some(text.clone()),
+            AnswerPart::Cell { row, column } => format_cell(&find_cell(row, column)?),
+        };
+        self.parts.iter().map(fill_part).collect()
+    }
+}
+
+fn format_cell(cell: &Cell) -> Option<String> {
+    let value = cell.measured?;
+    Some(match cell.unit? {
+        Unit::Ratio => format!("{} %", format_number(three_digits(value * 100.0))),
+        // Exact counts keep all their digits.
+        unit @ (Unit::Count | Unit::Bytes) if value == libm::trunc(value) => format_value(value, unit),
+        unit => format_value(three_digits(value), unit),
+    })
+}
+
+fn three_digits(value: f64) -> f64 {
+    format!("{value:.2e}").parse().unwrap_or(value)
+}
+
+impl TableReport {
+    /// The cell with these names of its row and column.
+    pub fn cell(&self, row: &str, column: &str) -> Option<&Cell> {
+        let column = self.columns.iter().position(|name| name == column)?;
+        self.rows.iter().find(|candidate| candidate.name == row)?.cells.get(column)
+    }
+}

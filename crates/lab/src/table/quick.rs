@@ -1,0 +1,49 @@
+//! Reduces a table for `--quick`: fewer seeds, and without its most expensive columns and rows.
+
+use super::Table;
+use crate::report::text::numbers::count_with_noun;
+
+/// The limit on seeds for a table whose file sets none.
+pub(crate) const QUICK_SEEDS_DEFAULT: u32 = 20;
+
+/// What `--quick` changes in a table.
+#[derive(Clone, Debug)]
+pub(crate) struct Quick {
+    pub(crate) seeds_max: u32,
+    /// The names of the columns, rows and bugs to leave out.
+    pub(crate) without: Vec<String>,
+}
+
+impl Table {
+    /// The reduced table. Its note lists what was left out. Each cell still knows how many seeds the file asks for, so that a
+    /// difference that may be chance is reported as undecided.
+    pub fn quick(mut self) -> Table {
+        let Quick { seeds_max, without } = self.quick.clone();
+        let kept_columns: Vec<bool> = self.columns.iter().map(|column| !without.contains(&column.name)).collect();
+        retain_columns(&mut self.columns, &kept_columns);
+        self.rows.retain(|row| !without.contains(&row.name));
+        self.bugs.retain(|bug| !without.contains(&bug.name));
+        for row in &mut self.rows {
+            retain_columns(&mut row.claimed, &kept_columns);
+            retain_columns(&mut row.closed, &kept_columns);
+            retain_columns(&mut row.tolerance, &kept_columns);
+        }
+        self.seeds_max = seeds_max;
+
+        let mut remarks: Vec<String> = self.note.take().into_iter().collect();
+        // Other tables print the number of seeds in each row.
+        if !self.bugs.is_empty() {
+            remarks.push(format!("--quick runs at most {}.", count_with_noun(seeds_max.into(), "seed")));
+        }
+        if !without.is_empty() {
+            remarks.push(format!("--quick leaves out: {}.", without.join("; ")));
+        }
+        self.note = (!remarks.is_empty()).then(|| remarks.join(" "));
+        self
+    }
+}
+
+fn retain_columns<T>(values: &mut Vec<T>, is_kept: &[bool]) {
+    let mut is_kept = is_kept.iter();
+    values.retain(|_| is_kept.next() == Some(&true));
+}

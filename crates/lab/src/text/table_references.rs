@@ -1,0 +1,59 @@
+//! Parses the keys of a table file that refer to its rows and columns by name: `answer` and `quick`.
+
+use super::did_you_mean;
+use super::error::{ParseResult, Problems};
+use super::spanned_value::SpannedValue;
+use crate::table::{Answer, AnswerPart, QUICK_SEEDS_DEFAULT, Quick};
+use crate::units::quoted;
+
+/// The names in a table's report. The rows of a museum are its bugs.
+pub(super) struct CellNames<'a> {
+    pub(super) rows: Vec<&'a str>,
+    pub(super) columns: Vec<&'a str>,
+}
+
+pub(super) fn parse_answer(value: &SpannedValue<'_>, names: &CellNames<'_>) -> ParseResult<Answer> {
+    let mut rest = value.text()?.trim();
+    if rest.is_empty() {
+        return Err(value.problem("the text is empty; write one"));
+    }
+    let mut parts = Vec::new();
+    while let Some((text, after_brace)) = rest.split_once('{') {
+        let Some((reference, after_reference)) = after_brace.split_once('}') else {
+            return Err(value.problem("a \"{\" is not closed; write {ROW | COLUMN} for the value of a cell"));
+        };
+        let Some((row, column)) = reference.rsplit_once('|') else {
+            return Err(value.problem(format!("{} names no column; write {{ROW | COLUMN}}", quoted(reference))));
+        };
+        let row = known_name(value, row, "row", &names.rows)?;
+        let column = known_name(value, column, "column", &names.columns)?;
+        parts.extend([AnswerPart::Text(text.to_string()), AnswerPart::Cell { row, column }]);
+        rest = after_reference;
+    }
+    parts.push(AnswerPart::Text(rest.to_string()));
+    Ok(Answer { parts })
+}
+
+/// Parses `quick` at the top level of the file. `names` holds what may be left out.
+pub(super) fn parse_quick(root: &SpannedValue<'_>, names: &CellNames<'_>, problems: &mut Problems) -> Quick {
+    let Some(section) = root.get("quick") else { return Quick { seeds_max: QUICK_SEEDS_DEFAULT, without: Vec::new() } };
+    let seeds_max = problems.optional(&section, "seeds", |seeds| seeds.integer(1..=u32::MAX)).unwrap_or(QUICK_SEEDS_DEFAULT);
+    let all_names = [&names.columns[..], &names.rows].concat();
+    let parse_name = |item: &SpannedValue<'_>| known_name(item, item.text()?, "column or row", &all_names);
+    let items = section.get("without").map_or_else(Vec::new, |list| list.items());
+    let without: Vec<String> = items.iter().filter_map(|item| problems.record(parse_name(item))).collect();
+    for (noun, names) in [("column", &names.columns), ("row", &names.rows)] {
+        if !names.is_empty() && names.iter().all(|name| without.iter().any(|left_out| left_out == name)) {
+            problems.add(section.problem_at("without", format!("this leaves out every {noun}; keep at least one")));
+        }
+    }
+    Quick { seeds_max, without }
+}
+
+fn known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {
+    let name = name.trim();
+    if known.contains(&name) {
+        return Ok(name.to_string());
+    }
+    Err(value.problem(format!("there is no {noun} {}{}", quoted(name), did_you_mean(name, known.iter().copied()))))
+}
