@@ -60,12 +60,14 @@ fn every_table_runs_and_fits_eighty_columns() {
     assert!(!tables.is_empty());
     for (index, name) in tables.iter().enumerate() {
         let file = scenario(name);
-        let output = run(&["table", &file, "--seeds", "1"]);
+        // The largest column of `growth` keeps 16 million messages in flight.
+        let size = if name.ends_with("/growth.toml") { &["--quick"][..] } else { &[] };
+        let output = run(&[&["table", &file, "--seeds", "1"], size].concat());
         assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{name}");
         for line in output.stdout.lines() {
             assert!(line.chars().count() <= 80, "{name}: {line}");
         }
-        let document = json(&["table", &file, "--seeds", "2", "--format", "json"]);
+        let document = json(&[&["table", &file, "--seeds", "2", "--format", "json"], size].concat());
         let stem = Path::new(name).file_stem().unwrap().to_str().unwrap();
         assert_eq!(document["table"], stem, "a table is found by its name");
         let (rows, columns) = (document["rows"].as_array().unwrap(), document["columns"].as_array().unwrap());
@@ -177,12 +179,60 @@ fn references_to_unknown_rows_and_columns_are_errors() {
         ("answer = \"{messages | 6}\"", "there is no column \"6\""),
         ("answer = \"{messages}\"", "names no column; write {ROW | COLUMN}"),
         ("answer = \"{messages | six\"", "is not closed"),
+        ("answer = \"{messages | exponent}\"", "there is no column \"exponent\""),
         ("quick = { without = [\"seven\"] }", "there is no column or row \"seven\""),
         ("quick = { without = [\"four\", \"six\"] }", "this leaves out every column"),
     ] {
         let output = run_table(&small_table("").replace("seeds = 3\n", &format!("{key}\n")), &[]);
         assert!(output.status == 2 && output.stderr.contains(message), "{key}: {}", output.stderr);
     }
+}
+
+#[test]
+fn growth_is_fitted_to_the_columns_that_a_row_runs() {
+    let columns =
+        [4, 8, 16, 32, 64].map(|n| format!("[[columns]]\nname = \"{n}\"\nset = {{ \"parameters.n\" = {n} }}\n")).concat();
+    let row = |name: &str, keys: &str| format!("[[rows]]\nname = \"{name}\"\nmeasure = \"pattern.messages + 2\"\n{keys}\n");
+    let table = format!(
+        "schema = 1\nname = \"small\"\nsummary = \"S.\"\nsource = \"S.\"\nscenario = \"{}\"\n{columns}{}{}",
+        scenario("patterns/coordination.toml"),
+        row("linear", "growth = \"n\"\nwithout = [\"64\"]"),
+        row("square", "growth = \"n^2\"\nwithout = [\"64\"]"),
+    );
+    let document = run_table_as_json(&table, &[]);
+    assert_eq!((&document["runs"], &cells(&document)[4]["measured"]), (&4.into(), &Value::Null));
+    // A tree sends 2(n - 1) messages, so the measure is exactly 2n.
+    for (row, verdict) in [(0, "agrees"), (1, "differs")] {
+        let exponent = &document["rows"][row]["growth"]["exponent"];
+        assert_eq!((&exponent["measured"], &exponent["verdict"]), (&1.into(), &verdict.into()), "{exponent}");
+    }
+    assert!(run_table(&table, &["--format", "csv"]).stdout.contains("small,square,exponent,2,,1,1,1,,,differs,"));
+    let invalid = run_table(&table.replace("n^2", "O(n)"), &[]);
+    assert!(invalid.status == 2 && invalid.stderr.contains("invalid order of growth"), "{}", invalid.stderr);
+}
+
+/// Every built-in table is replaced by a small one of the same name, so that the test takes no time.
+#[test]
+fn all_prints_every_table_whatever_the_number_of_threads() {
+    let folder = TestFolder::with("scenarios/tables/small/scenario.toml", SCENARIO);
+    let listed = json(&["table", "--format", "json"]);
+    let names: Vec<&str> = listed.as_array().unwrap().iter().map(|table| table["name"].as_str().unwrap()).collect();
+    for name in &names {
+        let table = small_table("").replace("name = \"small\"", &format!("name = \"{name}\""));
+        folder.write(&format!("scenarios/tables/{name}.toml"), table);
+    }
+    let all = |format: &str, threads: &str| folder.run(&["table", "--all", "--quick", "--format", format, "--threads", threads]);
+    for format in ["text", "md", "csv", "json"] {
+        let (one, four) = (all(format, "1"), all(format, "4"));
+        assert_eq!((one.status, one.stdout), (0, four.stdout), "{format}: {}", one.stderr);
+    }
+    let documents = all("json", "1").json();
+    assert_eq!(
+        documents.as_array().unwrap().iter().map(|document| document["table"].as_str().unwrap()).collect::<Vec<_>>(),
+        names
+    );
+    assert_eq!(all("csv", "1").stdout.lines().count(), 1 + 2 * names.len(), "one header, and two cells for each table");
+    assert_eq!(folder.run(&["table", "--all", "rumors"]).status, 2);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::scaling_law::ScalingLaw;
 use super::{Figure, error_bar, figure, labels, legend_entry};
 use crate::metrics::Unit;
-use crate::table::{RowReport, TablePlan, TableReport};
+use crate::table::{GrowthFit, RowReport, TablePlan, TableReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, format_value};
 
 const ROWS_MAX: usize = 8;
@@ -32,6 +32,8 @@ impl CostRow<'_> {
         let is_ascending = measured.windows(2).all(|pair| pair[0].x < pair[1].x);
         let is_cost = row.cells.iter().flat_map(|cell| cell.unit).all(|unit| matches!(unit, Unit::Count | Unit::Bytes));
         let law = ScalingLaw::fit(&measured).filter(|_| is_ascending && is_cost)?;
+        let fitted_order = row.growth.as_ref().and_then(GrowthFit::fitted);
+        let law = fitted_order.map_or(law, |order| ScalingLaw::of_order(order, &measured));
         Some(CostRow { row, measured, closed_form, law })
     }
 }
@@ -79,7 +81,8 @@ pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -
     for (cost, style) in rows.iter().zip(0..) {
         let name = format!("{}, fitted law", short_name(cost));
         series.push(Series { name, in_legend: false, style, mark: Mark::Formula, points: cost.law.curve(&cost.measured) });
-        let name = format!("{}: {}", short_name(cost), cost.law.text());
+        let claim = cost.row.growth.as_ref().map(|fit| format!(", claimed O({})", fit.claimed.text())).unwrap_or_default();
+        let name = format!("{}: {}{claim}", short_name(cost), cost.law.text());
         series.push(Series { name, in_legend: true, style, mark: Mark::Dots, points: cost.measured.clone() });
     }
     let mut ticks: Vec<f64> = rows.iter().flat_map(|cost| &cost.measured).map(|point| point.x).collect();

@@ -1,5 +1,6 @@
 //! Fits a scaling law such as `2 (n − 1)` to costs measured at several numbers of nodes n.
 
+use crate::table::GrowthOrder;
 use quorate_figure::Point;
 
 /// How a cost grows with the number of nodes n: `factor * formula(n)`.
@@ -15,6 +16,8 @@ enum Formula {
     Typical(usize),
     /// n raised to this exponent.
     Power(f64),
+    /// The order that the table itself has fitted.
+    Order(GrowthOrder),
 }
 
 /// A formula as text and as a function of n.
@@ -39,11 +42,18 @@ impl Formula {
         match self {
             Formula::Typical(index) => TYPICAL_FORMULAS[index].1(n),
             Formula::Power(exponent) => libm::pow(n, exponent),
+            Formula::Order(order) => order.value_at(n),
         }
     }
 }
 
 impl ScalingLaw {
+    /// Fits only the factor, to points with positive values.
+    pub(super) fn of_order(order: GrowthOrder, points: &[Point]) -> ScalingLaw {
+        let log_ratios: Vec<f64> = points.iter().map(|point| libm::log(point.y / order.value_at(point.x))).collect();
+        ScalingLaw { factor: libm::exp(crate::statistics::mean(&log_ratios)), formula: Formula::Order(order) }
+    }
+
     /// Fits the best typical formula, or otherwise a power of n. `None` for fewer than three points or values that are not
     /// positive.
     pub(super) fn fit(points: &[Point]) -> Option<ScalingLaw> {
@@ -75,6 +85,7 @@ impl ScalingLaw {
     pub(super) fn text(self) -> String {
         let factor = quorate_figure::format_value(self.factor, quorate_figure::Unit::Count);
         let formula = match self.formula {
+            Formula::Order(order) => return order.text(),
             Formula::Typical(0) => return factor,
             Formula::Typical(index) => TYPICAL_FORMULAS[index].0.to_string(),
             Formula::Power(exponent) => format!("n^{}", libm::round(exponent * 100.0) / 100.0),

@@ -3,12 +3,14 @@
 
 mod bisection;
 pub mod coverage;
+mod exponent;
 mod interval;
 mod moments;
 mod operations;
 mod share;
 mod special;
 
+pub(crate) use exponent::fit_exponent;
 pub(crate) use interval::quantile_ranks;
 pub use interval::{
     Interval, quantile_interval, runs_to_bound, sequential_quantile_interval, sequential_runs_to_bound, standard_deviation,

@@ -45,7 +45,7 @@ fn three_digits(value: f64) -> f64 {
 impl TableReport {
     /// The cell with these names of its row and column.
     pub fn cell(&self, row: &str, column: &str) -> Option<&Cell> {
-        let column = self.columns.iter().position(|name| name == column)?;
-        self.rows.iter().find(|candidate| candidate.name == row)?.cells.get(column)
+        let row = self.rows.iter().find(|candidate| candidate.name == row)?;
+        self.named_cells(row).find(|(name, _)| *name == column).map(|(_, cell)| cell)
     }
 }

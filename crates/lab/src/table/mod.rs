@@ -10,6 +10,7 @@
 
 mod answer;
 mod closed_form;
+mod growth;
 mod measure;
 mod museum;
 mod plan;
@@ -20,6 +21,8 @@ mod scenarios;
 
 pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
+pub(crate) use growth::EXPONENT_COLUMN;
+pub use growth::{GrowthFit, GrowthOrder};
 pub use museum::BugFound;
 pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
 pub use plan::{Job, TablePlan};
@@ -86,6 +89,10 @@ pub struct Row {
     pub(crate) claimed: Vec<Option<ClaimedValue>>,
     pub(crate) closed: Vec<Option<UnparsedValue>>,
     pub(crate) tolerance: Vec<Option<Tolerance>>,
+    /// The claimed order of growth with the number of nodes.
+    pub growth: Option<GrowthOrder>,
+    /// The names of the columns in which the row runs nothing.
+    pub(crate) without: Vec<String>,
     pub(crate) settings: RunSettings,
 }
 

@@ -110,7 +110,7 @@ impl TablePlan {
             Cell { claimed: minimum, unit: Some(Unit::Count), ..Cell::default() },
             cell(&runs.without_bug, |results| Some(results.iter().filter(|run| has_failed(run)).count())),
         ];
-        RowReport { name: bug.name.clone(), measure: String::new(), note: Some(bug.source.clone()), cells }
+        RowReport { name: bug.name.clone(), measure: String::new(), note: Some(bug.source.clone()), cells, growth: None }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::measure::{self, Measure};
 use super::museum::BugRuns;
-use super::scenarios::CellRuns;
+use super::scenarios::{CellRuns, NoRuns};
 use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use crate::arithmetic::{Parameters, Quantity};
 use crate::expect::{Scope, Statistic, dimension_of, in_unit};
@@ -33,8 +33,7 @@ pub(super) struct PlannedScenario {
 
 #[derive(Clone, Debug)]
 pub(super) enum PlannedCell {
-    /// The cell's protocol is not in the registry. Holds the explanation for the report.
-    NotBuilt(String),
+    NoRuns(NoRuns),
     Measured(Box<MeasuredCell>),
 }
 
@@ -91,8 +90,8 @@ impl TableScenarios {
             for (column, runs) in runs_by_column.into_iter().enumerate() {
                 let runs = match runs {
                     Ok(runs) => runs,
-                    Err(not_built) => {
-                        planned.push(PlannedCell::NotBuilt(not_built));
+                    Err(reason) => {
+                        planned.push(PlannedCell::NoRuns(reason));
                         continue;
                     }
                 };
@@ -193,7 +192,7 @@ impl TablePlan {
     pub fn nodes(&self, row: usize, column: usize) -> Option<u32> {
         match &self.cells[row][column] {
             PlannedCell::Measured(cell) => Some(self.scenarios[cell.runs.scenario].plan.nodes),
-            PlannedCell::NotBuilt(_) => None,
+            PlannedCell::NoRuns(_) => None,
         }
     }
 

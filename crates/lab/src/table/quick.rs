@@ -28,6 +28,10 @@ impl Table {
             retain_columns(&mut row.closed, &kept_columns);
             retain_columns(&mut row.tolerance, &kept_columns);
         }
+        // An exponent that is fitted to fewer columns is not the one that the answer was written for.
+        if kept_columns.contains(&false) && self.rows.iter().any(|row| row.growth.is_some()) {
+            self.answer = None;
+        }
         self.seeds_max = seeds_max;
 
         let mut remarks: Vec<String> = self.note.take().into_iter().collect();

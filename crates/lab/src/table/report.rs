@@ -3,7 +3,8 @@
 use super::measure::{Estimate, unit_of};
 use super::museum;
 use super::plan::{CellScope, Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
-use super::{ClaimedValue, SourceKind};
+use super::scenarios::NoRuns;
+use super::{ClaimedValue, EXPONENT_COLUMN, GrowthFit, SourceKind};
 use crate::expect::{VerdictStatus, in_unit};
 use crate::metrics::Unit;
 use crate::report::text::numbers::format_count;
@@ -38,6 +39,7 @@ pub struct RowReport {
     pub measure: String,
     pub note: Option<String>,
     pub cells: Vec<Cell>,
+    pub growth: Option<GrowthFit>,
 }
 
 /// The results of a cell. Values are in `unit`.
@@ -111,7 +113,13 @@ impl CellVerdict {
 
 impl TableReport {
     pub fn count(&self, verdict: CellVerdict) -> usize {
-        self.rows.iter().flat_map(|row| &row.cells).filter(|cell| cell.verdict == Some(verdict)).count()
+        self.rows.iter().flat_map(|row| self.named_cells(row)).filter(|(_, cell)| cell.verdict == Some(verdict)).count()
+    }
+
+    /// The cells of a row with the names of their columns, followed by the row's fitted exponent, if it has one.
+    pub(super) fn named_cells<'a>(&'a self, row: &'a RowReport) -> impl Iterator<Item = (&'a str, &'a Cell)> {
+        let exponent = row.growth.iter().map(|fit| (EXPONENT_COLUMN, &fit.cell));
+        self.columns.iter().map(String::as_str).zip(&row.cells).chain(exponent)
     }
 }
 
@@ -120,16 +128,20 @@ impl TablePlan {
     pub fn report(&self, results: &[SeedResult]) -> TableReport {
         let table = &self.table;
         let runs_by_scenario = self.runs_by_scenario(results);
-        let rows = table.rows.iter().zip(&self.cells).map(|(row, planned)| {
+        let rows = table.rows.iter().zip(&self.cells).enumerate().map(|(row_index, (row, planned))| {
             let cells = planned.iter().zip(&row.claimed).map(|(cell, claim)| match cell {
-                PlannedCell::NotBuilt(reason) => not_built_cell(claim.as_ref(), reason),
+                PlannedCell::NoRuns(NoRuns::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
+                PlannedCell::NoRuns(NoRuns::LeftOut) => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
                     measured_cell(self, cell, claim.as_ref(), runs)
                 }
             });
+            let cells: Vec<Cell> = cells.collect();
+            let measurement = |(column, cell): (usize, &Cell)| Some((f64::from(self.nodes(row_index, column)?), cell.measured?));
+            let growth = row.growth.map(|order| order.fit(&cells.iter().enumerate().filter_map(measurement).collect::<Vec<_>>()));
             let (name, measure) = (row.name.clone(), row.measure().to_string());
-            RowReport { name, measure, note: row.note.clone(), cells: cells.collect() }
+            RowReport { name, measure, note: row.note.clone(), cells, growth }
         });
         let bugs = table.bugs.iter().zip(&self.bugs).map(|(bug, runs)| self.bug_row(bug, runs, &runs_by_scenario));
         let is_museum = !table.bugs.is_empty();

@@ -10,10 +10,19 @@ use quorate_harness::registry::Registry;
 #[derive(Debug)]
 pub struct TableScenarios {
     pub(super) table: Table,
-    /// Indexed by row, then by column. `Err` explains that the cell's protocol does not exist.
-    pub(super) cells: Vec<Vec<Result<CellRuns, String>>>,
+    /// Indexed by row, then by column.
+    pub(super) cells: Vec<Vec<Result<CellRuns, NoRuns>>>,
     pub(super) bugs: Vec<BugRuns>,
     pub(super) scenarios: Vec<TableScenario>,
+}
+
+/// Why a cell has no runs.
+#[derive(Clone, Debug)]
+pub(super) enum NoRuns {
+    /// The cell's protocol is not in the registry. Holds the explanation for the report.
+    NotBuilt(String),
+    /// The row leaves out this column.
+    LeftOut,
 }
 
 /// The runs behind a cell.
@@ -50,13 +59,17 @@ impl Table {
     pub fn scenarios(mut self, registry: &Registry, flags: &[Override], seeds: Option<u32>) -> Result<TableScenarios, Errors> {
         let mut scenarios: Vec<TableScenario> = Vec::new();
         let mut problems = Vec::new();
-        let mut cells: Vec<Vec<Result<CellRuns, String>>> = Vec::new();
+        let mut cells: Vec<Vec<Result<CellRuns, NoRuns>>> = Vec::new();
         for row in &self.rows {
             let mut row_runs = Vec::new();
             for column in &self.columns {
+                if row.without.contains(&column.name) {
+                    row_runs.push(Err(NoRuns::LeftOut));
+                    continue;
+                }
                 let levels = [&self.settings, &column.settings, &row.settings];
                 if let Some(missing) = unknown_protocol(registry, &overrides(&merge_changes(&levels, flags), flags)) {
-                    row_runs.push(Err(missing));
+                    row_runs.push(Err(NoRuns::NotBuilt(missing)));
                     continue;
                 }
                 let Some(runs) = self.add_runs(&mut scenarios, &levels, flags, seeds) else {

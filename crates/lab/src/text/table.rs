@@ -5,11 +5,14 @@ use super::error::{Errors, ParseResult, Problem, Problems};
 use super::scenario::{check_format_version, parse_name};
 use super::schema::{MUSEUM, TABLE};
 use super::spanned_value::SpannedValue;
-use super::table_references::{CellNames, parse_answer, parse_quick};
+use super::table_references::{CellNames, parse_answer, parse_names, parse_quick};
 use super::tree::{Content, SyntaxNode};
 use super::{Override, Source, check_keys, parse_document, with_empty_context};
 use crate::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
-use crate::table::{Bug, ClaimedValue, Column, MUSEUM_COLUMNS, Row, RunSettings, ScenarioChange, SourceKind, Table, Tolerance};
+use crate::table::{
+    Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, Row, RunSettings, ScenarioChange, SourceKind, Table,
+    Tolerance,
+};
 use crate::units::{self, quoted};
 use std::collections::BTreeSet;
 
@@ -105,7 +108,7 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
     let settings = parse_run_settings(root, problems);
     let names = root.get("where").map_or_else(Vec::new, |section| parse_named_expressions(&section, problems));
     let columns = parse_entries(root, "columns", problems, parse_column);
-    let rows = parse_entries(root, "rows", problems, |value, problems| parse_row(value, columns.len(), problems));
+    let rows = parse_entries(root, "rows", problems, |value, problems| parse_row(value, &columns, problems));
     let bugs = parse_entries(root, "bugs", problems, parse_bug);
     let question = problems.optional(root, "question", non_empty_text);
     let mut cell_names = CellNames {
@@ -115,6 +118,9 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
     let quick = parse_quick(root, &cell_names, problems);
     if !bugs.is_empty() {
         cell_names.columns = MUSEUM_COLUMNS.iter().map(|(name, _)| *name).collect();
+    }
+    if rows.iter().any(|row| row.growth.is_some()) {
+        cell_names.columns.push(EXPONENT_COLUMN);
     }
     let answer = problems.optional(root, "answer", |answer| parse_answer(answer, &cell_names));
     Some(Table {
@@ -188,7 +194,8 @@ fn parse_column(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Col
     Some(Column { name: name?, settings })
 }
 
-fn parse_row(value: &SpannedValue<'_>, column_count: usize, problems: &mut Problems) -> Option<Row> {
+fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Problems) -> Option<Row> {
+    let column_count = columns.len();
     let name = problems.record(value.require("name").and_then(|name| non_empty_text(&name)));
     let measure = problems.record(value.require("measure").and_then(|measure| UnparsedValue::from_text(&measure)));
     let claimed = parse_per_column(value, "claimed", column_count, problems, parse_claimed_value);
@@ -199,7 +206,16 @@ fn parse_row(value: &SpannedValue<'_>, column_count: usize, problems: &mut Probl
     let tolerance = parse_per_column(value, "tolerance", column_count, problems, |value| parse_tolerance(value).map(Some));
     let note = problems.optional(value, "note", SpannedValue::text).map(str::to_string);
     let settings = parse_run_settings(value, problems);
-    Some(Row { name: name?, measure: measure?, claimed, closed, tolerance, note, settings })
+    let growth = problems.optional(value, "growth", parse_growth);
+    let column_names: Vec<&str> = columns.iter().map(|column| &*column.name).collect();
+    let without = parse_names(value, "without", "column", &column_names, problems);
+    Some(Row { name: name?, measure: measure?, claimed, closed, tolerance, growth, without, note, settings })
+}
+
+fn parse_growth(value: &SpannedValue<'_>) -> ParseResult<GrowthOrder> {
+    const FORMS: &str = "write \"1\", \"log n\", \"n\", \"n log n\" or a power such as \"n^2\"";
+    GrowthOrder::parse(value.text()?)
+        .ok_or_else(|| value.problem(format!("invalid order of growth {}; {FORMS}", value.describe())))
 }
 
 fn parse_bug(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Bug> {

@@ -1,4 +1,4 @@
-//! Parses the keys of a table file that refer to its rows and columns by name: `answer` and `quick`.
+//! Parses the keys of a table file that refer to its rows and columns by name: `answer`, `quick` and `without`.
 
 use super::did_you_mean;
 use super::error::{ParseResult, Problems};
@@ -39,15 +39,26 @@ pub(super) fn parse_quick(root: &SpannedValue<'_>, names: &CellNames<'_>, proble
     let Some(section) = root.get("quick") else { return Quick { seeds_max: QUICK_SEEDS_DEFAULT, without: Vec::new() } };
     let seeds_max = problems.optional(&section, "seeds", |seeds| seeds.integer(1..=u32::MAX)).unwrap_or(QUICK_SEEDS_DEFAULT);
     let all_names = [&names.columns[..], &names.rows].concat();
-    let parse_name = |item: &SpannedValue<'_>| known_name(item, item.text()?, "column or row", &all_names);
-    let items = section.get("without").map_or_else(Vec::new, |list| list.items());
-    let without: Vec<String> = items.iter().filter_map(|item| problems.record(parse_name(item))).collect();
+    let without = parse_names(&section, "without", "column or row", &all_names, problems);
     for (noun, names) in [("column", &names.columns), ("row", &names.rows)] {
         if !names.is_empty() && names.iter().all(|name| without.iter().any(|left_out| left_out == name)) {
             problems.add(section.problem_at("without", format!("this leaves out every {noun}; keep at least one")));
         }
     }
     Quick { seeds_max, without }
+}
+
+/// Parses the list under `key`, whose items must be among `known`.
+pub(super) fn parse_names(
+    section: &SpannedValue<'_>,
+    key: &str,
+    noun: &str,
+    known: &[&str],
+    problems: &mut Problems,
+) -> Vec<String> {
+    let parse_name = |item: &SpannedValue<'_>| known_name(item, item.text()?, noun, known);
+    let items = section.get(key).map_or_else(Vec::new, |list| list.items());
+    items.iter().filter_map(|item| problems.record(parse_name(item))).collect()
 }
 
 fn known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {

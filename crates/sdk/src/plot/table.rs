@@ -17,6 +17,7 @@ pub(super) fn draw_table(registry: &Registry, flags: &PlotFlags, path: &Path) ->
     let report = run_plan(&plan, flags.threads)?;
     let name_filter = flags.y.as_deref().unwrap_or_default();
     let figure = match flags.kind {
+        None if report.rows.iter().any(|row| row.growth.is_some()) => costs_figure(&plan, &report, name_filter),
         None | Some(PlotKind::Claims) => claims_figure(&report, name_filter),
         Some(PlotKind::Costs) => costs_figure(&plan, &report, name_filter),
         Some(_) => Err("a table is drawn with --kind claims or --kind costs".to_string()),

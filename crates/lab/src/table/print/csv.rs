@@ -12,8 +12,8 @@ impl TableReport {
     pub fn to_csv(&self) -> String {
         let mut text = format!("{HEADER}\n");
         for row in &self.rows {
-            for (column, cell) in self.columns.iter().zip(&row.cells) {
-                let names = [&self.name, &row.name, column].map(|name| escape::csv(name));
+            for (column, cell) in self.named_cells(row) {
+                let names = [&*self.name, &row.name, column].map(escape::csv);
                 let line: Vec<String> = names.into_iter().chain(cell_fields(cell)).collect();
                 text += &format!("{}\n", line.join(","));
             }

@@ -13,14 +13,18 @@ impl TableReport {
         );
         for row in &self.rows {
             text += "<tbody>";
-            for (index, (column, cell)) in self.columns.iter().zip(&row.cells).enumerate() {
+            for (index, (column, cell)) in self.named_cells(row).enumerate() {
                 let name = match index {
-                    0 => format!("<th scope=\"rowgroup\" rowspan=\"{}\">{}</th>", row.cells.len(), escape_markup(&row.name)),
+                    0 => format!(
+                        "<th scope=\"rowgroup\" rowspan=\"{}\">{}</th>",
+                        self.named_cells(row).count(),
+                        escape_markup(&row.name)
+                    ),
                     _ => String::new(),
                 };
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
                 let cells = [column, &claimed, &closed_form, &measured, &interval]
-                    .map(|text| format!("<td>{}</td>", escape_markup(text)));
+                    .map(|text: &str| format!("<td>{}</td>", escape_markup(text)));
                 let verdict = verdict_name(cell);
                 text += &format!("<tr class=\"{verdict}\">{name}{}<td>{verdict}</td></tr>\n", cells.concat());
             }

@@ -26,6 +26,9 @@ impl TableReport {
     fn row_json(&self, row: &RowReport) -> Value {
         let cells: Vec<Value> = row.cells.iter().map(cell_json).collect();
         let mut json = json!({ "name": row.name, "measure": row.measure, "note": row.note, "cells": cells });
+        if let Some(fit) = &row.growth {
+            json["growth"] = json!({ "claimed": fit.claimed.text(), "exponent": cell_json(&fit.cell) });
+        }
         if self.is_museum {
             for (column, cell) in self.columns.iter().zip(&row.cells) {
                 let claimed = cell.claimed.as_ref().map(|(value, _)| *value);

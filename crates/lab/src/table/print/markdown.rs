@@ -14,9 +14,9 @@ impl TableReport {
         text += &format!("| row | column | {} | closed form | measured | 95 % interval | verdict |\n", self.source_kind.name());
         text += "|---|---|---:|---:|---:|---:|---|\n";
         for row in &self.rows {
-            for (column, cell) in self.columns.iter().zip(&row.cells) {
+            for (column, cell) in self.named_cells(row) {
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
-                let line = [&row.name, column, &claimed, &closed_form, &measured, &interval, verdict_name(cell)];
+                let line = [&*row.name, column, &claimed, &closed_form, &measured, &interval, verdict_name(cell)];
                 text += &format!("| {} |\n", line.map(escape::markdown).join(" | "));
             }
         }
@@ -36,7 +36,7 @@ impl TableReport {
         let mut notes: Vec<String> = self.note.iter().cloned().collect();
         for row in &self.rows {
             notes.extend(row.note.iter().map(|note| format!("{}: {note}", row.name)));
-            for (column, cell) in self.columns.iter().zip(&row.cells) {
+            for (column, cell) in self.named_cells(row) {
                 notes.extend(cell.notes.iter().map(|note| format!("{}, {column}: {note}", row.name)));
             }
         }

@@ -1,6 +1,7 @@
 //! Formats the report of a table as text, Markdown, HTML, CSV and JSON.
 
 mod csv;
+mod growth;
 mod html;
 mod json;
 mod markdown;

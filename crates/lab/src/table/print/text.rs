@@ -20,6 +20,7 @@ impl TableReport {
             text += &self.format_row(row);
         }
         text.push('\n');
+        text += &self.format_growth();
         text += &self.format_answer();
         text += &paragraph("", &self.count_verdicts());
         text
@@ -55,7 +56,7 @@ impl TableReport {
 
     /// Formats the closing line with the numbers of cells, runs and verdicts.
     fn count_verdicts(&self) -> String {
-        let cells = self.rows.iter().map(|row| row.cells.len() as u64).sum();
+        let cells = self.rows.iter().map(|row| self.named_cells(row).count() as u64).sum();
         let verdicts = [
             (CellVerdict::Agrees, "agree"),
             (CellVerdict::Differs, "differ"),
@@ -83,7 +84,8 @@ fn join_distinct(row: &RowReport, field: impl Fn(&Cell) -> Option<String>) -> St
 /// Formats one line per cell of the row, omitting fields that are empty in all cells.
 fn format_cells(table: &TableReport, row: &RowReport) -> String {
     let mut lines = vec![["", table.source_kind.name(), "closed form", "measured", "95 % interval", ""].map(str::to_string)];
-    for (column, cell) in table.columns.iter().zip(&row.cells) {
+    let is_left_out = |cell: &Cell| *cell == Cell::default();
+    for (column, cell) in table.columns.iter().zip(&row.cells).filter(|(_, cell)| !is_left_out(cell)) {
         let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
         lines.push([one_line(column).into_owned(), claimed, closed_form, measured, interval, verdict_name(cell).to_string()]);
     }

@@ -51,6 +51,9 @@ pub const ROW: &[Key] = &[
         "Formula for the value over nodes, options, parameters and [where], or \"\" for none."),
     key("tolerance", "one value, or a list of one for each column",
         "Accepted difference: \"exact\", \"3%\" of the claimed value, an amount such as \"10ms\" or 0.2, or \"3 sigma\" of the mean. Default: \"exact\"."),
+    key("growth", "text",
+        "Claimed order of growth with the number of nodes: \"1\", \"log n\", \"n\", \"n log n\" or \"n^2\". The report fits the exponent."),
+    key("without", "[\"n = 100\", …]", "Names of the columns in which this row runs nothing."),
     key("note", "text", "Note for readers of this row."),
     SCENARIO, SEEDS, SET,
 ];

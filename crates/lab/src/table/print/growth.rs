@@ -1,0 +1,44 @@
+//! Formats the fitted exponents of a table as text, with one line per row.
+
+use super::verdict_name;
+use crate::report::escape::one_line;
+use crate::report::text::layout::paragraph;
+use crate::report::text::numbers::format_interval;
+use crate::table::{GrowthFit, TableReport};
+
+/// Leaves room for the values on an 80-character line. A longer name goes on a line of its own.
+const NAME_WIDTH: usize = 27;
+
+impl TableReport {
+    /// The fits followed by an empty line, or nothing if no row claims an order of growth.
+    pub(super) fn format_growth(&self) -> String {
+        let mut text = String::new();
+        for row in &self.rows {
+            let Some(fit) = &row.growth else { continue };
+            let mut name = one_line(&row.name);
+            if name.chars().count() > NAME_WIDTH {
+                text += &paragraph("", &std::mem::take(&mut name));
+            }
+            text += &format_line(&name, fit_fields(fit).each_ref().map(String::as_str));
+            text.extend(fit.cell.notes.iter().map(|note| paragraph("  ", note)));
+        }
+        if text.is_empty() {
+            return text;
+        }
+        let headings = format_line("Growth with n nodes", [self.source_kind.name(), "fitted", "95 % interval", ""]);
+        format!("{headings}{text}\n")
+    }
+}
+
+fn fit_fields(fit: &GrowthFit) -> [String; 4] {
+    [
+        format!("O({})", fit.claimed.text()),
+        fit.fitted().map(|order| order.text()).unwrap_or_default(),
+        fit.cell.interval.map(|interval| format_interval(interval, |end| format!("{end:.3}"))).unwrap_or_default(),
+        verdict_name(&fit.cell).to_string(),
+    ]
+}
+
+fn format_line(name: &str, [claimed, fitted, interval, verdict]: [&str; 4]) -> String {
+    format!("{}\n", format!("{name:NAME_WIDTH$} {claimed:11} {fitted:13} {interval:>15}  {verdict}").trim_end())
+}
