@@ -41,7 +41,8 @@ fn schema_files_are_up_to_date() {
     }
 }
 
-/// Every scenario file is listed exactly once, under a protocol that the file runs.
+/// Every scenario file is listed exactly once, under a protocol that the file runs. The scenarios in `costs/` belong to no
+/// protocol: tables run every protocol on them.
 #[test]
 fn the_registry_lists_all_scenarios() {
     let protocols = common::json(&["list", "protocols", "--format", "json"]);
@@ -60,6 +61,7 @@ fn the_registry_lists_all_scenarios() {
     }
     listed.sort();
     let mut on_disk = common::scenarios();
+    on_disk.retain(|file| !file.starts_with("costs/"));
     on_disk.sort();
     assert_eq!(listed, on_disk);
 }

@@ -136,8 +136,8 @@ fn the_schema_accepts_every_table_and_rejects_unknown_keys() {
         let file = common::scenario(&name);
         let table = read_toml(&file);
         json_schema::check(&schema, &schema, &table, "").unwrap_or_else(|error| panic!("{file}{error}"));
-        let pointers = if table["bugs"].is_array() { &["", "/bugs/0"][..] } else { &["", "/columns/0", "/rows/0"] };
-        for pointer in pointers {
+        let pointers = ["", "/bugs/0", "/columns/0", "/rows/0", "/quantities/0", "/claims/0", "/mechanisms/0"];
+        for pointer in pointers.into_iter().filter(|pointer| table.pointer(pointer).is_some()) {
             let mut changed = table.clone();
             changed.pointer_mut(pointer).unwrap()["no-such-key"] = "1s".into();
             assert!(json_schema::check(&schema, &schema, &changed, "").is_err(), "{file}: {pointer}");

@@ -12,10 +12,12 @@
 //!
 //! The crate `quorate-lab` interprets scenarios and measures runs; nothing here affects results.
 
+mod advise;
 #[cfg(feature = "protocols")]
 mod bench;
 mod check;
 mod command_line;
+mod comparison;
 mod describe;
 mod diff;
 mod error_text;
@@ -101,6 +103,7 @@ fn run_command(registry: &Registry) -> ExitCode {
         Command::Diff(flags) => diff::compare_results(registry, flags),
         Command::Plot(flags) => plot::write_figure(registry, flags),
         Command::Table(flags) => table::run_table(registry, flags),
+        Command::Advise(flags) => advise::advise(registry, flags),
         Command::Validate(flags) => validate::validate_files(registry, flags),
         Command::Show(flags) => show::print_scenario(registry, flags),
         Command::New(flags) => new::write_template(registry, flags),

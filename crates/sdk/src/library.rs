@@ -27,6 +27,11 @@ pub(crate) fn read(path: &Path) -> Option<Result<&'static [u8], String>> {
     Some(contents(&name).ok_or_else(|| format!("there is no built-in file {name}")))
 }
 
+/// Resolves a path that a file in `folder` names. A built-in path needs no folder.
+pub(crate) fn join(folder: &Path, path: &str) -> PathBuf {
+    if path.starts_with(BUILT_IN_PREFIX) { PathBuf::from(path) } else { folder.join(path) }
+}
+
 /// The text of a built-in file. `None` if there is none of that name.
 pub(crate) fn text(name: &str) -> Option<&'static str> {
     contents(name).map(|bytes| std::str::from_utf8(bytes).expect("built-in files are UTF-8"))

@@ -29,6 +29,11 @@ impl SourceTexts {
         Ok(SourceTexts { name: path.display().to_string(), bytes: read(path)?, files: Files::default() })
     }
 
+    /// A text that the program wrote itself.
+    pub(crate) fn generated(name: &str, text: String) -> SourceTexts {
+        SourceTexts { name: name.to_string(), bytes: text.into_bytes(), files: Files::default() }
+    }
+
     pub(crate) fn source(&self) -> Source<'_> {
         Source { name: self.name.clone(), bytes: &self.bytes }
     }

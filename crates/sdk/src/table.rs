@@ -6,8 +6,8 @@ use crate::output::{CliError, Status, print, print_json};
 use crate::parallel::run_jobs;
 use crate::run::classify_failure;
 use crate::scenario_file::{self, SourceTexts};
-use crate::tables;
 use crate::version::with_commit;
+use crate::{comparison, library, plot, tables};
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, SeedResult};
@@ -24,6 +24,7 @@ pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Statu
         return tables::list(if flags.format == TableFormat::Json { Format::Json } else { Format::Text });
     };
     let plan = load_plan_for_flags(registry, &tables::resolve(name_or_path)?, flags)?;
+    flags.plot.iter().try_for_each(|file| plot::check_extension("--plot", file))?;
     let report = run_plan(&plan, flags.threads)?;
     match flags.format {
         TableFormat::Text => print(&report.to_text())?,
@@ -31,6 +32,7 @@ pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Statu
         TableFormat::Csv => print(&report.to_csv())?,
         TableFormat::Json => print_json(&with_commit(report.to_json()))?,
     }
+    flags.plot.iter().try_for_each(|file| plot::table::write_default_figure(&report, file))?;
     Ok(Status::Held)
 }
 
@@ -73,18 +75,19 @@ pub(crate) fn load_plan(registry: &Registry, path: &Path, sets: &[String], seeds
 }
 
 /// Reads the scenarios of a table that was parsed from `texts`, the file at `path`.
-fn plan_table(
+pub(crate) fn plan_table(
     registry: &Registry,
     path: &Path,
-    table: Table,
+    mut table: Table,
     texts: &SourceTexts,
     sets: &[String],
     seeds: Option<u32>,
 ) -> Result<TablePlan, CliError> {
     let overrides = scenario_file::overrides(sets)?;
+    let folder = path.parent().unwrap_or(Path::new(""));
+    comparison::read_files(&mut table, texts, folder, &overrides)?;
     let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let scenarios = table.scenarios(registry, &overrides, seeds).map_err(&invalid_table)?;
-    let folder = path.parent().unwrap_or(Path::new(""));
     let plans = scenarios
         .as_slice()
         .iter()
@@ -100,7 +103,7 @@ fn load_scenario(
     folder: &Path,
     invalid_table: &impl Fn(Errors) -> CliError,
 ) -> Result<Plan, CliError> {
-    let path = folder.join(&scenario.path);
+    let path = library::join(folder, &scenario.path);
     let texts = SourceTexts::read(&path).map_err(|error| invalid_table(scenario.unreadable_error(&error.reason())))?;
     // Files named by the table are relative to the table.
     let override_folder = |path: &str| if scenario.sets_path(path) { folder } else { Path::new("") };

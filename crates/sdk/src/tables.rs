@@ -7,7 +7,7 @@ use crate::layout::{append_rows, append_wrapped};
 use crate::library;
 use crate::output::{CliError, Status, print_as};
 use crate::scenario_file::{SourceTexts, did_you_mean};
-use quorate_lab::table::{Table, parse};
+use quorate_lab::table::{Comparison, Table, parse};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -78,14 +78,16 @@ impl TableFile {
     pub(crate) fn to_json(&self) -> Value {
         let rows = self.table.rows.iter().map(|row| row.name.as_str());
         let bugs = self.table.bugs.iter().map(|bug| bug.name.as_str());
+        let comparison = self.table.comparison.iter();
+        let quantities = comparison.clone().flat_map(|comparison| comparison.columns().map(|(name, _)| name));
         json!({
             "name": self.table.name,
             "summary": self.table.summary,
             "question": self.table.question,
             "source": self.table.source,
             "file": self.path.display().to_string(),
-            "columns": self.table.columns.iter().map(|column| column.name.as_str()).collect::<Vec<_>>(),
-            "rows": rows.chain(bugs).collect::<Vec<_>>(),
+            "columns": self.table.columns.iter().map(|column| column.name.as_str()).chain(quantities).collect::<Vec<_>>(),
+            "rows": rows.chain(bugs).chain(comparison.flat_map(Comparison::row_names)).collect::<Vec<_>>(),
         })
     }
 }
@@ -118,7 +120,12 @@ pub(crate) fn page(entry: &TableFile) -> String {
     facts.extend(table.question.as_deref().map(|question| ("question", question)));
     facts.extend(table.note.as_deref().map(|note| ("note", note)));
     append_rows(&mut text, 2, &facts);
-    if table.bugs.is_empty() {
+    if let Some(comparison) = &table.comparison {
+        text.push_str("\nMechanisms\n");
+        append_wrapped(&mut text, "  ", &comparison.row_names().collect::<Vec<_>>().join("; "));
+        text.push_str("\nQuantities\n");
+        append_rows(&mut text, 2, &comparison.columns().collect::<Vec<_>>());
+    } else if table.bugs.is_empty() {
         text.push_str("\nRows\n");
         append_rows(&mut text, 2, &table.rows.iter().map(|row| (row.measure(), &row.name)).collect::<Vec<_>>());
         text.push_str("\nColumns\n");

@@ -4,7 +4,7 @@
 use super::keys::{child_keys, meaning_and_default, table_identity};
 use super::option::{option_default, option_takes};
 use super::takes::{ValueForm, ValueType, parse_forms};
-use crate::text::schema::{FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
+use crate::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
 use quorate_engine::fault::FAULTS;
 use quorate_harness::options::{self, Field, FieldKind};
 use quorate_harness::registry::{Protocol, Registry};
@@ -22,9 +22,13 @@ pub fn table_schema(registry: &Registry) -> Value {
     // A museum file (a table of published bugs) has `bugs` instead of `columns` and `rows`.
     let museum = generate_schema(registry, MUSEUM, "A quorate museum", command);
     schema["properties"]["bugs"] = museum["properties"]["bugs"].clone();
+    let comparison = generate_schema(registry, COMPARISON, "A quorate comparison", command);
+    for key in COMPARISON.iter().filter(|key| TABLE.iter().all(|other| other.name != key.name)) {
+        schema["properties"][key.name] = comparison["properties"][key.name].clone();
+    }
     let is_required_in_both = |name: &Value| name != "columns" && name != "rows";
     schema["required"].as_array_mut().expect("a table has required keys").retain(is_required_in_both);
-    schema["anyOf"] = json!([{ "required": ["columns", "rows"] }, { "required": ["bugs"] }]);
+    schema["anyOf"] = json!([{ "required": ["columns", "rows"] }, { "required": ["bugs"] }, { "required": ["quantities"] }]);
     schema
 }
 

@@ -2,6 +2,7 @@
 
 mod availability;
 mod claims;
+mod comparison;
 mod convergence;
 mod cost;
 mod labels;
@@ -11,6 +12,7 @@ mod scaling_law;
 mod sweep;
 
 pub use claims::claims_figure;
+pub use comparison::comparison_figure;
 pub use cost::costs_figure;
 pub use quorate_figure::{Figure, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};

@@ -10,6 +10,7 @@
 
 mod answer;
 mod closed_form;
+mod comparison;
 mod measure;
 mod museum;
 mod plan;
@@ -20,6 +21,9 @@ mod scenarios;
 
 pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
+pub(crate) use comparison::{Claim, ClaimTest, Guarantee, Mechanism, Network, QuantityColumn, QuantityKind, Tier};
+pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, Prices, QuantityReport};
+pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_BEATEN, QUANTITIES, TRAFFIC_CLASSES};
 pub use museum::BugFound;
 pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
 pub use plan::{Job, TablePlan};
@@ -52,6 +56,8 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// The bugs of a museum; empty for other tables.
     pub bugs: Vec<Bug>,
+    /// The mechanisms and quantities of a comparison, which has no `columns` and `rows`.
+    pub comparison: Option<Comparison>,
     pub(crate) settings: RunSettings,
     pub(crate) quick: Quick,
     /// No cell runs more seeds than this, unless `--seeds` says so.

@@ -74,7 +74,7 @@ impl TableScenarios {
     /// # Errors
     /// All invalid measures, closed forms, claimed values and tolerances.
     pub fn plan(self, plans: Vec<Plan>) -> Result<TablePlan, Errors> {
-        let TableScenarios { table, cells: runs_by_cell, bugs, scenarios } = self;
+        let TableScenarios { mut table, cells: runs_by_cell, bugs, scenarios } = self;
         assert_eq!(plans.len(), scenarios.len(), "each scenario needs a plan");
         let mut problems: Vec<Problem> = Vec::new();
         let mut planned_scenarios = Vec::new();
@@ -110,6 +110,10 @@ impl TableScenarios {
                 }
             }
             cells.push(planned);
+        }
+        if let Some(mut comparison) = table.comparison.take() {
+            problems.extend(comparison.evaluate(&table, &planned_scenarios).err().map(|problem| *problem));
+            table.comparison = Some(comparison);
         }
         if !problems.is_empty() {
             return Err(Errors::new(&table.file, problems));
@@ -191,7 +195,7 @@ impl TablePlan {
 
     /// Number of nodes in the runs of a cell; `None` if nothing runs.
     pub fn nodes(&self, row: usize, column: usize) -> Option<u32> {
-        match &self.cells[row][column] {
+        match self.cells.get(row)?.get(column)? {
             PlannedCell::Measured(cell) => Some(self.scenarios[cell.runs.scenario].plan.nodes),
             PlannedCell::NotBuilt(_) => None,
         }
@@ -216,6 +220,9 @@ impl TablePlan {
     /// Like [`crate::run::run_seed`].
     pub fn run(&self, job: Job) -> Result<SeedResult, RunFailure> {
         let scenario = &self.scenarios[job.scenario];
+        if let Some(comparison) = &self.table.comparison {
+            return comparison.run(&scenario.plan, job);
+        }
         let mut result = run_seed_result(&scenario.plan, job.seed)?;
         if !self.bugs.is_empty() {
             self.reduce_to_verdict(job, &mut result);

@@ -28,6 +28,7 @@ impl Table {
             retain_columns(&mut row.closed, &kept_columns);
             retain_columns(&mut row.tolerance, &kept_columns);
         }
+        self.comparison.iter_mut().for_each(|comparison| comparison.leave_out(&without));
         self.seeds_max = seeds_max;
 
         let mut remarks: Vec<String> = self.note.take().into_iter().collect();

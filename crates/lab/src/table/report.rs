@@ -3,7 +3,7 @@
 use super::measure::{Estimate, unit_of};
 use super::museum;
 use super::plan::{CellScope, Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
-use super::{ClaimedValue, SourceKind};
+use super::{ClaimedValue, ComparisonReport, SourceKind};
 use crate::expect::{VerdictStatus, in_unit};
 use crate::metrics::Unit;
 use crate::report::text::numbers::format_count;
@@ -26,6 +26,7 @@ pub struct TableReport {
     pub rows: Vec<RowReport>,
     /// Whether the rows are the bugs of a museum.
     pub is_museum: bool,
+    pub comparison: Option<ComparisonReport>,
     /// Total number of runs. A run shared by several cells counts once.
     pub runs: u64,
 }
@@ -50,6 +51,8 @@ pub struct Cell {
     pub closed_form: Option<f64>,
     /// The result of the runs; `None` if nothing ran or no run has a value.
     pub measured: Option<f64>,
+    /// The result of the runs if it is not a number, such as `works` or `linearizable`. Only comparisons have words.
+    pub word: Option<String>,
     /// The 95 % confidence interval of `measured`. An end may be infinite.
     pub interval: Option<Interval>,
     /// `None` if nothing ran and nothing is claimed.
@@ -148,8 +151,10 @@ impl TablePlan {
             columns,
             rows: rows.chain(bugs).collect(),
             is_museum,
+            comparison: None,
             runs: results.len() as u64,
         };
+        table.comparison.iter().for_each(|comparison| comparison.fill_report(self, &runs_by_scenario, &mut report));
         report.answer = table.answer.as_ref().and_then(|answer| answer.fill(|row, column| report.cell(row, column).cloned()));
         report
     }

@@ -18,7 +18,7 @@ pub struct TableScenarios {
 
 /// The runs behind a cell.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct CellRuns {
+pub(crate) struct CellRuns {
     /// The index of the scenario.
     pub(super) scenario: usize,
     /// Number of seeds to run, which `--seeds` may override.
@@ -49,6 +49,12 @@ impl Table {
     /// Fails if neither the table, the column nor the row names a scenario for some cell.
     pub fn scenarios(mut self, registry: &Registry, flags: &[Override], seeds: Option<u32>) -> Result<TableScenarios, Errors> {
         let mut scenarios: Vec<TableScenario> = Vec::new();
+        if let Some(mut comparison) = self.comparison.take() {
+            let planned = comparison.scenarios(&self, registry, flags, seeds);
+            scenarios = planned.map_err(|problem| Errors::new(&self.file, vec![*problem]))?;
+            self.answer = self.answer.filter(|_| !comparison.has_fewer_seeds());
+            self.comparison = Some(comparison);
+        }
         let mut problems = Vec::new();
         let mut cells: Vec<Vec<Result<CellRuns, String>>> = Vec::new();
         for row in &self.rows {

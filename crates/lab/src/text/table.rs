@@ -1,9 +1,10 @@
 //! Parses table files, which compare measurements with published values. An expression in a table file depends on the scenario of
 //! its cell, so it stays an [`UnparsedValue`] until the scenarios have been parsed.
 
+use super::comparison::parse_comparison;
 use super::error::{Errors, ParseResult, Problem, Problems};
 use super::scenario::{check_format_version, parse_name};
-use super::schema::{MUSEUM, TABLE};
+use super::schema::{COMPARISON, MUSEUM, TABLE};
 use super::spanned_value::SpannedValue;
 use super::table_references::{CellNames, parse_answer, parse_quick};
 use super::tree::{Content, SyntaxNode};
@@ -21,13 +22,21 @@ pub(crate) struct UnparsedValue {
 }
 
 impl UnparsedValue {
-    fn from_value(value: &SpannedValue<'_>) -> UnparsedValue {
+    pub(super) fn from_value(value: &SpannedValue<'_>) -> UnparsedValue {
         UnparsedValue { node: value.node.clone(), path: value.path.clone() }
     }
 
     /// Fails unless the value is a non-empty string.
-    fn from_text(value: &SpannedValue<'_>) -> ParseResult<UnparsedValue> {
+    pub(super) fn from_text(value: &SpannedValue<'_>) -> ParseResult<UnparsedValue> {
         non_empty_text(value).map(|_| UnparsedValue::from_value(value))
+    }
+
+    /// Another text at the same location.
+    pub(crate) fn with_text(&self, text: &str) -> UnparsedValue {
+        UnparsedValue {
+            node: SyntaxNode { content: Content::Text(text.to_string()), ..self.node.clone() },
+            path: self.path.clone(),
+        }
     }
 
     /// Returns an empty string if the value has another type.
@@ -76,7 +85,12 @@ fn parse_root(root: &SpannedValue<'_>, file: &str) -> Result<Table, Vec<Problem>
         return Err(vec![*Problem::without_position("this is a scenario, not a table; run it with quorate run")]);
     }
     let mut problems = Problems::default();
-    check_keys::check_keys(root, if root.get("bugs").is_some() { MUSEUM } else { TABLE }, &mut problems);
+    let keys = match root.get("bugs") {
+        Some(_) => MUSEUM,
+        None if is_comparison(root.node) => COMPARISON,
+        None => TABLE,
+    };
+    check_keys::check_keys(root, keys, &mut problems);
     if !problems.list.is_empty() {
         return Err(problems.list);
     }
@@ -92,7 +106,11 @@ pub fn is_table(source: &Source<'_>) -> bool {
 /// Recognises a table file: it has `rows`, `columns` or `bugs`, and lacks the `duration` that every scenario has.
 pub(super) fn is_table_syntax(root: &SyntaxNode) -> bool {
     let has_key = |name: &str| root.entries().iter().any(|entry| entry.key == name);
-    (has_key("rows") || has_key("columns") || has_key("bugs")) && !has_key("duration")
+    (has_key("rows") || has_key("columns") || has_key("bugs") || is_comparison(root)) && !has_key("duration")
+}
+
+fn is_comparison(root: &SyntaxNode) -> bool {
+    root.entries().iter().any(|entry| ["quantities", "mechanisms", "compare"].contains(&entry.key.as_str()))
 }
 
 fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> Option<Table> {
@@ -112,6 +130,11 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
         rows: rows.iter().map(|row| &*row.name).chain(bugs.iter().map(|bug| &*bug.name)).collect(),
         columns: columns.iter().map(|column| &*column.name).collect(),
     };
+    let comparison = is_comparison(root.node).then(|| parse_comparison(root, problems));
+    if let Some(comparison) = &comparison {
+        cell_names =
+            CellNames { rows: comparison.row_names().collect(), columns: comparison.columns().map(|(name, _)| name).collect() };
+    }
     let quick = parse_quick(root, &cell_names, problems);
     if !bugs.is_empty() {
         cell_names.columns = MUSEUM_COLUMNS.iter().map(|(name, _)| *name).collect();
@@ -133,10 +156,11 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
         columns,
         rows,
         bugs,
+        comparison,
     })
 }
 
-fn non_empty_text(value: &SpannedValue<'_>) -> ParseResult<String> {
+pub(super) fn non_empty_text(value: &SpannedValue<'_>) -> ParseResult<String> {
     let text = value.text()?.trim();
     if text.is_empty() { Err(value.problem("the text is empty; write one")) } else { Ok(text.to_string()) }
 }
@@ -148,7 +172,7 @@ const SOURCE_KINDS: &[(&str, SourceKind)] = &[("claimed", SourceKind::Claimed), 
 const ENTRIES_MAX: usize = 1_000;
 
 /// Parses the list under `key`, such as `rows`. The entries must have unique names.
-fn parse_entries<T>(
+pub(super) fn parse_entries<T>(
     root: &SpannedValue<'_>,
     key: &str,
     problems: &mut Problems,
@@ -177,7 +201,7 @@ fn parse_entries<T>(
 /// Keeps a column's name short enough to leave room for values on an 80-character line.
 const COLUMN_NAME_LENGTH_MAX: usize = 40;
 
-fn parse_column(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Column> {
+pub(super) fn parse_column(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Column> {
     let name = problems.record(value.require("name").and_then(|name| match non_empty_text(&name)? {
         text if text.chars().count() > COLUMN_NAME_LENGTH_MAX => {
             Err(name.problem(format!("the name has {} characters; write at most {COLUMN_NAME_LENGTH_MAX}", text.chars().count())))
@@ -292,7 +316,7 @@ fn parse_tolerance(value: &SpannedValue<'_>) -> ParseResult<Tolerance> {
 }
 
 /// Parses `scenario`, `seeds` and `set`, which can appear at the top level, in a column or in a row.
-fn parse_run_settings(value: &SpannedValue<'_>, problems: &mut Problems) -> RunSettings {
+pub(super) fn parse_run_settings(value: &SpannedValue<'_>, problems: &mut Problems) -> RunSettings {
     let scenario = problems.optional(value, "scenario", UnparsedValue::from_text);
     let seeds = problems.optional(value, "seeds", |seeds| seeds.integer(1..=u32::MAX));
     let set = value.get("set");
@@ -302,7 +326,7 @@ fn parse_run_settings(value: &SpannedValue<'_>, problems: &mut Problems) -> RunS
 }
 
 /// Parses an entry of `set` into an override.
-fn parse_scenario_change(key: &str, value: &SpannedValue<'_>) -> ParseResult<ScenarioChange> {
+pub(super) fn parse_scenario_change(key: &str, value: &SpannedValue<'_>) -> ParseResult<ScenarioChange> {
     if value.is_table() && !key.contains('.') && !value.node.is_explicit_table() {
         // TOML parses an unquoted dotted key as a nested table, which as an override would replace the whole section.
         let child = value.entries().next().map_or("KEY", |(child, _)| child);

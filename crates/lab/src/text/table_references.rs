@@ -50,7 +50,7 @@ pub(super) fn parse_quick(root: &SpannedValue<'_>, names: &CellNames<'_>, proble
     Quick { seeds_max, without }
 }
 
-fn known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {
+pub(super) fn known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {
     let name = name.trim();
     if known.contains(&name) {
         return Ok(name.to_string());

@@ -1,9 +1,11 @@
 //! The flags of every command. Help, parsing, error messages, completions and the manual page are generated from them.
 
+mod advise;
 mod others;
 mod runs;
 
 use crate::output::choose_colour;
+pub(crate) use advise::*;
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
 use clap_complete::Shell;
@@ -93,6 +95,10 @@ pub(crate) enum Command {
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate table raft-elections --quick\n\n\
         The exit status is 0 whether the claims hold or not; --format json has the verdicts. How to write a table: docs/tables.md")]
     Table(TableFlags),
+    /// Recommend a way to replicate an operation: run the alternatives, and show what each costs and gives up.
+    #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate advise --commutes no --fresh-reads yes --nodes 9 --network five-regions\n\n\
+        On a terminal, it asks the questions that no flag answers. More: docs/costs.md")]
+    Advise(AdviseFlags),
     /// Check scenario and table files for errors without running them.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate validate scenarios")]
     Validate(ValidateFlags),

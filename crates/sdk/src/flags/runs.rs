@@ -400,6 +400,9 @@ pub(crate) struct TableFlags {
     /// Run fewer seeds, and leave out the most expensive columns and rows.
     #[arg(long)]
     pub(crate) quick: bool,
+    /// Also draw the table, as an SVG file.
+    #[arg(long, value_name = "FILE", requires = "table", value_hint = ValueHint::FilePath)]
+    pub(crate) plot: Option<PathBuf>,
     /// Number of seeds for each cell. Default: the number in the file.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,

@@ -4,7 +4,7 @@
 pub(crate) mod runs;
 #[cfg(feature = "parquet")]
 pub(crate) mod sweep;
-mod table;
+pub(crate) mod table;
 
 use crate::files::write_file;
 use crate::flags::{PlotFlags, PlotKind, PlotWidth};
@@ -13,6 +13,7 @@ use crate::subject::{self, Subject};
 use quorate_harness::registry::Registry;
 use quorate_lab::figures::{Figure, Width};
 use std::io::IsTerminal;
+use std::path::Path;
 
 /// Draws a figure of the scenario, result, sweep or table that the argument names. Writes it as SVG and, if requested, as CSV.
 pub(crate) fn write_figure(registry: &Registry, flags: &PlotFlags) -> Result<Status, CliError> {
@@ -54,17 +55,19 @@ fn wants_sweep_figure(flags: &PlotFlags) -> bool {
 
 /// Rejects unusable output destinations before anything runs.
 fn check_output(flags: &PlotFlags) -> Result<(), CliError> {
-    if let Some(out) = &flags.out
-        && let Some(extension) = out.extension().filter(|extension| !extension.eq_ignore_ascii_case("svg"))
-    {
-        let (extension, svg) = (extension.to_string_lossy().to_lowercase(), out.with_extension("svg"));
-        let hint = format!("write -o {} and convert it, for instance with rsvg-convert or Inkscape", svg.display());
-        return Err(CliError::Input(format!("-o: figures are written as SVG, not as .{extension}; {hint}")));
-    }
+    flags.out.iter().try_for_each(|out| check_extension("-o", out))?;
     if flags.out.is_none() && std::io::stdout().is_terminal() {
         return Err(CliError::Input("a terminal cannot show the figure; write it to a file, such as -o figure.svg".to_string()));
     }
     Ok(())
+}
+
+/// Fails if the file that `flag` names has another extension than `svg`.
+pub(crate) fn check_extension(flag: &str, file: &Path) -> Result<(), CliError> {
+    let Some(extension) = file.extension().filter(|extension| !extension.eq_ignore_ascii_case("svg")) else { return Ok(()) };
+    let (extension, svg) = (extension.to_string_lossy().to_lowercase(), file.with_extension("svg"));
+    let hint = format!("write {flag} {} and convert it, for instance with rsvg-convert or Inkscape", svg.display());
+    Err(CliError::Input(format!("{flag}: figures are written as SVG, not as .{extension}; {hint}")))
 }
 
 /// Fails if any flag in `rejected` was given. `reason` explains why those flags do not apply.

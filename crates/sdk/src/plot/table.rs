@@ -1,12 +1,14 @@
 //! Draws figures of tables: published claims beside measurements, or costs by cluster size.
 
 use super::reject_flags;
+use crate::files::write_file;
 use crate::flags::{PlotFlags, PlotKind};
 use crate::output::CliError;
 use crate::table::{load_plan, run_plan};
 use quorate_engine::outcome::Digest;
 use quorate_harness::registry::Registry;
-use quorate_lab::figures::{Figure, claims_figure, combined_digest, costs_figure};
+use quorate_lab::figures::{Figure, Width, claims_figure, combined_digest, comparison_figure, costs_figure};
+use quorate_lab::table::TableReport;
 use std::path::Path;
 
 /// Runs a table and draws its claims or costs.
@@ -17,11 +19,26 @@ pub(super) fn draw_table(registry: &Registry, flags: &PlotFlags, path: &Path) ->
     let report = run_plan(&plan, flags.threads)?;
     let name_filter = flags.y.as_deref().unwrap_or_default();
     let figure = match flags.kind {
-        None | Some(PlotKind::Claims) => claims_figure(&report, name_filter),
+        None => default_figure(&report, name_filter),
+        Some(_) if report.comparison.is_some() => Err(format!("{} has one kind of figure; remove --kind", report.name)),
+        Some(PlotKind::Claims) => claims_figure(&report, name_filter),
         Some(PlotKind::Costs) => costs_figure(&plan, &report, name_filter),
         Some(_) => Err("a table is drawn with --kind claims or --kind costs".to_string()),
     };
     let cells = report.rows.iter().flat_map(|row| &row.cells);
     let digests: Vec<Digest> = cells.filter_map(|cell| Some(cell.provenance.as_ref()?.digest)).collect();
     Ok((figure.map_err(CliError::Input)?, combined_digest(&digests)))
+}
+
+/// Writes the figure for `quorate table --plot`.
+pub(crate) fn write_default_figure(report: &TableReport, file: &Path) -> Result<(), CliError> {
+    let figure = default_figure(report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
+    write_file(file, &Figure { width: Width::Double, ..figure }.to_svg())
+}
+
+pub(crate) fn default_figure(report: &TableReport, name_filter: &str) -> Result<Figure, String> {
+    match &report.comparison {
+        Some(comparison) => comparison_figure(report, comparison, name_filter),
+        None => claims_figure(report, name_filter),
+    }
 }

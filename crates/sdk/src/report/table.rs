@@ -4,11 +4,12 @@ use super::{TracedRun, figures_html, render_page};
 use crate::command_line::shell_quoted;
 use crate::flags::ReportFlags;
 use crate::output::CliError;
+use crate::plot::table::default_figure;
 use crate::scenario_file::SourceTexts;
 use crate::subject::reject_flags;
 use crate::table::{load_plan, run_plan};
 use quorate_harness::registry::Registry;
-use quorate_lab::figures::{Figure, claims_figure, combined_digest, costs_figure};
+use quorate_lab::figures::{Figure, combined_digest, costs_figure};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::html::{Source, escape_markup};
 use quorate_lab::table::{Cell, CellVerdict, Provenance, TablePlan, TableReport, TableScenario};
@@ -39,7 +40,7 @@ pub(super) fn table_page(registry: &Registry, flags: &ReportFlags, path: &Path) 
         report.runs,
         report.to_html()
     );
-    let figures: Vec<Figure> = claims_figure(&report, "").into_iter().chain(costs_figure(&plan, &report, "")).collect();
+    let figures: Vec<Figure> = default_figure(&report, "").into_iter().chain(costs_figure(&plan, &report, "")).collect();
     above += &figures_html(&figures);
 
     let failing_run = first_failed(&plan, &report);

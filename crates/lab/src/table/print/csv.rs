@@ -29,7 +29,7 @@ fn cell_fields(cell: &Cell) -> [String; 12] {
     [
         number(cell.claimed.as_ref().map(|(value, _)| *value)),
         number(cell.closed_form),
-        number(cell.measured),
+        cell.word.as_deref().map_or_else(|| number(cell.measured), escape::csv),
         number(cell.interval.map(|interval| interval.low)),
         number(cell.interval.map(|interval| interval.high)),
         cell.unit.map_or("", unit_name).to_string(),

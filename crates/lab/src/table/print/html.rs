@@ -6,6 +6,9 @@ use crate::table::TableReport;
 
 impl TableReport {
     pub fn to_html(&self) -> String {
+        if let Some(comparison) = &self.comparison {
+            return comparison.to_html(self);
+        }
         let mut text = format!(
             "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\"><thead><tr><th>measure</th><th></th><th>{}</th><th>closed form</th>\
              <th>measured</th><th>95 % interval</th><th>verdict</th></tr></thead>\n",

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 impl TableReport {
     /// Values are in the unit of their metric; missing ones are null.
     pub fn to_json(&self) -> Value {
-        json!({
+        let mut document = json!({
             "quorate": env!("CARGO_PKG_VERSION"),
             "table": self.name,
             "summary": self.summary,
@@ -20,7 +20,9 @@ impl TableReport {
             "runs": self.runs,
             "columns": self.columns,
             "rows": self.rows.iter().map(|row| self.row_json(row)).collect::<Vec<Value>>(),
-        })
+        });
+        self.comparison.iter().for_each(|comparison| comparison.extend_json(self, &mut document));
+        document
     }
 
     fn row_json(&self, row: &RowReport) -> Value {

@@ -6,6 +6,9 @@ use crate::table::TableReport;
 
 impl TableReport {
     pub fn to_markdown(&self) -> String {
+        if let Some(comparison) = &self.comparison {
+            return comparison.to_markdown(self);
+        }
         let mut text =
             format!("**{}**: {}\n\nSource: {}\n\n", self.name, escape::markdown(&self.summary), escape::markdown(&self.source));
         if self.is_museum {

@@ -9,6 +9,9 @@ use crate::table::{Cell, CellVerdict, TableReport};
 
 impl TableReport {
     pub fn to_text(&self) -> String {
+        if let Some(comparison) = &self.comparison {
+            return comparison.to_text(self);
+        }
         let mut text = paragraph(&format!("{}: ", self.name), &self.summary);
         text += &paragraph("Source: ", &self.source);
         text += &self.note.as_ref().map_or_else(String::new, |note| paragraph("Note: ", note));

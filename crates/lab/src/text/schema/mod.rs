@@ -4,6 +4,8 @@
 //! The submodules are exempt from rustfmt, so that each key takes only one or two lines.
 
 #[rustfmt::skip]
+mod comparison;
+#[rustfmt::skip]
 mod faults;
 #[rustfmt::skip]
 mod latency;
@@ -23,6 +25,7 @@ mod topology;
 mod workload;
 pub(crate) mod words;
 
+pub use comparison::COMPARISON;
 pub use faults::{BEHAVIOUR, FAULT, WHEN};
 pub use latency::LATENCY;
 pub use nemesis::NEMESIS;

@@ -55,9 +55,9 @@ pub const ROW: &[Key] = &[
     SCENARIO, SEEDS, SET,
 ];
 
-const QUESTION: Key = key("question", "text", "The question that the table answers.");
-const ANSWER: Key = key("answer", "text", "The answer in a sentence, in which {ROW | COLUMN} stands for the value of that cell.");
-const QUICK: Key = key("quick", "{ seeds = 5 }", "What --quick changes.").table(&[
+pub(super) const QUESTION: Key = key("question", "text", "The question that the table answers.");
+pub(super) const ANSWER: Key = key("answer", "text", "The answer in a sentence, in which {ROW | COLUMN} stands for the value of that cell.");
+pub(super) const QUICK: Key = key("quick", "{ seeds = 5 }", "What --quick changes.").table(&[
     key("seeds", "whole number", "Largest number of seeds for a cell. Default: 20."),
     key("without", "[\"n = 100\", …]", "Names of the columns, rows or bugs to leave out."),
 ]);

@@ -1,0 +1,97 @@
+//! Draws a comparison: a panel for each numeric column, or the Pareto front if a column names one.
+
+use super::{Figure, figure, labels};
+use crate::metrics::Unit;
+use crate::table::{ComparisonReport, NOT_BEATEN, QuantityKind, RowReport, TableReport};
+use quorate_figure::{Axis, Mark, NEUTRAL, Panel, Point, Scale, Series};
+
+/// Draws the numeric columns whose names contain `name_filter`.
+///
+/// # Errors
+/// No such column has a value.
+pub fn comparison_figure(report: &TableReport, comparison: &ComparisonReport, name_filter: &str) -> Result<Figure, String> {
+    let is_drawn = |column: &usize| {
+        report.columns[*column].contains(name_filter) && report.rows.iter().any(|row| row.cells[*column].measured.is_some())
+    };
+    let column_of = |kind: QuantityKind| comparison.quantities.iter().position(|quantity| quantity.kind == kind);
+    let front = column_of(QuantityKind::BeatenBy).zip(column_of(QuantityKind::Guarantee));
+    let panels: Vec<Panel> = match front {
+        Some((beaten_by, guarantee)) => {
+            let criteria = comparison.quantities[beaten_by].criteria.iter().copied();
+            criteria.filter(is_drawn).map(|column| front_panel(report, comparison, column, beaten_by, guarantee)).collect()
+        }
+        None => (0..report.columns.len()).filter(is_drawn).map(|column| column_panel(report, comparison, column)).collect(),
+    };
+    if panels.is_empty() {
+        return Err(format!("{} has no matching column with numbers, so there is nothing to draw", report.name));
+    }
+    let size = comparison.nodes.map(|nodes| format!(", n = {nodes}")).unwrap_or_default();
+    let has_log_axis = panels.iter().any(|panel| panel.x.scale == Scale::Log);
+    let zeros = if has_log_axis { " A logarithmic axis cannot show 0; such values have no mark." } else { "" };
+    let title = report.question.clone().unwrap_or_else(|| labels::capitalise(report.summary.trim_end_matches('.')));
+    Ok(figure(title, format!("Table {}{size}.{zeros}", report.name), panels))
+}
+
+/// The mechanisms below each other, with their measured and claimed values.
+fn column_panel(report: &TableReport, comparison: &ComparisonReport, column: usize) -> Panel {
+    let points = |value: &dyn Fn(&RowReport) -> Option<f64>| -> Vec<Point> {
+        let point = |(row, index): (&RowReport, u32)| Some(Point { x: value(row)?, y: f64::from(index), interval: None });
+        report.rows.iter().zip(0..).filter_map(point).collect()
+    };
+    let claimed = points(&|row| row.cells[column].claimed.as_ref().map(|(value, _)| *value));
+    let in_legend =
+        !claimed.is_empty() && report.rows.iter().all(|row| row.cells[..column].iter().all(|cell| cell.claimed.is_none()));
+    let measured = points(&|row| row.cells[column].measured);
+    let series = vec![
+        Series { name: "claimed".to_string(), in_legend, style: 1, mark: Mark::Rings, points: claimed },
+        Series { name: "measured".to_string(), in_legend, style: 0, mark: Mark::Dots, points: measured },
+    ];
+    panel(report, comparison, column, report.rows.iter().map(|row| row.name.clone()).collect(), series)
+}
+
+/// The guarantees below each other, the strongest first, with a mark for each mechanism. The legend names those on the front.
+fn front_panel(report: &TableReport, comparison: &ComparisonReport, column: usize, beaten_by: usize, guarantee: usize) -> Panel {
+    let has_guarantee = |row: &RowReport, name: &String| row.cells[guarantee].word.as_ref() == Some(name);
+    let mut names = comparison.guarantees.clone();
+    names.retain(|name| report.rows.iter().any(|row| has_guarantee(row, name)));
+    let point = |row: &RowReport| {
+        let y = names.iter().position(|name| has_guarantee(row, name))? as f64;
+        Some(Point { x: row.cells[column].measured?, y, interval: None })
+    };
+    let (front, beaten): (Vec<&RowReport>, Vec<&RowReport>) =
+        report.rows.iter().partition(|row| row.cells[beaten_by].word.as_deref() == Some(NOT_BEATEN));
+    let is_numeric = |column: &&usize| comparison.quantities[**column].kind.unit().is_some();
+    let in_legend = comparison.quantities[beaten_by].criteria.iter().find(is_numeric) == Some(&column);
+    let points = beaten.into_iter().filter_map(point).collect();
+    let mut series = vec![Series { name: "beaten".to_string(), in_legend, style: NEUTRAL, mark: Mark::Rings, points }];
+    for (row, style) in front.into_iter().zip(0..) {
+        series.push(Series {
+            name: row.name.clone(),
+            in_legend,
+            style,
+            mark: Mark::Dots,
+            points: point(row).into_iter().collect(),
+        });
+    }
+    panel(report, comparison, column, names, series)
+}
+
+fn panel(
+    report: &TableReport,
+    comparison: &ComparisonReport,
+    column: usize,
+    names: Vec<String>,
+    mut series: Vec<Series>,
+) -> Panel {
+    const LOG_RATIO_MIN: f64 = 50.0;
+    let positive = || series.iter().flat_map(|series| &series.points).map(|point| point.x).filter(|x| *x > 0.0);
+    let is_log = positive().fold(0.0, f64::max) > LOG_RATIO_MIN * positive().fold(f64::INFINITY, f64::min);
+    series.iter_mut().for_each(|series| series.points.retain(|point| !is_log || point.x > 0.0));
+    series.retain(|series| !series.points.is_empty());
+    let unit = comparison.quantities[column].kind.unit().unwrap_or(Unit::Count).into();
+    let x = match is_log {
+        true => Axis::new(&report.columns[column], unit, Scale::Log),
+        false => Axis::new(&report.columns[column], unit, Scale::Linear).including([0.0]),
+    };
+    Panel { x, y: Axis::new("", Unit::Count.into(), Scale::Names(names)), series, lanes: Vec::new() }
+}

@@ -1,0 +1,73 @@
+//! Arranges the cells of a comparison as blocks of columns of text, from which all formats for people are printed.
+
+use super::report::Cells;
+use super::{Comparison, QuantityKind};
+use crate::metrics::Unit;
+use crate::report::text::numbers::{format_count, format_value};
+use crate::table::Cell;
+
+/// Columns under one heading.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Block {
+    pub(super) heading: Option<String>,
+    pub(super) columns: Vec<TextColumn>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct TextColumn {
+    pub(super) name: String,
+    pub(super) is_numeric: bool,
+    /// One text for each row.
+    pub(super) cells: Vec<String>,
+}
+
+impl Comparison {
+    pub(super) fn blocks(&self, rows: &[usize], cells: &Cells) -> Vec<Block> {
+        let mut blocks: Vec<Block> = Vec::new();
+        for (index, quantity) in self.quantities.iter().enumerate() {
+            let column = |name: &str, is_numeric: bool, text: &dyn Fn(usize, &Cell) -> String| TextColumn {
+                name: name.to_string(),
+                is_numeric,
+                cells: rows.iter().map(|&row| text(row, &cells[&(row, index)].cell)).collect(),
+            };
+            let mut columns =
+                vec![column(&quantity.name, quantity.kind.unit().is_some(), &|_, cell| format_cell(cell, quantity.kind))];
+            if quantity.shows_closed_form {
+                let formula = |row| self.formula((row, index)).map(|formula| formula.text().replace(['*', ' '], ""));
+                columns.push(column("closed form", false, &|row, _| formula(row).unwrap_or_default()));
+            }
+            if quantity.shows_claimed {
+                columns
+                    .push(column("claimed", true, &|_, cell| cell.claimed.clone().map(|(_, shown)| shown).unwrap_or_default()));
+            }
+            match blocks.last_mut() {
+                Some(block) if quantity.section.is_none() => block.columns.extend(columns),
+                _ => blocks.push(Block { heading: quantity.section.clone(), columns }),
+            }
+        }
+        blocks
+    }
+}
+
+/// A cell's word, or its number with three significant digits. Counts keep all digits before the point.
+pub(super) fn format_cell(cell: &Cell, kind: QuantityKind) -> String {
+    let Some((value, unit)) = cell.measured.zip(kind.unit()) else { return cell.word.clone().unwrap_or_else(|| "-".to_string()) };
+    if kind.is_money() {
+        return format_dollars(value);
+    }
+    let rounded = match unit {
+        Unit::Count | Unit::Bytes if value >= 100.0 => libm::round(value),
+        _ => format!("{value:.2e}").parse().unwrap_or(value),
+    };
+    format_value(rounded, unit)
+}
+
+fn format_dollars(dollars: f64) -> String {
+    match dollars {
+        0.0 => "$0".to_string(),
+        ..0.000_5 => "<$0.001".to_string(),
+        ..0.099_5 => format!("${dollars:.3}"),
+        ..99.995 => format!("${dollars:.2}"),
+        _ => format!("${}", format_count(libm::round(dollars) as u64)),
+    }
+}

@@ -1,0 +1,227 @@
+//! A *comparison* is a table file whose rows are coordination mechanisms and whose columns are quantities, such as the messages
+//! of one change or what the minority of a partition can still do.
+//!
+//! Every mechanism undergoes the same experiments, the [`probe`]s. [`cost`] and [`faults`] reduce a run of a probe to a few
+//! numbers, and [`report`] turns those into cells, which may be words. A file declares mechanisms, networks and guarantees, or
+//! takes them from another comparison.
+
+mod claims;
+mod cost;
+mod faults;
+mod grid;
+mod plan;
+mod prices;
+mod print;
+mod probe;
+mod quantity;
+mod report;
+
+pub use claims::{ClaimOutcome, ClaimVerdict};
+pub use prices::Prices;
+pub(crate) use prices::{TRAFFIC_CLASSES, Tier};
+pub(crate) use probe::{NODES_MAX, NODES_MIN};
+pub(crate) use quantity::{QUANTITIES, QuantityKind};
+pub(crate) use report::NOT_BEATEN;
+pub use report::{ComparisonReport, QuantityReport};
+
+use super::RunSettings;
+use crate::text::{Errors, UnparsedValue, did_you_mean};
+use crate::units::quoted;
+use std::collections::BTreeMap;
+
+/// The parts of a table file that only comparisons have.
+#[derive(Clone, Debug)]
+pub struct Comparison {
+    /// The comparison whose declarations this one uses.
+    pub(crate) from: Option<UnparsedValue>,
+    /// The names of the mechanisms that the report shows.
+    pub(crate) rows: Vec<UnparsedValue>,
+    pub(crate) quantities: Vec<QuantityColumn>,
+    pub(crate) claims: Vec<Claim>,
+    pub(crate) mechanisms: Vec<Mechanism>,
+    /// The first one is the default.
+    pub(crate) networks: Vec<Network>,
+    /// The strongest comes first.
+    pub(crate) guarantees: Vec<Guarantee>,
+    pub(crate) nodes: u32,
+    /// Changes in a month, for dollars.
+    pub(crate) changes: u64,
+    pub(crate) price_file: Option<UnparsedValue>,
+    /// The price lists that the caller has read, by path.
+    pub(crate) prices: BTreeMap<String, Prices>,
+    /// Empty until the scenarios are listed.
+    pub(crate) planned: plan::PlannedRuns,
+}
+
+/// A protocol with its options, and how the probes use it.
+#[derive(Clone, Debug)]
+pub(crate) struct Mechanism {
+    pub(crate) name: UnparsedValue,
+    pub(crate) protocol: String,
+    /// Sets the protocol, among other keys. The seeds apply to the probe of costs only.
+    pub(crate) settings: RunSettings,
+    /// The table of `[workload]` whose operations change the state.
+    pub(crate) operation: &'static str,
+    pub(crate) has_reads: bool,
+    /// Whether a key can be written only once, so that each change needs a new one.
+    pub(crate) is_write_once: bool,
+    /// Whether changes travel in rounds that also run when nothing changes.
+    pub(crate) is_periodic: bool,
+    /// The number of replicas, if it does not follow the table's.
+    pub(crate) replicas: Option<u32>,
+    /// Nodes without clients before the replicas, such as lock servers.
+    pub(crate) nodes_before: u32,
+    /// Nodes without clients after the replicas, such as a view server.
+    pub(crate) nodes_after: u32,
+    pub(crate) closed: Vec<(QuantityKind, UnparsedValue)>,
+}
+
+/// A scenario that supplies latencies and disks, and the regions over which the nodes are spread in turn.
+#[derive(Clone, Debug)]
+pub(crate) struct Network {
+    pub(crate) name: String,
+    pub(crate) settings: RunSettings,
+    pub(crate) regions: Vec<String>,
+}
+
+/// A name for a set of checks that all hold.
+#[derive(Clone, Debug)]
+pub(crate) struct Guarantee {
+    pub(crate) name: String,
+    pub(crate) checks: Vec<UnparsedValue>,
+    /// The protocols for which the checks have this meaning; empty for all.
+    pub(crate) protocols: Vec<String>,
+    /// Whether the checks must also hold while a node lies.
+    pub(crate) needs_liar: bool,
+}
+
+/// A column of a comparison.
+#[derive(Clone, Debug)]
+pub(crate) struct QuantityColumn {
+    pub(crate) name: String,
+    pub(crate) kind: QuantityKind,
+    /// The heading of a block of columns that begins with this one.
+    pub(crate) section: Option<String>,
+    pub(crate) network: Option<UnparsedValue>,
+    pub(crate) nodes: Option<u32>,
+    pub(crate) price_file: Option<UnparsedValue>,
+    pub(crate) shows_closed_form: bool,
+    pub(crate) shows_claimed: bool,
+    /// The names of the columns in which mechanisms compete, for [`QuantityKind::BeatenBy`].
+    pub(crate) criteria: Vec<String>,
+    pub(crate) settings: RunSettings,
+    /// The value of `shows`, for error messages.
+    pub(crate) at: UnparsedValue,
+}
+
+/// A common statement about costs, in a form that measurements can refute.
+#[derive(Clone, Debug)]
+pub(crate) struct Claim {
+    pub(crate) says: String,
+    /// The names of the columns that it is about.
+    pub(crate) columns: Vec<String>,
+    pub(crate) mechanisms: Vec<UnparsedValue>,
+    pub(crate) test: ClaimTest,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum ClaimTest {
+    /// `values` is indexed by mechanism, then by column. A measured number may be off by the factor `within`.
+    Values { values: Vec<Vec<UnparsedValue>>, within: f64 },
+    /// Each mechanism costs more than the one before it, and at least `factor` times as much.
+    Ascending { factor: f64 },
+}
+
+impl Comparison {
+    /// The name or path of the comparison whose declarations [`Comparison::import`] needs.
+    pub fn imports_from(&self) -> Option<&str> {
+        self.from.as_ref().map(|from| from.text().trim())
+    }
+
+    /// An error at the key `from` of the file `file`.
+    pub fn import_error(&self, file: &str, reason: &str) -> Errors {
+        Errors::new(file, self.from.iter().map(|from| *from.problem(reason)).collect())
+    }
+
+    /// Adds the declarations of `other` after this file's own. `folder` leads from this file to the other one, and is empty or
+    /// ends with a slash. Later errors in the imported declarations point at `from`, because they are shown with this file.
+    pub fn import(&mut self, mut other: Comparison, folder: &str) {
+        let Some(from) = &self.from else { return };
+        let relocate = |value: &mut UnparsedValue| *value = from.with_text(value.text());
+        let relocate_path = |path: &UnparsedValue| from.with_text(&format!("{folder}{}", path.text().trim()));
+        let relocate_settings = |settings: &mut RunSettings| {
+            settings.scenario = settings.scenario.as_ref().map(relocate_path);
+            settings.changes.iter_mut().for_each(|change| change.at = from.clone());
+        };
+        for mechanism in &mut other.mechanisms {
+            relocate(&mut mechanism.name);
+            relocate_settings(&mut mechanism.settings);
+            mechanism.closed.iter_mut().for_each(|(_, formula)| relocate(formula));
+        }
+        other.networks.iter_mut().for_each(|network| relocate_settings(&mut network.settings));
+        other.guarantees.iter_mut().flat_map(|guarantee| &mut guarantee.checks).for_each(relocate);
+        self.price_file = self.price_file.take().or(other.price_file.as_ref().map(relocate_path));
+        self.mechanisms.extend(other.mechanisms);
+        self.networks.extend(other.networks);
+        self.guarantees.extend(other.guarantees);
+    }
+
+    /// The paths of the price lists that the columns use, relative to the table.
+    pub fn price_files(&self) -> Vec<String> {
+        self.quantities.iter().filter_map(|column| self.price_file_of(column)).map(str::to_string).collect()
+    }
+
+    /// Supplies the price list for one of [`Comparison::price_files`].
+    pub fn set_prices(&mut self, path: String, prices: Prices) {
+        self.prices.insert(path, prices);
+    }
+
+    pub fn row_names(&self) -> impl Iterator<Item = &str> {
+        self.rows.iter().map(|name| name.text().trim())
+    }
+
+    /// The name of each column, with an explanation of its quantity.
+    pub fn columns(&self) -> impl Iterator<Item = (&str, &'static str)> {
+        self.quantities.iter().map(|column| (column.name.as_str(), column.kind.meaning()))
+    }
+
+    /// The names of the protocols that the mechanisms use.
+    pub fn protocols(&self) -> impl Iterator<Item = &str> {
+        self.mechanisms.iter().map(|mechanism| mechanism.protocol.as_str())
+    }
+
+    /// Removes rows and columns, and the claims and columns that depend on those columns.
+    pub(super) fn leave_out(&mut self, names: &[String]) {
+        let is_left_out = |name: &String| names.contains(name);
+        self.rows.retain(|row| !names.iter().any(|name| name == row.text().trim()));
+        self.quantities.retain(|column| !is_left_out(&column.name) && !column.criteria.iter().any(is_left_out));
+        self.claims.retain(|claim| claim.columns.iter().all(|name| self.quantities.iter().any(|column| column.name == *name)));
+    }
+
+    fn price_file_of<'a>(&'a self, column: &'a QuantityColumn) -> Option<&'a str> {
+        let file = column.price_file.as_ref().or(self.price_file.as_ref());
+        file.filter(|_| column.kind.is_money()).map(|file| file.text().trim())
+    }
+
+    fn column_index(&self, name: &str) -> usize {
+        self.quantities.iter().position(|column| column.name == name).expect("the parser checks the names of columns")
+    }
+
+    /// Finds a mechanism. `Err` is a message for a name that is not declared.
+    fn mechanism_index(&self, name: &UnparsedValue) -> Result<usize, String> {
+        find_declared("mechanism", name.text().trim(), self.mechanisms.iter().map(Mechanism::name).collect())
+    }
+}
+
+impl Mechanism {
+    fn name(&self) -> &str {
+        self.name.text().trim()
+    }
+}
+
+fn find_declared(noun: &str, name: &str, declared: Vec<&str>) -> Result<usize, String> {
+    declared.iter().position(|other| *other == name).ok_or_else(|| match did_you_mean(name, declared.iter().copied()) {
+        suggestion if suggestion.is_empty() => format!("there is no {noun} {}; declare it under [[{noun}s]]", quoted(name)),
+        suggestion => format!("there is no {noun} {}{suggestion}", quoted(name)),
+    })
+}

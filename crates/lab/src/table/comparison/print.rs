@@ -1,0 +1,176 @@
+//! Prints a comparison as a matrix, in text, Markdown and HTML, and adds its claims to the JSON document.
+
+use super::claims::ClaimVerdict;
+use super::grid::TextColumn;
+use super::{ComparisonReport, QuantityReport};
+use crate::report::escape::{markdown, one_line};
+use crate::report::html::escape_markup;
+use crate::report::text::layout::{WIDTH, paragraph};
+use crate::report::text::numbers::count_with_noun;
+use crate::table::TableReport;
+use serde_json::{Value, json};
+
+const GAP: &str = "  ";
+
+impl ComparisonReport {
+    pub(in crate::table) fn to_text(&self, report: &TableReport) -> String {
+        let mut text = paragraph(&format!("{}: ", report.name), report.question.as_ref().unwrap_or(&report.summary));
+        text += &self.matrix_text(report);
+        if !self.claims.is_empty() {
+            text += "\nCommon claims\n";
+        }
+        let width = self.claims.iter().map(|claim| claim.outcome.name().len()).max().unwrap_or(0);
+        for claim in &self.claims {
+            text += &paragraph(&format!("  {:width$}  ", claim.outcome.name()), &claim_text(claim));
+        }
+        text.push('\n');
+        text.extend(report.answer.iter().map(|answer| paragraph("Answer: ", answer) + "\n"));
+        text.extend(notes(report).iter().map(|note| paragraph("", note)));
+        text + &paragraph("", &self.describe_runs(report))
+    }
+
+    /// The blocks of columns, each after an empty line. A block that is too wide for a terminal continues below.
+    pub fn matrix_text(&self, report: &TableReport) -> String {
+        let names = report.rows.iter().map(|row| row.name.clone()).collect();
+        let names = TextColumn { name: String::new(), is_numeric: false, cells: names };
+        let mut text = String::new();
+        for block in &self.blocks {
+            text.push('\n');
+            text.extend(block.heading.iter().map(|heading| paragraph("", heading)));
+            let mut columns = vec![&names];
+            for column in &block.columns {
+                let used: usize = columns.iter().map(|column| GAP.len() + column_width(column)).sum();
+                if columns.len() > 1 && used + GAP.len() + column_width(column) > WIDTH {
+                    text += &(format_columns(&columns) + "\n");
+                    columns.truncate(1);
+                }
+                columns.push(column);
+            }
+            text += &format_columns(&columns);
+        }
+        text
+    }
+
+    pub(in crate::table) fn to_markdown(&self, report: &TableReport) -> String {
+        let mut text = format!("**{}**: {}\n", report.name, markdown(report.question.as_ref().unwrap_or(&report.summary)));
+        for block in &self.blocks {
+            text.extend(block.heading.iter().map(|heading| format!("\n{}\n", markdown(heading))));
+            let line = |first: &str, cell: &dyn Fn(&TextColumn) -> String| {
+                format!("| {first} | {} |\n", block.columns.iter().map(cell).collect::<Vec<_>>().join(" | "))
+            };
+            text += &format!("\n{}", line("mechanism", &|column| markdown(&column.name)));
+            text += &line("---", &|column| if column.is_numeric { "---:" } else { "---" }.to_string());
+            for (index, row) in report.rows.iter().enumerate() {
+                text += &line(&markdown(&row.name), &|column| markdown(&column.cells[index]));
+            }
+        }
+        text.push('\n');
+        for claim in &self.claims {
+            text += &format!("- **{}**: {}\n", claim.outcome.name(), markdown(&claim_text(claim)));
+        }
+        for note in report.answer.iter().cloned().chain(notes(report)).chain([self.describe_runs(report)]) {
+            text += &format!("- {}\n", markdown(&note.split_whitespace().collect::<Vec<_>>().join(" ")));
+        }
+        text
+    }
+
+    pub(in crate::table) fn to_html(&self, report: &TableReport) -> String {
+        let mut text = String::new();
+        for block in &self.blocks {
+            text.extend(block.heading.iter().map(|heading| format!("<h3>{}</h3>\n", escape_markup(heading))));
+            let cells = |tag: &str, content: &dyn Fn(&TextColumn) -> &String| -> String {
+                let cell = |column: &TextColumn| {
+                    let side = if column.is_numeric { "right" } else { "left" };
+                    format!("<{tag} style=\"text-align:{side}\">{}</{tag}>", escape_markup(content(column)))
+                };
+                block.columns.iter().map(cell).collect()
+            };
+            text += "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\">";
+            text += &format!("<thead><tr><th>mechanism</th>{}</tr></thead>\n<tbody>", cells("th", &|column| &column.name));
+            for (index, row) in report.rows.iter().enumerate() {
+                let name = escape_markup(&row.name);
+                text += &format!("<tr><th scope=\"row\">{name}</th>{}</tr>\n", cells("td", &|column| &column.cells[index]));
+            }
+            text += "</tbody></table></div>\n";
+        }
+        text += "<ul>";
+        for claim in &self.claims {
+            text += &format!("<li><strong>{}</strong>: {}</li>\n", claim.outcome.name(), escape_markup(&claim_text(claim)));
+        }
+        for note in notes(report).into_iter().chain([self.describe_runs(report)]) {
+            text += &format!("<li>{}</li>\n", escape_markup(&note));
+        }
+        text + "</ul>\n"
+    }
+
+    pub(in crate::table) fn extend_json(&self, report: &TableReport, document: &mut Value) {
+        let claim =
+            |claim: &ClaimVerdict| json!({ "says": claim.says, "verdict": claim.outcome.name(), "evidence": claim.evidence });
+        document["nodes"] = json!(self.nodes);
+        document["shows"] = self.quantities.iter().map(|QuantityReport { kind, .. }| kind.name()).collect();
+        document["claims"] = self.claims.iter().map(claim).collect();
+        for (row_index, row) in report.rows.iter().enumerate() {
+            for (column, cell) in row.cells.iter().enumerate() {
+                document["rows"][row_index]["cells"][column]["word"] = json!(cell.word);
+            }
+        }
+    }
+
+    fn describe_runs(&self, report: &TableReport) -> String {
+        let runs = count_with_noun(report.runs, "run");
+        match self.nodes {
+            Some(nodes) => format!("Measured in {runs} with n = {nodes}. Another size: --set nodes=N. A picture: --plot FILE."),
+            None => format!("Measured in {runs}. A picture: --plot FILE."),
+        }
+    }
+}
+
+fn claim_text(claim: &ClaimVerdict) -> String {
+    format!("\"{}\" {}", claim.says, claim.evidence)
+}
+
+/// The notes of the cells and the paragraphs of the table's note. Cells of a row share runs, so a note is given once for a row.
+fn notes(report: &TableReport) -> Vec<String> {
+    let mut notes = Vec::new();
+    for row in &report.rows {
+        let mut seen = Vec::new();
+        for (column, note) in
+            report.columns.iter().zip(&row.cells).flat_map(|(column, cell)| cell.notes.iter().map(move |note| (column, note)))
+        {
+            if !seen.contains(&note) {
+                seen.push(note);
+                notes.push(format!("{}, {column}: {note}.", row.name));
+            }
+        }
+    }
+    notes.extend(report.note.iter().flat_map(|note| note.lines()).map(str::to_string));
+    notes
+}
+
+/// Breaks a column's name into the two lines that are most alike in length, unless it fits above the cells.
+fn heading_lines(column: &TextColumn) -> [String; 2] {
+    let name = one_line(&column.name);
+    let splits = name.match_indices(' ').map(|(at, _)| [name[..at].to_string(), name[at + 1..].to_string()]);
+    let best = splits.min_by_key(|lines| lines.iter().map(|line| line.chars().count()).max());
+    best.filter(|_| name.chars().count() > cells_width(column)).unwrap_or_else(|| [String::new(), name.to_string()])
+}
+
+fn cells_width(column: &TextColumn) -> usize {
+    column.cells.iter().map(|cell| one_line(cell).chars().count()).max().unwrap_or(0)
+}
+
+fn column_width(column: &TextColumn) -> usize {
+    heading_lines(column).iter().map(|line| line.chars().count()).fold(cells_width(column), usize::max)
+}
+
+fn format_columns(columns: &[&TextColumn]) -> String {
+    let mut lines = vec![String::new(); 2 + columns[0].cells.len()];
+    for column in columns {
+        let (heading, width) = (heading_lines(column), column_width(column));
+        for (line, text) in lines.iter_mut().zip(heading.iter().chain(&column.cells)) {
+            let text = one_line(text);
+            *line += &if column.is_numeric { format!("{GAP}{text:>width$}") } else { format!("{GAP}{text:width$}") };
+        }
+    }
+    lines.iter().map(|line| line.trim_end()).filter(|line| !line.is_empty()).map(|line| format!("{line}\n")).collect()
+}

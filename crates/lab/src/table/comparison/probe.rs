@@ -1,0 +1,185 @@
+//! The experiments that every mechanism undergoes. Each is a set of changes to the scenario of a network, so `quorate run` can
+//! repeat it.
+
+use super::{Mechanism, Network};
+use quorate_harness::registry::Protocol;
+use std::ops::Range;
+
+/// A partition needs a minority and a majority.
+pub(crate) const NODES_MIN: u32 = 3;
+pub(crate) const NODES_MAX: u32 = 10_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Probe {
+    /// No faults. One change warms the system up, and a second one is measured.
+    Change,
+    /// Clients read and write while the leader, or else node 0, is down.
+    Crash,
+    /// Clients read and write on both sides of a partition. Node 0 is on the smaller side.
+    Partition,
+    /// Clients read and write while node 0 equivocates.
+    Liar,
+}
+
+/// The first change comes after the first election, even across continents.
+const CHANGE_GAP_MS: u32 = 9_000;
+/// The length of the periods whose traffic is compared. Common heartbeat intervals divide it, so their messages cancel exactly.
+pub(super) const WINDOW_MS: u32 = 3_000;
+
+const CLIENTS_START_MS: u32 = 2_000;
+const FAULT_MS: Range<u32> = 3_400..10_900;
+/// Operations that begin in this period decide on availability. The time before it is for a failover.
+pub(super) const OBSERVED_MS: Range<u32> = 6_400..10_400;
+const TIMEOUT_MS: u32 = 450;
+/// In each round a client writes, reads the key of the other side, and reads its own key.
+const ROUND_MS: u32 = 1_500;
+const ROUNDS: u32 = 8;
+/// Clients take turns at this distance, so that their transactions do not abort each other.
+const STAGGER_MS: u32 = 90;
+/// Leaves the replicas time to converge after the last operation.
+const FAULT_RUN_MS: u32 = 20_000;
+
+/// Which nodes of a run do what.
+#[derive(Clone, Debug)]
+pub(crate) struct Cluster {
+    /// The nodes at which clients may live.
+    replicas: Range<u32>,
+    node_count: u32,
+}
+
+impl Cluster {
+    pub(super) fn new(mechanism: &Mechanism, nodes: u32) -> Cluster {
+        let end = mechanism.nodes_before + mechanism.replicas.unwrap_or(nodes);
+        Cluster { replicas: mechanism.nodes_before..end, node_count: end + mechanism.nodes_after }
+    }
+
+    fn replica_count(&self) -> u32 {
+        self.replicas.end - self.replicas.start
+    }
+
+    /// Whether a node is on the smaller side of the partition: node 0, and just under half of the replicas.
+    pub(super) fn is_in_minority(&self, node: u32) -> bool {
+        node == 0 || (self.replicas.start..self.replicas.start + (self.replica_count() - 1) / 2).contains(&node)
+    }
+
+    pub(super) fn can_be_partitioned(&self) -> bool {
+        self.node_count > 1
+    }
+
+    /// The first two and the last two replicas, which gives each side of the partition a client.
+    fn homes(&self) -> Vec<u32> {
+        self.replicas.clone().filter(|node| *node < self.replicas.start + 2 || node + 2 >= self.replicas.end).collect()
+    }
+}
+
+impl Probe {
+    /// The keys of the scenario to set, with their values as TOML.
+    pub(super) fn changes(
+        self,
+        mechanism: &Mechanism,
+        protocol: &Protocol,
+        network: &Network,
+        cluster: &Cluster,
+    ) -> Vec<(&'static str, String)> {
+        let (duration_ms, workload) = match self {
+            Probe::Change => (2 * CHANGE_GAP_MS + 2 * WINDOW_MS, two_changes(mechanism, cluster)),
+            _ => (FAULT_RUN_MS, reads_and_writes(mechanism, cluster)),
+        };
+        let mut changes = vec![
+            ("parameters.n", cluster.replica_count().to_string()),
+            ("nodes", format!("\"n + {}\"", cluster.node_count - cluster.replica_count())),
+            ("duration", format!("\"{duration_ms}ms\"")),
+            ("expect", "{}".to_string()),
+            ("workload", workload),
+        ];
+        changes.extend(self.fault(protocol, cluster).map(|fault| ("faults", format!("[{{ {fault} }}]"))));
+        if !network.regions.is_empty() {
+            changes.push(("regions", regions(network, cluster)));
+        }
+        if !protocol.records {
+            changes.push(("disks", "[]".to_string()));
+        }
+        changes
+    }
+
+    fn fault(self, protocol: &Protocol, cluster: &Cluster) -> Option<String> {
+        let period = format!("at = \"{}ms\", for = \"{}ms\"", FAULT_MS.start, FAULT_MS.end - FAULT_MS.start);
+        match self {
+            Probe::Change => None,
+            Probe::Crash if protocol.facts.iter().any(|fact| fact.leads) => Some(format!("{period}, crash = \"leader\"")),
+            Probe::Crash => Some(format!("{period}, crash = 0")),
+            Probe::Partition => {
+                let (minority, majority): (Vec<u32>, Vec<u32>) =
+                    (0..cluster.node_count).partition(|node| cluster.is_in_minority(*node));
+                Some(format!("{period}, partition = {{ groups = [{minority:?}, {majority:?}] }}"))
+            }
+            Probe::Liar => Some("at = \"0s\", byzantine = { nodes = 0, behaviour = \"equivocating\" }".to_string()),
+        }
+    }
+}
+
+/// Places node k in region k modulo the number of regions.
+fn regions(network: &Network, cluster: &Cluster) -> String {
+    let entry = |(name, first): (&String, u32)| {
+        let nodes: Vec<u32> = (first..cluster.node_count).step_by(network.regions.len()).collect();
+        format!("{} = {nodes:?}", toml::Value::String(name.clone()))
+    };
+    format!("{{ {} }}", network.regions.iter().zip(0..).map(entry).collect::<Vec<_>>().join(", "))
+}
+
+fn two_changes(mechanism: &Mechanism, cluster: &Cluster) -> String {
+    let home = cluster.replicas.start;
+    if mechanism.operation != "updates" {
+        let entry = planned(home, CHANGE_GAP_MS, &change_keys(mechanism, cluster, 1), 2, CHANGE_GAP_MS);
+        return format!("{{ {} = [{entry}] }}", mechanism.operation);
+    }
+    // A sticky client learns the leader from its first change, so that the second one includes no redirect.
+    let keys = if mechanism.is_write_once { 1_000_000 } else { 1 };
+    format!(
+        "{{ clients = [{{ homes = {home}, think = \"{CHANGE_GAP_MS}ms\", operations = 2, ask = \"sticky\", keys = {keys}, \
+         mix = {{ updates = 1 }} }}] }}"
+    )
+}
+
+/// Each side writes a key of its own and reads both. If both sides go on during a partition, each misses the writes of the other,
+/// which no single order of the operations can explain.
+fn reads_and_writes(mechanism: &Mechanism, cluster: &Cluster) -> String {
+    let (mut writes, mut reads) = (Vec::new(), Vec::new());
+    let (entry_count, repetitions) = if mechanism.is_write_once { (ROUNDS, 1) } else { (1, ROUNDS) };
+    for (home, turn) in cluster.homes().into_iter().zip(0..) {
+        for round in 0..entry_count {
+            let start_ms = CLIENTS_START_MS + turn * STAGGER_MS + round * ROUND_MS;
+            let entry = |step: u32, keys: &str| {
+                planned(
+                    home,
+                    start_ms + step * ROUND_MS / 3,
+                    &format!("{keys}, timeout = \"{TIMEOUT_MS}ms\""),
+                    repetitions,
+                    ROUND_MS,
+                )
+            };
+            let side = u32::from(cluster.is_in_minority(home));
+            let [own_key, other_key] = [side, 1 - side].map(|side| 1 + 2 * round + side);
+            writes.push(entry(0, &change_keys(mechanism, cluster, own_key)));
+            // A transaction writes a copy at every participant, and a read needs only the copy at its home.
+            let read_keys = if mechanism.operation == "transactions" { [home, home] } else { [other_key, own_key] };
+            reads.extend(read_keys.into_iter().zip(1..).map(|(key, step)| entry(step, &format!("key = {key}"))));
+        }
+    }
+    let reads = if mechanism.has_reads { format!(", reads = [{}]", reads.join(", ")) } else { String::new() };
+    format!("{{ {} = [{}]{reads} }}", mechanism.operation, writes.join(", "))
+}
+
+/// The keys of a workload entry that say what to change.
+fn change_keys(mechanism: &Mechanism, cluster: &Cluster, key: u32) -> String {
+    match mechanism.operation {
+        "transactions" => format!("updates = {}", cluster.replica_count()),
+        "edits" => "insert = \"a\"".to_string(),
+        _ => format!("key = {key}"),
+    }
+}
+
+fn planned(home: u32, at_ms: u32, keys: &str, count: u32, every_ms: u32) -> String {
+    let repetition = if count > 1 { format!(", count = {count}, every = \"{every_ms}ms\"") } else { String::new() };
+    format!("{{ at = \"{at_ms}ms\", from = {home}, {keys}{repetition} }}")
+}

@@ -1,0 +1,203 @@
+//! Parses the keys that only comparisons have: mechanisms, networks, guarantees, quantities and claims.
+
+use super::Override;
+use super::error::{ParseResult, Problems};
+use super::spanned_value::SpannedValue;
+use super::table::{UnparsedValue, non_empty_text, parse_column, parse_entries, parse_run_settings, parse_scenario_change};
+use super::table_references::known_name;
+use super::tree::Content;
+use crate::table::{Claim, ClaimTest, Comparison, Guarantee, Mechanism, NODES_MAX, NODES_MIN, Network, QUANTITIES};
+use crate::table::{QuantityColumn, QuantityKind, ScenarioChange};
+use crate::units::quoted;
+
+const NODES_DEFAULT: u32 = 5;
+const CHANGES_DEFAULT: u64 = 1_000_000;
+/// A rule of thumb is not meant to be exact.
+const WITHIN_DEFAULT: f64 = 1.25;
+
+const OPERATIONS: &[(&str, &str)] =
+    &[("updates", "updates"), ("transactions", "transactions"), ("edits", "edits"), ("moves", "moves")];
+
+pub(super) fn parse_comparison(root: &SpannedValue<'_>, problems: &mut Problems) -> Comparison {
+    let mechanisms = parse_entries(root, "mechanisms", problems, parse_mechanism);
+    let rows = problems.optional(root, "compare", names);
+    if rows.is_none() && root.get("mechanisms").is_none() && root.get("compare").is_none() {
+        problems.add(root.problem_at("quantities", "there is nothing to compare; add compare = [\"NAME\", …] or [[mechanisms]]"));
+    }
+    let quantities = parse_entries(root, "quantities", problems, parse_quantity_column);
+    let column_names: Vec<&str> = quantities.iter().map(|column| column.name.as_str()).collect();
+    // A column that failed to parse would be reported again as unknown.
+    if problems.list.is_empty() {
+        for criterion in root.list_at("quantities").iter().filter_map(|column| column.get("in")).flat_map(|list| list.items()) {
+            problems.record(check_criterion(&criterion, &quantities, &column_names));
+        }
+    }
+    let claims = match problems.list.is_empty() {
+        true => parse_entries(root, "claims", problems, |value, problems| problems.record(parse_claim(value, &column_names))),
+        false => Vec::new(),
+    };
+    Comparison {
+        from: problems.optional(root, "from", UnparsedValue::from_text),
+        rows: rows.unwrap_or_else(|| mechanisms.iter().map(|mechanism| mechanism.name.clone()).collect()),
+        claims,
+        mechanisms,
+        networks: parse_entries(root, "networks", problems, parse_network),
+        guarantees: parse_entries(root, "guarantees", problems, |value, problems| problems.record(parse_guarantee(value))),
+        quantities,
+        nodes: problems.optional(root, "nodes", |nodes| nodes.integer(NODES_MIN..=NODES_MAX)).unwrap_or(NODES_DEFAULT),
+        changes: problems.optional(root, "changes", |changes| changes.integer(1..=u64::MAX)).unwrap_or(CHANGES_DEFAULT),
+        price_file: problems.optional(root, "prices", UnparsedValue::from_text),
+        prices: Default::default(),
+        planned: Default::default(),
+    }
+}
+
+/// Parses one name, or a list of different names that is not empty.
+fn names(value: &SpannedValue<'_>) -> ParseResult<Vec<UnparsedValue>> {
+    let mut names: Vec<UnparsedValue> = Vec::new();
+    for item in value.items() {
+        let name = UnparsedValue::from_text(&item)?;
+        if names.iter().any(|earlier| earlier.text().trim() == name.text().trim()) {
+            return Err(item.problem(format!("{} occurs twice; remove one", quoted(name.text()))));
+        }
+        names.push(name);
+    }
+    if names.is_empty() { Err(value.problem("the list is empty; write at least one name")) } else { Ok(names) }
+}
+
+fn texts(value: &SpannedValue<'_>) -> ParseResult<Vec<String>> {
+    Ok(names(value)?.iter().map(|name| name.text().trim().to_string()).collect())
+}
+
+/// Parses a number or an expression, and keeps it as text.
+fn formula(value: &SpannedValue<'_>) -> ParseResult<UnparsedValue> {
+    match value.node.content {
+        Content::Integer(_) | Content::Float(_) => Ok(UnparsedValue::from_value(value).with_text(&value.number()?.to_string())),
+        _ => UnparsedValue::from_text(value),
+    }
+}
+
+fn parse_mechanism(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Mechanism> {
+    let mut settings = parse_run_settings(value, problems);
+    let protocol = problems.record(value.require("protocol"))?;
+    let protocol_name = problems.record(UnparsedValue::from_text(&protocol))?;
+    let options = value.get("options").into_iter().flat_map(|options| options.entries().collect::<Vec<_>>());
+    let prefix = format!("protocol.{}", protocol_name.text().trim());
+    let change = Override { key: "protocol".to_string(), value: format!("{{ {} = {{}} }}", quoted(protocol_name.text().trim())) };
+    let mut changes = vec![ScenarioChange { change, at: protocol_name.clone() }];
+    changes
+        .extend(options.filter_map(|(key, option)| problems.record(parse_scenario_change(&format!("{prefix}.{key}"), &option))));
+    settings.changes.splice(0..0, changes);
+
+    let mut closed = Vec::new();
+    for (name, expression) in value.get("closed").iter().flat_map(SpannedValue::entries) {
+        let numeric = QUANTITIES.iter().filter(|(_, kind)| kind.unit().is_some());
+        let known: Vec<&str> = numeric.clone().map(|(name, _)| *name).collect();
+        problems.record(known_name(&expression, name, "numeric quantity", &known));
+        let kind = numeric.clone().find(|(known, _)| *known == name).map(|(_, kind)| *kind);
+        closed.extend(kind.zip(problems.record(formula(&expression))));
+    }
+    let mut flag = |key| problems.optional(value, key, SpannedValue::boolean);
+    let (has_reads, is_write_once, is_periodic) = (flag("reads"), flag("write-once"), flag("periodic"));
+    let mut count = |key, min| problems.optional(value, key, |count| count.integer(min..=NODES_MAX));
+    let (replicas, nodes_before, nodes_after) = (count("replicas", 1), count("nodes-before", 0), count("nodes-after", 0));
+    Some(Mechanism {
+        name: problems.optional(value, "name", UnparsedValue::from_text).unwrap_or_else(|| protocol_name.clone()),
+        protocol: protocol_name.text().trim().to_string(),
+        settings,
+        operation: problems.optional(value, "operation", |operation| operation.choice(OPERATIONS)).unwrap_or("updates"),
+        has_reads: has_reads.unwrap_or(true),
+        is_write_once: is_write_once.unwrap_or(false),
+        is_periodic: is_periodic.unwrap_or(false),
+        replicas,
+        nodes_before: nodes_before.unwrap_or(0),
+        nodes_after: nodes_after.unwrap_or(0),
+        closed,
+    })
+}
+
+fn parse_network(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Network> {
+    let name = problems.record(value.require("name").and_then(|name| non_empty_text(&name)));
+    let regions = problems.optional(value, "regions", texts).unwrap_or_default();
+    Some(Network { settings: parse_run_settings(value, problems), name: name?, regions })
+}
+
+fn parse_guarantee(value: &SpannedValue<'_>) -> ParseResult<Guarantee> {
+    Ok(Guarantee {
+        name: non_empty_text(&value.require("name")?)?,
+        checks: names(&value.require("checks")?)?,
+        protocols: value.optional("protocols", texts)?.unwrap_or_default(),
+        needs_liar: value.optional("liar", SpannedValue::boolean)?.unwrap_or(false),
+    })
+}
+
+fn parse_quantity_column(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<QuantityColumn> {
+    let column = parse_column(value, problems);
+    let shows = problems.record(value.require("shows"))?;
+    let kind = problems.record(shows.choice(QUANTITIES))?;
+    match (kind == QuantityKind::BeatenBy, value.get("in")) {
+        (true, None) => problems.add(shows.problem("name the columns in which mechanisms compete: in = [\"NAME\", …]")),
+        (false, Some(criteria)) => problems.add(criteria.problem("only shows = \"beaten-by\" compares columns; remove this")),
+        _ => {}
+    }
+    let beside = problems.optional(value, "beside", |beside| match kind.unit() {
+        Some(_) => beside.choice(&[("closed", true), ("claimed", false)]),
+        None => Err(beside.problem("the cells of this column are words; remove this")),
+    });
+    let column = column?;
+    Some(QuantityColumn {
+        name: column.name,
+        kind,
+        section: problems.optional(value, "section", non_empty_text),
+        network: problems.optional(value, "network", UnparsedValue::from_text),
+        nodes: problems.optional(value, "nodes", |nodes| nodes.integer(NODES_MIN..=NODES_MAX)),
+        price_file: problems.optional(value, "prices", UnparsedValue::from_text),
+        shows_closed_form: beside == Some(true),
+        shows_claimed: beside == Some(false),
+        criteria: problems.optional(value, "in", texts).unwrap_or_default(),
+        settings: column.settings,
+        at: UnparsedValue::from_value(&shows),
+    })
+}
+
+fn check_criterion(value: &SpannedValue<'_>, columns: &[QuantityColumn], column_names: &[&str]) -> ParseResult<()> {
+    let name = known_name(value, value.text()?, "quantity", column_names)?;
+    let is_unordered = |column: &QuantityColumn| matches!(column.kind, QuantityKind::BeatenBy | QuantityKind::Copies);
+    match columns.iter().any(|column| column.name == name && is_unordered(column)) {
+        true => Err(value.problem(format!("{} does not say which mechanism is better; remove it", quoted(&name)))),
+        false => Ok(()),
+    }
+}
+
+fn parse_claim(value: &SpannedValue<'_>, column_names: &[&str]) -> ParseResult<Claim> {
+    let about = value.require("about")?;
+    let columns = texts(&about)?;
+    for name in &columns {
+        known_name(&about, name, "quantity", column_names)?;
+    }
+    let factor = value.optional("factor", |factor| match factor.number()? {
+        number if number >= 1.0 => Ok(number),
+        _ => Err(factor.problem("the factor is below 1; write 1 or more")),
+    })?;
+    let (mechanisms, test) = match (value.get("values"), value.get("ascending")) {
+        (Some(section), None) if section.entries().next().is_some() => {
+            let mechanisms = section.entries().map(|(name, entry)| UnparsedValue::from_value(&entry).with_text(name)).collect();
+            let values = section.entries().map(|(_, entry)| match entry.list() {
+                None => Ok(vec![formula(&entry)?; columns.len()]),
+                Some(list) if list.len() == columns.len() => list.iter().map(formula).collect(),
+                Some(list) => Err(entry.problem(format!(
+                    "found {} values for {} quantities; write one for each",
+                    list.len(),
+                    columns.len()
+                ))),
+            });
+            (
+                mechanisms,
+                ClaimTest::Values { values: values.collect::<ParseResult<_>>()?, within: factor.unwrap_or(WITHIN_DEFAULT) },
+            )
+        }
+        (None, Some(list)) if list.items().len() > 1 => (names(&list)?, ClaimTest::Ascending { factor: factor.unwrap_or(1.0) }),
+        _ => return Err(value.problem("write either values = { MECHANISM = VALUE }, or ascending with two or more mechanisms")),
+    };
+    Ok(Claim { says: non_empty_text(&value.require("says")?)?, columns, mechanisms, test })
+}

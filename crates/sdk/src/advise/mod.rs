@@ -1,0 +1,204 @@
+//! `quorate advise`: turns what an operation needs into a comparison of mechanisms, runs it, and recommends the cheapest
+//! mechanism whose measured guarantee and availability suffice. The answers choose the alternatives and the requirements; only
+//! the runs decide which alternative meets them.
+
+mod questions;
+
+use crate::flags::AdviseFlags;
+use crate::layout::{append_rows, append_wrapped};
+use crate::library;
+use crate::output::{CliError, Status, print_as};
+use crate::scenario_file::SourceTexts;
+use crate::table::{plan_table, run_plan};
+use crate::version::with_commit;
+use questions::{Needs, Network};
+use quorate_harness::registry::Registry;
+use quorate_lab::table::{self, Cell, ComparisonReport, TableReport};
+use serde_json::{Value, json};
+use std::io::{BufRead, IsTerminal};
+
+/// The built-in comparison that declares the mechanisms, networks and guarantees.
+const DECLARATIONS: &str = "guarantees";
+
+const TIME: &str = "time to answer";
+const MESSAGES: &str = "messages a change";
+const GUARANTEE: &str = "strongest guarantee not refuted";
+const CRASH: &str = "a node is down";
+const MINORITY: &str = "minority side";
+
+/// Among alternatives whose times are within this factor of the shortest, the one with the fewest messages wins.
+const TIME_TIE_FACTOR: f64 = 1.1;
+
+/// An alternative with the requirements that its runs did not meet.
+struct Assessment<'a> {
+    name: &'a str,
+    shortcomings: Vec<String>,
+    /// What the alternative lacks although the operation does not need it.
+    gives_up: Vec<String>,
+    time: f64,
+    messages: f64,
+}
+
+pub(crate) fn advise(registry: &Registry, flags: &AdviseFlags) -> Result<Status, CliError> {
+    let path = library::tables().find(|path| path.file_stem().is_some_and(|name| name == DECLARATIONS));
+    let path =
+        path.ok_or_else(|| CliError::Input("advice needs quorate's feature protocols; build this program with it".to_string()))?;
+    let needs = {
+        let mut input = std::io::stdin().lock();
+        let is_interactive = input.is_terminal();
+        questions::collect(flags, is_interactive.then_some(&mut input as &mut dyn BufRead))?
+    };
+    let texts = SourceTexts::generated("advice", comparison_file(&needs));
+    let table = table::parse(&texts.source()).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
+    let report = run_plan(&plan_table(registry, &path, table, &texts, &[], None)?, flags.threads)?;
+    let comparison = report.comparison.as_ref().expect("the generated table is a comparison");
+    let assessments: Vec<Assessment<'_>> = report.rows.iter().map(|row| assess(&needs, &report, comparison, &row.name)).collect();
+    let choice = cheapest(&assessments);
+    print_as(
+        flags.format,
+        || to_text(&needs, &report, comparison, &assessments, choice),
+        || to_json(&needs, &report, &assessments, choice),
+    )
+}
+
+/// The weakest guarantee that serves the operation, and why.
+fn required_guarantee(needs: &Needs) -> (&'static str, &'static str) {
+    match needs {
+        Needs { liars: true, .. } => ("linearizable, one liar", "a node may lie"),
+        Needs { fresh_reads: true, .. } => ("linearizable", "reads must be fresh"),
+        Needs { commutes: false, .. } => ("sequential", "changes do not commute and so need one order"),
+        Needs { .. } => ("eventual", "changes commute and reads may be stale"),
+    }
+}
+
+fn comparison_file(needs: &Needs) -> String {
+    let mut alternatives = vec![if needs.commutes { "CRDT counter" } else { "CRDT, gossip" }];
+    alternatives.extend(["leader, asynchronous", "leader, synchronous", "Raft"]);
+    alternatives.extend((needs.natural_key && needs.nodes > 3).then_some("Raft, shard of 3"));
+    alternatives.extend(["two-phase commit", "PBFT"]);
+    alternatives.extend(needs.liars.then_some("HotStuff"));
+    let network = match needs.network {
+        Network::Named(name) => format!("network = \"{name}\""),
+        Network::Latency(nanos) => {
+            format!("set = {{ \"network.latency\" = \"{nanos}ns\", \"parameters.wait\" = \"750ms\" }}")
+        }
+    };
+    let nodes = needs.nodes;
+    let dollars = match needs.network {
+        Network::Named("three-zones" | "five-regions") => {
+            format!("{{ name = \"dollars a million\", shows = \"dollars\", {network} }},")
+        }
+        _ => String::new(),
+    };
+    format!(
+        r#"schema = 1
+name = "advice"
+summary = "The alternatives for one operation."
+source = "quorate advise"
+from = "{DECLARATIONS}"
+nodes = {nodes}
+seeds = 2
+compare = {alternatives:?}
+quantities = [
+    {{ name = "{TIME}", shows = "time", section = "What one change costs", {network} }},
+    {{ name = "{MESSAGES}", shows = "messages", {network} }},
+    {{ name = "bytes", shows = "bytes", {network} }},
+    {{ name = "writes to disk", shows = "forced-writes", {network} }},
+    {dollars}
+    {{ name = "{CRASH}", shows = "crash-writes", section = "Can clients still change the value?" }},
+    {{ name = "{MINORITY}", shows = "minority-writes" }},
+    {{ name = "{GUARANTEE}", shows = "guarantee" }},
+]
+"#
+    )
+}
+
+fn assess<'a>(needs: &Needs, report: &TableReport, comparison: &ComparisonReport, name: &'a str) -> Assessment<'a> {
+    let cell = |column: &str| -> &Cell { report.cell(name, column).expect("the generated table has this column") };
+    let word = |column: &str| cell(column).word.as_deref().unwrap_or("unknown");
+    // A word that is not in the list, such as "none", is weaker than all that are.
+    let is_at_least = |required: &str| {
+        let rank = |name: &str| comparison.guarantees.iter().position(|other| other == name).unwrap_or(usize::MAX);
+        rank(word(GUARANTEE)) <= rank(required)
+    };
+    let (mut shortcomings, mut gives_up) = (Vec::new(), Vec::new());
+    if !is_at_least(required_guarantee(needs).0) {
+        shortcomings.push(format!("its guarantee is only {}", word(GUARANTEE)));
+    } else if !is_at_least("linearizable") {
+        gives_up.push("fresh reads".to_string());
+    }
+    if word(CRASH) != "works" {
+        shortcomings.push("changes fail while a node is down".to_string());
+    }
+    match (word(MINORITY), needs.offline_writes) {
+        ("works", _) => {}
+        (_, true) => shortcomings.push("changes fail on the minority side".to_string()),
+        (_, false) => gives_up.push("changes on the minority side of a partition".to_string()),
+    }
+    let costs = cell(TIME).measured.zip(cell(MESSAGES).measured);
+    if costs.is_none() {
+        shortcomings.push("a change did not finish on this network".to_string());
+    }
+    let (time, messages) = costs.unwrap_or_default();
+    Assessment { name, shortcomings, gives_up, time, messages }
+}
+
+fn cheapest<'a>(assessments: &'a [Assessment<'a>]) -> Option<&'a Assessment<'a>> {
+    let sufficient = assessments.iter().filter(|assessment| assessment.shortcomings.is_empty());
+    let shortest_time = sufficient.clone().map(|assessment| assessment.time).reduce(f64::min)?;
+    sufficient
+        .filter(|assessment| assessment.time <= shortest_time * TIME_TIE_FACTOR)
+        .min_by(|a, b| a.messages.total_cmp(&b.messages))
+}
+
+fn to_text(
+    needs: &Needs,
+    report: &TableReport,
+    comparison: &ComparisonReport,
+    assessments: &[Assessment<'_>],
+    choice: Option<&Assessment<'_>>,
+) -> String {
+    let (guarantee, reason) = required_guarantee(needs);
+    let partition = if needs.offline_writes { ", and on both sides of a partition" } else { "" };
+    let mut text = String::new();
+    let requirements = format!(
+        "The operation needs the guarantee \"{guarantee}\", because {reason}. Changes must go on while one of the {} nodes is down{partition}.",
+        needs.nodes
+    );
+    append_wrapped(&mut text, "", &requirements);
+    text += &comparison.matrix_text(report);
+    text += "\nDoes it suffice?\n";
+    let verdict = |assessment: &Assessment<'_>| match (&assessment.shortcomings[..], &assessment.gives_up[..]) {
+        ([], []) => "yes".to_string(),
+        ([], gives_up) => format!("yes; gives up {}", gives_up.join(" and ")),
+        (shortcomings, _) => format!("no: {}", shortcomings.join("; ")),
+    };
+    append_rows(&mut text, 2, &assessments.iter().map(|assessment| (assessment.name, verdict(assessment))).collect::<Vec<_>>());
+    text.push('\n');
+    let advice = match choice {
+        Some(choice) => format!(
+            "{}. Of the alternatives that suffice, it answers soonest or, in a tie, sends the fewest messages.",
+            choice.name
+        ),
+        None if needs.liars && needs.nodes < 4 => "none suffices. To outvote one liar takes four nodes.".to_string(),
+        None if needs.offline_writes => {
+            "none suffices. Two sides that cannot talk cannot both accept changes and keep one order. \
+            Make the changes commute and allow stale reads, or let the minority wait."
+                .to_string()
+        }
+        None => "none suffices at this size and on this network.".to_string(),
+    };
+    append_wrapped(&mut text, "Advice: ", &advice);
+    text
+}
+
+fn to_json(needs: &Needs, report: &TableReport, assessments: &[Assessment<'_>], choice: Option<&Assessment<'_>>) -> Value {
+    let alternative = |assessment: &Assessment<'_>| json!({ "name": assessment.name, "shortcomings": assessment.shortcomings, "gives_up": assessment.gives_up });
+    with_commit(json!({
+        "quorate": env!("CARGO_PKG_VERSION"),
+        "needs": required_guarantee(needs).0,
+        "advice": choice.map(|choice| choice.name),
+        "alternatives": assessments.iter().map(alternative).collect::<Vec<Value>>(),
+        "table": report.to_json(),
+    }))
+}

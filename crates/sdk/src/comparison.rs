@@ -1,0 +1,46 @@
+//! Reads the files that a comparison names: the table with its declarations, and price lists.
+
+use crate::library;
+use crate::output::CliError;
+use crate::scenario_file::SourceTexts;
+use crate::tables;
+use quorate_lab::table::{Comparison, Prices, Table};
+use quorate_lab::text::Override;
+use std::path::{Path, PathBuf};
+
+/// Completes a comparison that was parsed from `texts`, a file in `folder`. Does nothing for other tables.
+pub(crate) fn read_files(table: &mut Table, texts: &SourceTexts, folder: &Path, flags: &[Override]) -> Result<(), CliError> {
+    let Some(comparison) = &mut table.comparison else { return Ok(()) };
+    if let Some(from) = comparison.imports_from() {
+        let invalid = |reason: &str| CliError::InvalidFile(comparison.import_error(&table.file, reason), Box::new(texts.clone()));
+        let path = locate(from, folder);
+        let (other, _) = tables::load(&library::join(folder, &path)).map_err(|error| match error {
+            CliError::System(_) => invalid(&error.reason()),
+            error => error,
+        })?;
+        let declarations = other.comparison.filter(|other| other.imports_from().is_none());
+        let declarations =
+            declarations.ok_or_else(|| invalid("name a comparison that has no \"from\" itself, such as \"guarantees\""))?;
+        comparison.import(declarations, &path[..path.rfind('/').map_or(0, |slash| slash + 1)]);
+    }
+    let flag = flags.iter().rfind(|flag| flag.key.trim() == Comparison::PRICES_KEY);
+    for file in comparison.price_files() {
+        let path = flag.map_or_else(|| library::join(folder, &file), |flag| PathBuf::from(flag.value.trim().trim_matches('"')));
+        let texts = SourceTexts::read(&path)?;
+        let prices = Prices::parse(&texts.source()).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
+        comparison.set_prices(file, prices);
+    }
+    Ok(())
+}
+
+/// The path for a value of `from`, relative to `folder`. A name means a file beside the table, or else a built-in table.
+fn locate(from: &str, folder: &Path) -> String {
+    if from.contains(['/', '.']) {
+        return from.to_string();
+    }
+    let file = format!("{from}.toml");
+    let built_in = library::tables()
+        .find(|path| path.file_name().is_some_and(|name| *name == *file))
+        .filter(|_| !folder.join(&file).exists());
+    built_in.map_or(file, |path| path.display().to_string())
+}
