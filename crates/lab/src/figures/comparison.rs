@@ -26,8 +26,10 @@ pub fn comparison_figure(report: &TableReport, comparison: &ComparisonReport, na
         return Err(format!("{} has no matching column with numbers, so there is nothing to draw", report.name));
     }
     let size = comparison.nodes.map(|nodes| format!(", n = {nodes}")).unwrap_or_default();
-    let has_log_axis = panels.iter().any(|panel| panel.x.scale == Scale::Log);
-    let zeros = if has_log_axis { " A logarithmic axis cannot show 0; such values have no mark." } else { "" };
+    let has_zero =
+        |name: &str| report.rows.iter().any(|row| report.cell(&row.name, name).is_some_and(|cell| cell.measured == Some(0.0)));
+    let hides_zero = panels.iter().any(|panel| panel.x.scale == Scale::Log && has_zero(&panel.x.label));
+    let zeros = if hides_zero { " A logarithmic axis cannot show 0; such values have no mark." } else { "" };
     let title = report.question.clone().unwrap_or_else(|| labels::capitalise(report.summary.trim_end_matches('.')));
     Ok(figure(title, format!("Table {}{size}.{zeros}", report.name), panels))
 }

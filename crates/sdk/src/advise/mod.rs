@@ -29,6 +29,10 @@ const MINORITY: &str = "minority side";
 /// Among alternatives whose times are within this factor of the shortest, the one with the fewest messages wins.
 const TIME_TIE_FACTOR: f64 = 1.1;
 
+/// Faults are simulated on at most this many nodes, because a view change of PBFT takes cubic work. Beyond this size, costs are
+/// measured with one seed.
+const FAULT_NODES_MAX: u32 = 25;
+
 /// An alternative with the requirements that its runs did not meet.
 struct Assessment<'a> {
     name: &'a str,
@@ -50,7 +54,8 @@ pub(crate) fn advise(registry: &Registry, flags: &AdviseFlags) -> Result<Status,
     };
     let texts = SourceTexts::generated("advice", comparison_file(&needs));
     let table = table::parse(&texts.source()).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
-    let report = run_plan(&plan_table(registry, &path, table, &texts, &[], None)?, flags.threads)?;
+    let seeds = (needs.nodes > FAULT_NODES_MAX).then_some(1);
+    let report = run_plan(&plan_table(registry, &path, table, &texts, &[], seeds)?, flags.threads)?;
     let comparison = report.comparison.as_ref().expect("the generated table is a comparison");
     let assessments: Vec<Assessment<'_>> = report.rows.iter().map(|row| assess(&needs, &report, comparison, &row.name)).collect();
     let choice = cheapest(&assessments);
@@ -83,7 +88,7 @@ fn comparison_file(needs: &Needs) -> String {
             format!("set = {{ \"network.latency\" = \"{nanos}ns\", \"parameters.wait\" = \"750ms\" }}")
         }
     };
-    let nodes = needs.nodes;
+    let (nodes, fault_nodes) = (needs.nodes, needs.nodes.min(FAULT_NODES_MAX));
     let dollars = match needs.network {
         Network::Named("three-zones" | "five-regions") => {
             format!("{{ name = \"dollars a million\", shows = \"dollars\", {network} }},")
@@ -105,9 +110,9 @@ quantities = [
     {{ name = "bytes", shows = "bytes", {network} }},
     {{ name = "writes to disk", shows = "forced-writes", {network} }},
     {dollars}
-    {{ name = "{CRASH}", shows = "crash-writes", section = "Can clients still change the value?" }},
-    {{ name = "{MINORITY}", shows = "minority-writes" }},
-    {{ name = "{GUARANTEE}", shows = "guarantee" }},
+    {{ name = "{CRASH}", shows = "crash-writes", nodes = {fault_nodes}, section = "Changes during faults, on {fault_nodes} nodes in one region" }},
+    {{ name = "{MINORITY}", shows = "minority-writes", nodes = {fault_nodes} }},
+    {{ name = "{GUARANTEE}", shows = "guarantee", nodes = {fault_nodes} }},
 ]
 "#
     )
@@ -133,7 +138,7 @@ fn assess<'a>(needs: &Needs, report: &TableReport, comparison: &ComparisonReport
     match (word(MINORITY), needs.offline_writes) {
         ("works", _) => {}
         (_, true) => shortcomings.push("changes fail on the minority side".to_string()),
-        (_, false) => gives_up.push("changes on the minority side of a partition".to_string()),
+        (_, false) => gives_up.push("changes on the minority side".to_string()),
     }
     let costs = cell(TIME).measured.zip(cell(MESSAGES).measured);
     if costs.is_none() {

@@ -7,9 +7,9 @@ use quorate_engine::time::{MILLISECOND, Nanos};
 use quorate_lab::units::parse_duration;
 use std::io::BufRead;
 
-/// PBFT sends two million messages a change at this size, which takes minutes to simulate.
+/// At this size PBFT sends two million messages for one change.
 const NODES_MAX: u32 = 1_000;
-/// The experiments wait three seconds for a change, which must be enough for six message delays.
+/// The experiments wait three seconds for a change, which must be enough for the nine message delays of HotStuff.
 const LATENCY_MAX: Nanos = 150 * MILLISECOND;
 
 const NETWORKS: [&str; 3] = ["one-region", "three-zones", "five-regions"];

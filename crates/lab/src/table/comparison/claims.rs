@@ -128,7 +128,9 @@ fn summarise(claim: &Claim, parts: &[Part]) -> ClaimVerdict {
     let noun = if matches!(claim.test, ClaimTest::Values { .. }) { "values" } else { "steps" };
     let evidence = match (noun, failed.len()) {
         ("values", _) if parts.len() <= EVIDENCE_MAX => format!("Measured: {}.", join(parts.iter().collect())),
-        _ if parts.len() == 1 => format!("Measured: {}.", parts[0].evidence),
+        _ if parts.len() == 1 || (held == 0 && parts.len() <= EXAMPLES_MAX) => {
+            format!("Measured: {}.", join(parts.iter().collect()))
+        }
         (_, 0) => format!("All {held} {noun} hold."),
         (_, count) => {
             let lead = if count > EXAMPLES_MAX { "Among the others" } else { "The others" };

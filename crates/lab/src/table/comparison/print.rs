@@ -119,8 +119,8 @@ impl ComparisonReport {
     fn describe_runs(&self, report: &TableReport) -> String {
         let runs = count_with_noun(report.runs, "run");
         match self.nodes {
-            Some(nodes) => format!("Measured in {runs} with n = {nodes}. Another size: --set nodes=N. A picture: --plot FILE."),
-            None => format!("Measured in {runs}. A picture: --plot FILE."),
+            Some(nodes) => format!("{runs}, n = {nodes}. Another size: --set nodes=N. A picture: --plot FILE."),
+            None => format!("{runs}. A picture: --plot FILE."),
         }
     }
 }

@@ -1,0 +1,200 @@
+//! Tests comparisons, the tables whose rows are mechanisms, and `quorate advise`.
+
+mod common;
+
+use common::{TestFolder, json, root, run};
+use quorate_lab::table;
+use quorate_lab::text::Source;
+use quorate_lab::text::schema::{COMPARISON, Key, ValueShape};
+use serde_json::Value;
+use std::fs;
+
+/// A comparison that uses the built-in declarations.
+const SMALL: &str = r#"schema = 1
+name = "small"
+summary = "Two mechanisms."
+source = "Nobody"
+from = "guarantees"
+compare = ["no coordination", "Raft"]
+quantities = [
+    { name = "sent", shows = "messages" },
+    { name = "price", shows = "dollars", network = "five-regions" },
+    { name = "minority", shows = "minority-writes" },
+    { name = "promise", shows = "guarantee" },
+]
+
+[[claims]]
+says = "Raft sends 2(n-1)."
+about = "sent"
+values = { Raft = "2 * (n - 1)" }
+"#;
+
+fn run_small(table: &str, flags: &[&str]) -> Value {
+    let output = TestFolder::with("small.toml", table).run(&[&["table", "small.toml", "--format", "json"], flags].concat());
+    assert_eq!((output.status, output.stderr.as_str()), (0, ""));
+    output.json()
+}
+
+fn cell<'d>(document: &'d Value, row: &str, column: &str) -> &'d Value {
+    let column = document["columns"].as_array().unwrap().iter().position(|name| name == column).expect(column);
+    &document["rows"].as_array().unwrap().iter().find(|other| other["name"] == row).expect(row)["cells"][column]
+}
+
+#[test]
+fn every_protocol_is_in_the_table_of_guarantees() {
+    let bytes = fs::read(root().join("scenarios/tables/guarantees.toml")).unwrap();
+    let comparison = table::parse(&Source { name: "guarantees".to_string(), bytes: &bytes }).unwrap().comparison.unwrap();
+    let registry = quorate::builtin();
+    let missing: Vec<&str> = registry.names().filter(|name| comparison.protocols().all(|declared| declared != *name)).collect();
+    assert!(missing.is_empty(), "add [[mechanisms]] with protocol = NAME to scenarios/tables/guarantees.toml for {missing:?}");
+}
+
+#[test]
+fn costs_match_their_closed_forms_at_several_sizes() {
+    for nodes in ["nodes=4", "nodes=7"] {
+        let document = json(&["table", "costs", "--set", nodes, "--seeds", "1", "--format", "json"]);
+        let cells = document["rows"].as_array().unwrap().iter().flat_map(|row| row["cells"].as_array().unwrap());
+        let with_closed_form: Vec<&Value> = cells.filter(|cell| !cell["closed_form"].is_null()).collect();
+        assert!(with_closed_form.len() >= 15, "{nodes}: {}", with_closed_form.len());
+        with_closed_form.iter().for_each(|cell| assert_eq!(cell["measured"], cell["closed_form"], "{nodes}: {cell}"));
+    }
+}
+
+#[test]
+fn words_follow_the_runs() {
+    let words = |document: &Value, row: &str| ["minority", "promise"].map(|column| cell(document, row, column)["word"].clone());
+    let right = run_small(SMALL, &[]);
+    assert_eq!(words(&right, "no coordination"), ["works", "own writes only"]);
+    assert_eq!(cell(&right, "Raft", "promise")["word"], "linearizable");
+    assert_ne!(cell(&right, "Raft", "minority")["word"], "works");
+
+    // A planted mistake must cost the guarantee: a primary that is not fenced serves the minority.
+    let planted = "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"primary-backup\"\nnodes-after = 1\n\
+        options = { failover = \"view-server\" }\nset = { variant = \"two-primaries\" }\n";
+    let wrong = run_small(&format!("{SMALL}\n{planted}"), &[]);
+    assert_eq!(cell(&wrong, "Raft", "minority")["word"], "works");
+    assert_ne!(cell(&wrong, "Raft", "promise")["word"], "linearizable");
+}
+
+#[test]
+fn a_liar_is_tolerated_only_with_four_nodes() {
+    let table = SMALL.replace("\"no coordination\", \"Raft\"]", "\"PBFT\"]");
+    let guarantee = |nodes| cell(&run_small(&table, &["--set", nodes]), "PBFT", "promise")["word"].clone();
+    assert_eq!(["nodes=3", "nodes=4"].map(guarantee), ["linearizable", "linearizable, one liar"]);
+}
+
+#[test]
+fn claims_are_judged_by_the_measurements() {
+    for (test, verdict) in [
+        ("values = { Raft = \"2 * (n - 1)\" }", "right"),
+        ("values = { Raft = \"n * n\" }", "wrong"),
+        ("values = { Raft = \"n * n\" }\nfactor = 4", "right"),
+        ("values = { Raft = 8, PBFT = 8 }", "partly right"),
+        ("ascending = [\"Raft\", \"PBFT\"]", "right"),
+        ("ascending = [\"PBFT\", \"Raft\"]", "wrong"),
+        ("ascending = [\"Raft\", \"PBFT\"]\nfactor = 10", "wrong"),
+    ] {
+        let document = run_small(&SMALL.replace("values = { Raft = \"2 * (n - 1)\" }", test), &[]);
+        assert_eq!(document["claims"][0]["verdict"], verdict, "{test}");
+    }
+}
+
+#[test]
+fn dollars_follow_the_price_file_and_the_volume() {
+    let folder = TestFolder::with("small.toml", SMALL);
+    folder.write("mine.csv", "in-zone, 0GB, 0\nin-region, 0GB, 0\nbetween-regions, 0GB, 0\nbetween-regions, 1GB, 1\n");
+    let dollars = |flags: &[&str]| {
+        let document = folder.run(&[&["table", "small.toml", "--format", "json"], flags].concat()).json();
+        cell(&document, "Raft", "price")["measured"].as_f64().unwrap()
+    };
+    let gigabytes_a_million = dollars(&[]) / 0.02;
+    assert!((0.3..1.0).contains(&gigabytes_a_million), "eight small messages a change: {gigabytes_a_million}");
+    assert_eq!(dollars(&["--set", "prices=mine.csv"]), 0.0);
+    let beyond_free_tier = dollars(&["--set", "prices=mine.csv", "--set", "changes=10_000_000"]);
+    assert!((beyond_free_tier - (10.0 * gigabytes_a_million - 1.0)).abs() < 1e-9, "{beyond_free_tier}");
+}
+
+#[test]
+fn quorate_run_repeats_the_runs_of_a_cell() {
+    let document = run_small(SMALL, &["--seeds", "2"]);
+    let cell = cell(&document, "Raft", "minority");
+    let mut args = vec!["run", cell["scenario"].as_str().unwrap(), "--seeds", "2", "--format", "json"];
+    args.extend(cell["set"].as_array().unwrap().iter().flat_map(|set| ["--set", set.as_str().unwrap()]));
+    assert_eq!(json(&args)["digest"], cell["digest"]);
+}
+
+#[test]
+fn every_format_has_the_cells_with_any_number_of_threads() {
+    let folder = TestFolder::with("small.toml", SMALL);
+    for format in ["text", "md", "csv", "json"] {
+        let print = |threads| folder.run(&["table", "small.toml", "--format", format, "--threads", threads]).stdout;
+        let output = print("1");
+        assert!(output.contains("own writes only") && output.contains("linearizable"), "{output}");
+        assert_eq!(output, print("3"), "{format}");
+    }
+    assert_eq!(folder.run(&["table", "small.toml", "--plot", "small.svg"]).status, 0);
+    assert!(fs::read_to_string(folder.path("small.svg")).unwrap().contains("no coordination"));
+    assert_eq!(folder.run(&["report", "small.toml", "--out", "small.html"]).status, 0);
+    assert!(fs::read_to_string(folder.path("small.html")).unwrap().contains(">own writes only</td>"));
+}
+
+#[test]
+fn mistakes_are_reported_in_the_words_of_the_file() {
+    for (from, to, message) in [
+        ("\"Raft\"]", "\"Rafft\"]", "there is no mechanism \"Rafft\"; did you mean \"Raft\"?"),
+        ("\"messages\"", "\"mesages\"", "did you mean \"messages\"?"),
+        ("\"five-regions\"", "\"moon\"", "there is no network \"moon\""),
+        ("about = \"sent\"", "about = \"send\"", "there is no quantity \"send\""),
+        ("\"2 * (n - 1)\"", "\"2ms\"", "\"2ms\" for \"sent\": this is a"),
+        ("\"guarantees\"", "\"costs\"", "name a comparison that has no \"from\" itself"),
+        ("\"guarantees\"", "\"none.toml\"", "cannot read"),
+        ("\"guarantee\" }", "\"beaten-by\" }", "name the columns in which mechanisms compete"),
+        ("values =", "ascending = [\"Raft\"]\nvalues =", "write either values"),
+        ("[[claims]]", "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"raft\"\noptions = { bach = 1 }\n[[claims]]", "\"batch\""),
+    ] {
+        let output = TestFolder::with("small.toml", &SMALL.replacen(from, to, 1)).run(&["validate", "small.toml"]);
+        let text = output.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(output.status == 2 && text.contains(message) && text.contains("small.toml:"), "{to}: {}", output.stderr);
+    }
+    for (flag, message) in [("nodes=2", "from 3 to"), ("protocol.gossip.fanout=2", "no mechanism of this table")] {
+        let output = run(&["table", "costs", "--set", flag]);
+        assert!(output.status == 2 && output.stderr.contains(message), "{flag}: {}", output.stderr);
+    }
+}
+
+#[test]
+fn advice_follows_the_needs() {
+    for (flags, advice) in [
+        ("--commutes yes --fresh-reads no --offline-writes yes", Some("CRDT counter")),
+        ("--commutes no --fresh-reads yes --network five-regions", Some("Raft")),
+        ("--commutes no --fresh-reads yes --natural-key yes --nodes 7", Some("Raft, shard of 3")),
+        ("--commutes no --fresh-reads yes --liars yes --nodes 4", Some("PBFT")),
+        ("--commutes no --fresh-reads yes --offline-writes yes", None),
+    ] {
+        let args: Vec<&str> = ["advise", "--format", "json"].into_iter().chain(flags.split(' ')).collect();
+        assert_eq!(json(&args)["advice"].as_str(), advice, "{flags}");
+    }
+    let output = run(&["advise", "--commutes", "no", "--fresh-reads", "no", "--network", "20ms"]);
+    assert!(
+        output.stdout.contains("Advice: ") && output.stdout.lines().all(|line| line.chars().count() <= 80),
+        "{}",
+        output.stdout
+    );
+}
+
+#[test]
+fn the_manual_is_correct_and_covers_every_key() {
+    fn assert_documented(manual: &str, keys: &[Key]) {
+        for key in keys {
+            let is_mentioned = manual.contains(&format!("`{}`", key.name)) || manual.contains(&format!("`[[{}]]`", key.name));
+            assert!(is_mentioned, "docs/costs.md lacks `{}`", key.name);
+            if let ValueShape::Tables(keys) = key.shape {
+                assert_documented(manual, keys);
+            }
+        }
+    }
+    let manual = fs::read_to_string(root().join("docs/costs.md")).unwrap();
+    assert_documented(&manual, COMPARISON);
+    let example = manual.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
+    assert_eq!(run_small(example, &[])["claims"][0]["verdict"], "right");
+}
