@@ -10,6 +10,7 @@
 
 mod answer;
 mod closed_form;
+mod comparison;
 mod growth;
 mod measure;
 mod museum;
@@ -21,6 +22,9 @@ mod scenarios;
 
 pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
+pub(crate) use comparison::{Claim, ClaimTest, Guarantee, Mechanism, Network, QuantityColumn, QuantityKind, Tier};
+pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, Prices, QuantityReport};
+pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_BEATEN, QUANTITIES, TRAFFIC_CLASSES};
 pub(crate) use growth::EXPONENT_COLUMN;
 pub use growth::{GrowthFit, GrowthOrder};
 pub use museum::BugFound;
@@ -55,6 +59,8 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// The bugs of a museum; empty for other tables.
     pub bugs: Vec<Bug>,
+    /// The mechanisms and quantities of a comparison, which has no `columns` and `rows`.
+    pub comparison: Option<Comparison>,
     pub(crate) settings: RunSettings,
     pub(crate) quick: Quick,
     /// No cell runs more seeds than this, unless `--seeds` says so.

@@ -61,7 +61,7 @@ pub(super) fn parse_names(
     items.iter().filter_map(|item| problems.record(parse_name(item))).collect()
 }
 
-fn known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {
+pub(super) fn known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {
     let name = name.trim();
     if known.contains(&name) {
         return Ok(name.to_string());
