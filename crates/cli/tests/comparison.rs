@@ -68,6 +68,10 @@ fn words_follow_the_runs() {
     assert_eq!(cell(&right, "Raft", "promise")["word"], "linearizable");
     assert_ne!(cell(&right, "Raft", "minority")["word"], "works");
 
+    // A failover loses acknowledged writes, so clients do not even read their own.
+    let asynchronous = run_small(&SMALL.replace("no coordination", "leader, asynchronous"), &[]);
+    assert_eq!(words(&asynchronous, "leader, asynchronous"), ["works", "eventual"]);
+
     // A planted mistake must cost the guarantee: a primary that is not fenced serves the minority.
     let planted = "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"primary-backup\"\nnodes-after = 1\n\
         options = { failover = \"view-server\" }\nset = { variant = \"two-primaries\" }\n";
@@ -77,10 +81,15 @@ fn words_follow_the_runs() {
 }
 
 #[test]
-fn a_liar_is_tolerated_only_with_four_nodes() {
+fn quorums_that_are_too_small_cost_the_guarantee_against_liars() {
     let table = SMALL.replace("\"no coordination\", \"Raft\"]", "\"PBFT\"]");
-    let guarantee = |nodes| cell(&run_small(&table, &["--set", nodes]), "PBFT", "promise")["word"].clone();
-    assert_eq!(["nodes=3", "nodes=4"].map(guarantee), ["linearizable", "linearizable, one liar"]);
+    let right = run_small(&table, &["--set", "nodes=4"]);
+    assert_eq!(cell(&right, "PBFT", "promise")["word"], "linearizable, one liar");
+    // The three others are a quorum, but the client of the fourth cannot reach them.
+    assert_eq!(cell(&right, "PBFT", "minority")["word"], "waits");
+    let planted = "[[mechanisms]]\nname = \"PBFT\"\nprotocol = \"pbft\"\nset = { variant = \"three-f\" }\n";
+    let wrong = run_small(&format!("{table}\n{planted}"), &["--set", "nodes=4"]);
+    assert_ne!(cell(&wrong, "PBFT", "promise")["word"], "linearizable, one liar");
 }
 
 #[test]

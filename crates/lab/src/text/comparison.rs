@@ -10,6 +10,8 @@ use crate::table::{Claim, ClaimTest, Comparison, Guarantee, Mechanism, NODES_MAX
 use crate::table::{QuantityColumn, QuantityKind, ScenarioChange};
 use crate::units::quoted;
 
+/// Every network has a region, because only then does a partition also keep clients from the replicas on the other side.
+const REGION_DEFAULT: &str = "everywhere";
 const NODES_DEFAULT: u32 = 5;
 const CHANGES_DEFAULT: u64 = 1_000_000;
 /// A rule of thumb is not meant to be exact.
@@ -118,7 +120,7 @@ fn parse_mechanism(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<
 
 fn parse_network(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Network> {
     let name = problems.record(value.require("name").and_then(|name| non_empty_text(&name)));
-    let regions = problems.optional(value, "regions", texts).unwrap_or_default();
+    let regions = problems.optional(value, "regions", texts).unwrap_or_else(|| vec![REGION_DEFAULT.to_string()]);
     Some(Network { settings: parse_run_settings(value, problems), name: name?, regions })
 }
 

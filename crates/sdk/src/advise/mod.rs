@@ -72,7 +72,7 @@ fn required_guarantee(needs: &Needs) -> (&'static str, &'static str) {
         Needs { liars: true, .. } => ("linearizable, one liar", "a node may lie"),
         Needs { fresh_reads: true, .. } => ("linearizable", "reads must be fresh"),
         Needs { commutes: false, .. } => ("sequential", "changes do not commute and so need one order"),
-        Needs { .. } => ("eventual", "changes commute and reads may be stale"),
+        Needs { .. } => ("strong eventual", "changes commute and reads may be stale, but no change may be lost"),
     }
 }
 

@@ -40,7 +40,7 @@ impl Traffic {
         let mut flows = Vec::new();
         for (index, _) in ledger.kinds().iter().enumerate().filter(|(_, kind)| kind.purpose != MessagePurpose::Client) {
             for (class, counts) in ledger.of(index).filter(|(class, _)| class.joins_replicas()) {
-                // Without regions, all nodes are in one zone.
+                // Special links have classes of their own, which no price list knows.
                 let class = TRAFFIC_CLASSES.iter().position(|name| *name == ledger.name(class)).unwrap_or(0);
                 flows.push(Flow { class, messages: counts.sent, bytes: counts.bytes });
             }

@@ -34,6 +34,8 @@ const TIMEOUT_MS: u32 = 450;
 /// In each round a client writes, reads the key of the other side, and reads its own key.
 const ROUND_MS: u32 = 1_500;
 const ROUNDS: u32 = 8;
+/// Writes end with the fault, so that later reads show which of them were lost.
+const WRITE_ROUNDS: u32 = 6;
 /// Clients take turns at this distance, so that their transactions do not abort each other.
 const STAGGER_MS: u32 = 90;
 /// Leaves the replicas time to converge after the last operation.
@@ -91,11 +93,9 @@ impl Probe {
             ("duration", format!("\"{duration_ms}ms\"")),
             ("expect", "{}".to_string()),
             ("workload", workload),
+            ("regions", regions(network, cluster)),
         ];
         changes.extend(self.fault(protocol, cluster).map(|fault| ("faults", format!("[{{ {fault} }}]"))));
-        if !network.regions.is_empty() {
-            changes.push(("regions", regions(network, cluster)));
-        }
         if !protocol.records {
             changes.push(("disks", "[]".to_string()));
         }
@@ -145,25 +145,24 @@ fn two_changes(mechanism: &Mechanism, cluster: &Cluster) -> String {
 /// which no single order of the operations can explain.
 fn reads_and_writes(mechanism: &Mechanism, cluster: &Cluster) -> String {
     let (mut writes, mut reads) = (Vec::new(), Vec::new());
-    let (entry_count, repetitions) = if mechanism.is_write_once { (ROUNDS, 1) } else { (1, ROUNDS) };
+    let write_rounds = if mechanism.has_reads { WRITE_ROUNDS } else { ROUNDS };
     for (home, turn) in cluster.homes().into_iter().zip(0..) {
-        for round in 0..entry_count {
-            let start_ms = CLIENTS_START_MS + turn * STAGGER_MS + round * ROUND_MS;
-            let entry = |step: u32, keys: &str| {
-                planned(
-                    home,
-                    start_ms + step * ROUND_MS / 3,
-                    &format!("{keys}, timeout = \"{TIMEOUT_MS}ms\""),
-                    repetitions,
-                    ROUND_MS,
-                )
+        let side = u32::from(cluster.is_in_minority(home));
+        // Returns the entries for one step of all rounds. One entry repeats itself, unless each round needs new keys.
+        let entries = |step: u32, rounds: u32, keys: &dyn Fn(u32) -> String| -> Vec<String> {
+            let (entry_count, repetitions) = if mechanism.is_write_once { (rounds, 1) } else { (1, rounds) };
+            let entry = |round: u32| {
+                let at_ms = CLIENTS_START_MS + turn * STAGGER_MS + round * ROUND_MS + step * ROUND_MS / 3;
+                let first_key = 1 + 2 * round.min(write_rounds - 1);
+                planned(home, at_ms, &format!("{}, timeout = \"{TIMEOUT_MS}ms\"", keys(first_key)), repetitions, ROUND_MS)
             };
-            let side = u32::from(cluster.is_in_minority(home));
-            let [own_key, other_key] = [side, 1 - side].map(|side| 1 + 2 * round + side);
-            writes.push(entry(0, &change_keys(mechanism, cluster, own_key)));
+            (0..entry_count).map(entry).collect()
+        };
+        writes.extend(entries(0, write_rounds, &|first_key| change_keys(mechanism, cluster, first_key + side)));
+        for (step, side) in [(1, 1 - side), (2, side)] {
             // A transaction writes a copy at every participant, and a read needs only the copy at its home.
-            let read_keys = if mechanism.operation == "transactions" { [home, home] } else { [other_key, own_key] };
-            reads.extend(read_keys.into_iter().zip(1..).map(|(key, step)| entry(step, &format!("key = {key}"))));
+            let key = |first_key: u32| if mechanism.operation == "transactions" { home } else { first_key + side };
+            reads.extend(entries(step, ROUNDS, &|first_key| format!("key = {}", key(first_key))));
         }
     }
     let reads = if mechanism.has_reads { format!(", reads = [{}]", reads.join(", ")) } else { String::new() };
