@@ -81,7 +81,7 @@ fn words_follow_the_runs() {
 }
 
 #[test]
-fn quorums_that_are_too_small_cost_the_guarantee_against_liars() {
+fn quorums_that_are_too_small_cost_only_the_guarantee_against_liars() {
     let table = SMALL.replace("\"no coordination\", \"Raft\"]", "\"PBFT\"]");
     let right = run_small(&table, &["--set", "nodes=4"]);
     assert_eq!(cell(&right, "PBFT", "promise")["word"], "linearizable, one liar");
@@ -89,7 +89,7 @@ fn quorums_that_are_too_small_cost_the_guarantee_against_liars() {
     assert_eq!(cell(&right, "PBFT", "minority")["word"], "waits");
     let planted = "[[mechanisms]]\nname = \"PBFT\"\nprotocol = \"pbft\"\nset = { variant = \"three-f\" }\n";
     let wrong = run_small(&format!("{table}\n{planted}"), &["--set", "nodes=4"]);
-    assert_ne!(cell(&wrong, "PBFT", "promise")["word"], "linearizable, one liar");
+    assert_eq!(cell(&wrong, "PBFT", "promise")["word"], "linearizable");
 }
 
 #[test]
@@ -161,7 +161,7 @@ fn mistakes_are_reported_in_the_words_of_the_file() {
         ("values =", "ascending = [\"Raft\"]\nvalues =", "write either values"),
         ("[[claims]]", "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"raft\"\noptions = { bach = 1 }\n[[claims]]", "\"batch\""),
     ] {
-        let output = TestFolder::with("small.toml", &SMALL.replacen(from, to, 1)).run(&["validate", "small.toml"]);
+        let output = TestFolder::with("small.toml", SMALL.replacen(from, to, 1)).run(&["validate", "small.toml"]);
         let text = output.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(output.status == 2 && text.contains(message) && text.contains("small.toml:"), "{to}: {}", output.stderr);
     }

@@ -18,6 +18,9 @@ use std::collections::BTreeMap;
 /// How clients fare, from best to worst. A run reports the index.
 pub(super) const AVAILABILITY_WORDS: [&str; 4] = ["works", "partly", "refuses", "waits"];
 
+/// The metric for the strongest guarantee among those that need no run with a liar.
+pub(super) const GUARANTEE_WITHOUT_LIAR: &str = "guarantee.without-liar";
+
 /// Limits for one check of a history. A check that exceeds them neither grants nor refutes a guarantee.
 const CHECK_STEPS_MAX: u64 = 20_000_000;
 const CHECK_BYTES_MAX: u64 = 1 << 28;
@@ -73,15 +76,17 @@ pub(super) fn run(
 
     let protocol = plan.protocol.0;
     let mut verdicts: BTreeMap<&str, Option<bool>> = BTreeMap::new();
-    let is_candidate = |guarantee: &Guarantee| match guarantee.needs_liar {
-        true => guarantee.is_tested_with_liar(protocol),
-        false => guarantee.applies_to(protocol),
-    };
-    let strongest = guarantees.iter().position(|guarantee| {
-        is_candidate(guarantee)
-            && guarantee.check_names().all(|name| *verdicts.entry(name).or_insert_with(|| holds(&report, name)) == Some(true))
-    });
-    metrics.push((QuantityKind::Guarantee.name(), Some(strongest.unwrap_or(guarantees.len()) as f64)));
+    for (metric, allows_liar) in [(QuantityKind::Guarantee.name(), true), (GUARANTEE_WITHOUT_LIAR, false)] {
+        let is_candidate = |guarantee: &Guarantee| match guarantee.needs_liar {
+            true => allows_liar && guarantee.is_tested_with_liar(protocol),
+            false => guarantee.applies_to(protocol),
+        };
+        let strongest = guarantees.iter().position(|guarantee| {
+            is_candidate(guarantee)
+                && guarantee.check_names().all(|name| *verdicts.entry(name).or_insert_with(|| holds(&report, name)) == Some(true))
+        });
+        metrics.push((metric, Some(strongest.unwrap_or(guarantees.len()) as f64)));
+    }
     let weakest_violated = all_check_names(guarantees).iter().rposition(|name| verdicts.get(name) == Some(&Some(false)));
     metrics.push((QuantityKind::Refuted.name(), weakest_violated.map(|index| index as f64)));
     Ok(SeedResult { metrics, ..report.brief() })

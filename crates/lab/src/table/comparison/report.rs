@@ -2,7 +2,7 @@
 
 use super::claims::ClaimVerdict;
 use super::cost::{ADDED_BYTES, CHANGE_BYTES, IDLE_BYTES_PER_SECOND};
-use super::faults::{AVAILABILITY_WORDS, all_check_names, combine_availability};
+use super::faults::{AVAILABILITY_WORDS, GUARANTEE_WITHOUT_LIAR, all_check_names, combine_availability};
 use super::grid::{Block, format_cell};
 use super::plan::CellIndex;
 use super::probe::Probe;
@@ -111,7 +111,7 @@ impl Comparison {
                 (word.map(|word| word.min(2)), word.map(|word| AVAILABILITY_WORDS[word]))
             }
             QuantityKind::Guarantee => {
-                let index = self.combine_guarantees(&indices_in(&runs), &indices_in(&liar_runs));
+                let index = self.combine_guarantees(&runs, &liar_runs);
                 (Some(index), Some(self.guarantees.get(index).map_or("none", |guarantee| &guarantee.name)))
             }
             QuantityKind::Refuted if !runs.is_empty() => {
@@ -129,11 +129,17 @@ impl Comparison {
     }
 
     /// The weakest of the guarantees that the runs earned. A guarantee against a liar also needs all runs with a liar.
-    fn combine_guarantees(&self, earned: &[usize], earned_with_liar: &[usize]) -> usize {
-        let weakest = earned.iter().copied().max().unwrap_or(self.guarantees.len());
-        let is_refuted_by_liar =
-            |index: usize| self.guarantees[index].needs_liar && earned_with_liar.iter().any(|other| *other > index);
-        (weakest..self.guarantees.len()).find(|index| !is_refuted_by_liar(*index)).unwrap_or(self.guarantees.len())
+    fn combine_guarantees(&self, runs: &[&SeedResult], liar_runs: &[&SeedResult]) -> usize {
+        let weakest = |runs: &[&SeedResult], metric: &str| {
+            runs.iter().filter_map(|run| run.metric(metric)).map(|index| index as usize).max().unwrap_or(self.guarantees.len())
+        };
+        let earned = weakest(runs, QuantityKind::Guarantee.name());
+        let needs_liar = self.guarantees.get(earned).is_some_and(|guarantee| guarantee.needs_liar);
+        if needs_liar && weakest(liar_runs, QuantityKind::Guarantee.name()) > earned {
+            weakest(runs, GUARANTEE_WITHOUT_LIAR)
+        } else {
+            earned
+        }
     }
 
     fn measure_number(&self, index: CellIndex, runs: &[&SeedResult], cell: &mut Cell) {
