@@ -6,21 +6,25 @@ use crate::output::{CliError, Status, print, print_json};
 use crate::parallel::run_jobs;
 use crate::run::classify_failure;
 use crate::scenario_file::{self, SourceTexts};
-use crate::tables;
 use crate::version::with_commit;
+use crate::{comparison, library, plot, tables};
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, SeedResult};
-use quorate_lab::table::{Job, TablePlan, TableReport, TableScenario};
+use quorate_lab::table::{Job, Table, TablePlan, TableReport, TableScenario};
 use quorate_lab::text::Errors;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Runs a table and prints its report; without a name, lists the tables.
 pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> {
+    if flags.all {
+        return run_all(registry, flags);
+    }
     let Some(name_or_path) = &flags.table else {
         return tables::list(if flags.format == TableFormat::Json { Format::Json } else { Format::Text });
     };
-    let plan = load_plan(registry, &tables::resolve(name_or_path)?, &flags.set, flags.seeds)?;
+    let plan = load_plan_for_flags(registry, &tables::resolve(name_or_path)?, flags)?;
+    flags.plot.iter().try_for_each(|file| plot::check_extension("--plot", file))?;
     let report = run_plan(&plan, flags.threads)?;
     match flags.format {
         TableFormat::Text => print(&report.to_text())?,
@@ -28,16 +32,62 @@ pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Statu
         TableFormat::Csv => print(&report.to_csv())?,
         TableFormat::Json => print_json(&with_commit(report.to_json()))?,
     }
+    flags.plot.iter().try_for_each(|file| plot::table::write_default_figure(&plan, &report, file))?;
     Ok(Status::Held)
+}
+
+/// Runs every table. Text, Markdown and CSV are printed as each table ends, so that a log shows the progress.
+fn run_all(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> {
+    // Load all tables first, so that a mistake in the last one does not come after minutes of runs.
+    let load = |path: &PathBuf| load_plan_for_flags(registry, path, flags);
+    let plans = tables::files_by_name()?.values().map(load).collect::<Result<Vec<_>, _>>()?;
+    let mut documents = Vec::new();
+    for (index, plan) in plans.iter().enumerate() {
+        let label = format!("runs of {} ({}/{})", plan.name(), index + 1, plans.len());
+        let report = run_plan_with_label(plan, flags.threads, &label)?;
+        let separator = if index == 0 { "" } else { "\n" };
+        match flags.format {
+            TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,
+            TableFormat::Md => print(&format!("{separator}{}", report.to_markdown()))?,
+            TableFormat::Csv => {
+                let repeated_headers = usize::from(index > 0);
+                print(&report.to_csv().split_inclusive('\n').skip(repeated_headers).collect::<String>())?;
+            }
+            TableFormat::Json => documents.push(with_commit(report.to_json())),
+        }
+    }
+    if flags.format == TableFormat::Json {
+        print_json(&documents.into())?;
+    }
+    Ok(Status::Held)
+}
+
+fn load_plan_for_flags(registry: &Registry, path: &Path, flags: &TableFlags) -> Result<TablePlan, CliError> {
+    let (table, texts) = tables::load(path)?;
+    let table = if flags.quick { table.quick() } else { table };
+    plan_table(registry, path, table, &texts, &flags.set, flags.seeds)
 }
 
 /// Reads a table and its scenarios, and applies `--set` and `--seeds`.
 pub(crate) fn load_plan(registry: &Registry, path: &Path, sets: &[String], seeds: Option<u32>) -> Result<TablePlan, CliError> {
-    let overrides = scenario_file::overrides(sets)?;
     let (table, texts) = tables::load(path)?;
+    plan_table(registry, path, table, &texts, sets, seeds)
+}
+
+/// Reads the scenarios of a table that was parsed from `texts`, the file at `path`.
+pub(crate) fn plan_table(
+    registry: &Registry,
+    path: &Path,
+    mut table: Table,
+    texts: &SourceTexts,
+    sets: &[String],
+    seeds: Option<u32>,
+) -> Result<TablePlan, CliError> {
+    let overrides = scenario_file::overrides(sets)?;
+    let folder = path.parent().unwrap_or(Path::new(""));
+    comparison::read_files(&mut table, texts, folder, &overrides)?;
     let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
     let scenarios = table.scenarios(registry, &overrides, seeds).map_err(&invalid_table)?;
-    let folder = path.parent().unwrap_or(Path::new(""));
     let plans = scenarios
         .as_slice()
         .iter()
@@ -53,7 +103,7 @@ fn load_scenario(
     folder: &Path,
     invalid_table: &impl Fn(Errors) -> CliError,
 ) -> Result<Plan, CliError> {
-    let path = folder.join(&scenario.path);
+    let path = library::join(folder, &scenario.path);
     let texts = SourceTexts::read(&path).map_err(|error| invalid_table(scenario.unreadable_error(&error.reason())))?;
     // Files named by the table are relative to the table.
     let override_folder = |path: &str| if scenario.sets_path(path) { folder } else { Path::new("") };
@@ -73,8 +123,13 @@ const SHRINKING_RUNS_MIN: u64 = 20_000;
 
 /// Runs all jobs of the table. For a table of known bugs, also shrinks the first run that found each bug.
 pub(crate) fn run_plan(plan: &TablePlan, threads: Option<u16>) -> Result<TableReport, CliError> {
+    run_plan_with_label(plan, threads, "runs")
+}
+
+/// Like [`run_plan`]. `label` follows the number of runs in the progress bar.
+fn run_plan_with_label(plan: &TablePlan, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
     let jobs = plan.jobs();
-    let results: Vec<SeedResult> = run_jobs(threads, jobs.len() as u64, "runs", |index| {
+    let results: Vec<SeedResult> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];
         plan.run(job).map_err(|failure| run_error(plan, job, &failure))
     })?;

@@ -8,16 +8,29 @@
 //! A *museum* is a table file that lists published bugs instead of columns and rows. Its report has fixed columns and one row per
 //! bug.
 
+mod answer;
 mod closed_form;
+mod comparison;
+mod growth;
 mod measure;
 mod museum;
 mod plan;
 mod print;
+mod quick;
 mod report;
 mod scenarios;
 
+pub use answer::Answer;
+pub(crate) use answer::AnswerPart;
+pub(crate) use comparison::{Claim, ClaimTest, Guarantee, Mechanism, Network, QuantityColumn, QuantityKind, Tier};
+pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, Prices, QuantityReport};
+pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_BEATEN, QUANTITIES, TRAFFIC_CLASSES};
+pub(crate) use growth::EXPONENT_COLUMN;
+pub use growth::{GrowthFit, GrowthOrder};
 pub use museum::BugFound;
+pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
 pub use plan::{Job, TablePlan};
+pub(crate) use quick::{QUICK_SEEDS_DEFAULT, Quick};
 pub use report::{Cell, CellVerdict, FailedCheck, Provenance, RowReport, TableReport};
 pub use scenarios::{TableScenario, TableScenarios};
 
@@ -33,6 +46,8 @@ pub struct Table {
     pub name: String,
     /// One sentence on what the table compares.
     pub summary: String,
+    pub question: Option<String>,
+    pub answer: Option<Answer>,
     /// The origin of the claimed numbers.
     pub source: String,
     /// Whether reports call the source's numbers "claimed" or "published".
@@ -44,7 +59,12 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// The bugs of a museum; empty for other tables.
     pub bugs: Vec<Bug>,
+    /// The mechanisms and quantities of a comparison, which has no `columns` and `rows`.
+    pub comparison: Option<Comparison>,
     pub(crate) settings: RunSettings,
+    pub(crate) quick: Quick,
+    /// No cell runs more seeds than this, unless `--seeds` says so.
+    pub(crate) seeds_max: u32,
     /// Names for closed forms with their expressions, as defined under `[where]`.
     pub(crate) names: Vec<(String, UnparsedValue)>,
 }
@@ -75,6 +95,10 @@ pub struct Row {
     pub(crate) claimed: Vec<Option<ClaimedValue>>,
     pub(crate) closed: Vec<Option<UnparsedValue>>,
     pub(crate) tolerance: Vec<Option<Tolerance>>,
+    /// The claimed order of growth with the number of nodes.
+    pub growth: Option<GrowthOrder>,
+    /// The names of the columns in which the row runs nothing.
+    pub(crate) without: Vec<String>,
     pub(crate) settings: RunSettings,
 }
 

@@ -8,22 +8,29 @@ use serde_json::{Value, json};
 impl TableReport {
     /// Values are in the unit of their metric; missing ones are null.
     pub fn to_json(&self) -> Value {
-        json!({
+        let mut document = json!({
             "quorate": env!("CARGO_PKG_VERSION"),
             "table": self.name,
             "summary": self.summary,
+            "question": self.question,
+            "answer": self.answer,
             "source": self.source,
             "word": self.source_kind.name(),
             "note": self.note,
             "runs": self.runs,
             "columns": self.columns,
             "rows": self.rows.iter().map(|row| self.row_json(row)).collect::<Vec<Value>>(),
-        })
+        });
+        self.comparison.iter().for_each(|comparison| comparison.extend_json(self, &mut document));
+        document
     }
 
     fn row_json(&self, row: &RowReport) -> Value {
         let cells: Vec<Value> = row.cells.iter().map(cell_json).collect();
         let mut json = json!({ "name": row.name, "measure": row.measure, "note": row.note, "cells": cells });
+        if let Some(fit) = &row.growth {
+            json["growth"] = json!({ "claimed": fit.claimed.text(), "exponent": cell_json(&fit.cell) });
+        }
         if self.is_museum {
             for (column, cell) in self.columns.iter().zip(&row.cells) {
                 let claimed = cell.claimed.as_ref().map(|(value, _)| *value);

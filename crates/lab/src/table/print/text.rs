@@ -9,6 +9,9 @@ use crate::table::{Cell, CellVerdict, TableReport};
 
 impl TableReport {
     pub fn to_text(&self) -> String {
+        if let Some(comparison) = &self.comparison {
+            return comparison.to_text(self);
+        }
         let mut text = paragraph(&format!("{}: ", self.name), &self.summary);
         text += &paragraph("Source: ", &self.source);
         text += &self.note.as_ref().map_or_else(String::new, |note| paragraph("Note: ", note));
@@ -20,8 +23,17 @@ impl TableReport {
             text += &self.format_row(row);
         }
         text.push('\n');
+        text += &self.format_growth();
+        text += &self.format_answer();
         text += &paragraph("", &self.count_verdicts());
         text
+    }
+
+    /// The question with its answer, followed by an empty line. Empty if there is no answer.
+    fn format_answer(&self) -> String {
+        let Some(answer) = &self.answer else { return String::new() };
+        let question = self.question.as_ref().map_or_else(String::new, |question| paragraph("", question));
+        format!("{question}{}\n", paragraph("Answer: ", answer))
     }
 
     /// Formats a row: its name, its measure, a line for each cell, and the notes.
@@ -47,7 +59,7 @@ impl TableReport {
 
     /// Formats the closing line with the numbers of cells, runs and verdicts.
     fn count_verdicts(&self) -> String {
-        let cells = self.rows.iter().map(|row| row.cells.len() as u64).sum();
+        let cells = self.rows.iter().map(|row| self.named_cells(row).count() as u64).sum();
         let verdicts = [
             (CellVerdict::Agrees, "agree"),
             (CellVerdict::Differs, "differ"),
@@ -75,7 +87,8 @@ fn join_distinct(row: &RowReport, field: impl Fn(&Cell) -> Option<String>) -> St
 /// Formats one line per cell of the row, omitting fields that are empty in all cells.
 fn format_cells(table: &TableReport, row: &RowReport) -> String {
     let mut lines = vec![["", table.source_kind.name(), "closed form", "measured", "95 % interval", ""].map(str::to_string)];
-    for (column, cell) in table.columns.iter().zip(&row.cells) {
+    let is_left_out = |cell: &Cell| *cell == Cell::default();
+    for (column, cell) in table.columns.iter().zip(&row.cells).filter(|(_, cell)| !is_left_out(cell)) {
         let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
         lines.push([one_line(column).into_owned(), claimed, closed_form, measured, interval, verdict_name(cell).to_string()]);
     }
