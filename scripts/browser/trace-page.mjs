@@ -2,11 +2,10 @@
 import { strict as assert } from 'node:assert';
 import { statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { chromium } from 'playwright-core';
+import { faintText, launch } from './common.mjs';
 
 const folder = process.argv[2];
-const flags = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'];
-const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: flags });
+const browser = await launch();
 
 async function open(name, scheme = 'light', hash = '', more = {}) {
   const page = await browser.newPage({ viewport: { width: 1400, height: 1000 }, colorScheme: scheme, ...more });
@@ -90,25 +89,8 @@ for (let i = 0; i < controls + 5; i++) {
 assert.ok(reached.size >= controls, `${reached.size} of ${controls} controls are reached by Tab`);
 
 // Text has a contrast of at least 4.5 to 1 (WCAG 2.2, AA), in light and dark.
-const faint = () => {
-  const light = (colour) => {
-    const [r, g, b] = colour.match(/[\d.]+/g).map((part) => { const c = part / 255; return c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4; });
-    return 0.2126 * r + 0.7152 * g + 0.0722 * b;
-  };
-  const behind = (one) => {
-    for (; one; one = one.parentElement) { const colour = getComputedStyle(one).backgroundColor; if (!/, 0\)$/.test(colour)) return colour; }
-    return 'rgb(255, 255, 255)';
-  };
-  const found = [];
-  for (const one of document.querySelectorAll('body *:not(script):not(noscript)')) {
-    if (one.closest('figure') || !one.offsetParent || ![...one.childNodes].some((node) => node.nodeType === 3 && node.data.trim())) continue;
-    const [a, b] = [light(getComputedStyle(one).color), light(behind(one))].sort((x, y) => y - x);
-    if ((a + 0.05) / (b + 0.05) < 4.5) found.push(`${one.tagName} ${one.textContent.trim().slice(0, 30)}: ${((a + 0.05) / (b + 0.05)).toFixed(1)}`);
-  }
-  return found;
-};
 const dark = await open('failing', 'dark');
-for (const { page } of [failing, dark]) assert.deepEqual(await page.evaluate(faint), [], 'text is too faint');
+for (const { page } of [failing, dark]) assert.deepEqual(await page.evaluate(faintText), [], 'text is too faint');
 
 // Without colours, the first nine kinds of message still differ: by their heads or their dashes.
 const looks = await failing.page.evaluate(() => JSON.parse(document.getElementById('data').textContent).kinds.filter(([name]) => !['request', 'response'].includes(name)).map(([, , dashes, head]) => `${dashes} ${head}`));

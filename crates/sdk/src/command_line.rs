@@ -1,7 +1,7 @@
 //! Builds the shell commands that reports suggest to the user.
 
 use crate::library;
-use quorate_lab::report::escape::is_hidden;
+pub(crate) use quorate_lab::report::escape::shell_quoted;
 use std::path::Path;
 
 /// The command with which the user invokes this program.
@@ -48,21 +48,4 @@ pub(crate) fn wrap_command(words: &[String], label_width: usize) -> String {
         column += width;
     }
     text
-}
-
-/// Quotes a word for the shell. Control and other invisible characters are escaped with `$'…'` syntax.
-pub(crate) fn shell_quoted(word: &str) -> String {
-    let is_shell_safe = |character: char| character.is_ascii_alphanumeric() || "-_./=,:+@%".contains(character);
-    if word.contains(is_hidden) {
-        let escape_character = |character: char| match character {
-            '\'' | '\\' => format!("\\{character}"),
-            hidden if is_hidden(hidden) => hidden.to_string().bytes().map(|byte| format!("\\x{byte:02x}")).collect(),
-            shown => shown.to_string(),
-        };
-        format!("$'{}'", word.chars().map(escape_character).collect::<String>())
-    } else if !word.is_empty() && word.chars().all(is_shell_safe) {
-        word.to_string()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
 }

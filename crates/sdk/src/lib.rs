@@ -32,6 +32,7 @@ mod new_crate;
 mod output;
 mod parallel;
 mod planted;
+mod playground;
 mod plot;
 mod reference;
 mod replay;

@@ -40,6 +40,11 @@ pub(crate) fn display_name(path: &Path) -> String {
     }
 }
 
+/// Whether the path names a built-in file.
+pub(crate) fn is_built_in(path: &Path) -> bool {
+    built_in_name(path).is_some()
+}
+
 /// The paths of all built-in scenarios.
 pub(crate) fn scenarios() -> impl Iterator<Item = PathBuf> {
     paths(|name| !name.starts_with(TABLES_FOLDER))

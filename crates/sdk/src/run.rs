@@ -7,6 +7,7 @@ use crate::flags::{Format, RunFlags};
 use crate::output::{CliError, Status, json_text, print, uses_colour};
 use crate::parallel::run_jobs;
 use crate::planted;
+use crate::playground;
 use crate::result_folder;
 use crate::scenario_file;
 use crate::version::with_commit;
@@ -52,9 +53,10 @@ fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style) -> Result<Sta
     if let Some(path) = &flags.record {
         write_schedule(flags, plan, &report, path)?;
     }
+    let link = || playground::link_line(flags, plan, seed, report.outcome.digest);
     let text = || match flags.full {
-        true => report.to_text(style, &replay_command_with_flags(flags, seed)),
-        false => report.to_summary(style) + &next_steps(flags, report.verdict, seed, 1),
+        true => report.to_text(style, &replay_command_with_flags(flags, seed)) + &link(),
+        false => report.to_summary(style) + &next_steps(flags, report.verdict, seed, 1) + &link(),
     };
     print_report(flags, plan, &document, text, report.verdict)
 }
@@ -110,7 +112,8 @@ fn run_many(flags: &RunFlags, plan: &Plan, first_seed: u64, seed_count: u32, sty
         (false, Some(seed)) => summary.to_summary(style) + &next_steps(flags, summary.verdict, seed, 1),
         (false, None) => summary.to_summary(style) + &next_steps(flags, summary.verdict, first_seed, seed_count),
     };
-    print_report(flags, plan, &document, text, summary.verdict)
+    let text_with_link = || text() + &playground::link_line(flags, plan, first_seed, summary.digest);
+    print_report(flags, plan, &document, text_with_link, summary.verdict)
 }
 
 /// Prints a report in the requested format, and returns the exit status.

@@ -6,7 +6,6 @@ use crate::run::classify_failure;
 use flate2::read::MultiGzDecoder;
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::one_line;
 use quorate_lab::run::{RunFailure, check_with_protocol};
 use quorate_lab::text::{
     self, Files, INCLUDED_BYTES_MAX, Override, PathBase, Problem, RequiredFile, SOURCE_BYTES_MAX, Source, parse_with,
@@ -50,24 +49,8 @@ pub(crate) fn load(registry: &Registry, path: &Path, sets: &[String]) -> Result<
     let overrides = overrides(sets)?;
     let texts = SourceTexts::read(path)?;
     let plan = parse_with_files(registry, texts.clone(), path, &overrides, |_| Path::new(""))?;
-    print_warnings(&plan, &texts, &overrides);
+    text::warnings(&plan, &texts.source(), &overrides).iter().for_each(|warning| print_to_stderr(&format!("{warning}\n")));
     Ok(plan)
-}
-
-/// Warns about expectations that can never fail, and about nodes without any link.
-fn print_warnings(plan: &Plan, texts: &SourceTexts, overrides: &[Override]) {
-    let print_warning = |section: &str, key: &str, reason: &str| {
-        let line = text::line_of(&texts.source(), overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
-        print_to_stderr(&format!("{}{line}: warning: {section}.{}: {reason}\n", texts.name, one_line(key)));
-    };
-    for expectation in &plan.expectations {
-        if let Some(reason) = expectation.never_fails() {
-            print_warning("expect", &expectation.name, &reason);
-        }
-    }
-    if let Some(reason) = plan.network.unlinked_warning(plan.nodes) {
-        print_warning("network", "topology", &reason);
-    }
 }
 
 /// Parses the `--set` flags.

@@ -5,11 +5,9 @@ use crate::flags::{TraceFlags, TraceFormat};
 use crate::output::{CliError, Status, print_exactly};
 use crate::run::run_error;
 use crate::scenario_file;
-use quorate_check::Verdict;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::registry::Registry;
-use quorate_lab::expect::VerdictStatus;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunReport, Verify, run_seed, trace_seed};
 use quorate_trace::{RunInfo, chrome, diagram, html, jsonl, selection_for, shiviz};
@@ -61,19 +59,11 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
 
 /// Collects the captions of a diagram: the scenario, protocol and seed, and the checks and expectations that failed.
 pub(crate) fn describe_run(plan: &Plan, report: &RunReport<'_>) -> RunInfo {
-    let checks = report.checks.iter().filter_map(|check| match &check.verdict {
-        Verdict::Violation(evidence) => Some((check.name.to_string(), evidence.clone())),
-        _ => None,
-    });
-    let expectations = plan.expectations.iter().zip(&report.expectations);
-    let failed_expectations = expectations
-        .filter(|(_, result)| result.standing == VerdictStatus::Failed)
-        .map(|(expectation, result)| (expectation.name.to_string(), result.observed.clone()));
     RunInfo {
         name: plan.name.to_string(),
         summary: plan.summary.clone(),
         protocol: plan.protocol.name.to_string(),
         seed: report.seed,
-        failures: checks.chain(failed_expectations).collect(),
+        failures: report.failures(),
     }
 }

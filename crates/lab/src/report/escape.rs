@@ -4,6 +4,23 @@
 pub use quorate_check::visible::{escape_hidden, is_hidden, one_line};
 use std::borrow::Cow;
 
+/// Quotes a word for the shell. Control and other invisible characters are escaped with `$'…'` syntax.
+pub fn shell_quoted(word: &str) -> String {
+    let is_shell_safe = |character: char| character.is_ascii_alphanumeric() || "-_./=,:+@%".contains(character);
+    if word.contains(is_hidden) {
+        let escape_character = |character: char| match character {
+            '\'' | '\\' => format!("\\{character}"),
+            hidden if is_hidden(hidden) => hidden.to_string().bytes().map(|byte| format!("\\x{byte:02x}")).collect(),
+            shown => shown.to_string(),
+        };
+        format!("$'{}'", word.chars().map(escape_character).collect::<String>())
+    } else if !word.is_empty() && word.chars().all(is_shell_safe) {
+        word.to_string()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
 /// Escapes GitHub Actions workflow commands in log output: `::name::` at the start of a line (after optional spaces), and
 /// `##[name]` anywhere.
 pub fn log(text: &str) -> Cow<'_, str> {

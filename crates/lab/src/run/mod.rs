@@ -244,6 +244,19 @@ impl RunReport<'_> {
         combine_statuses(expectation_statuses.chain(self.checks.iter().map(|check| status_of_check(&check.verdict))))
     }
 
+    /// The checks and expectations that failed, as (name, evidence).
+    pub fn failures(&self) -> Vec<(String, String)> {
+        let checks = self.checks.iter().filter_map(|check| match &check.verdict {
+            Verdict::Violation(evidence) => Some((check.name.to_string(), evidence.clone())),
+            _ => None,
+        });
+        let expectations = self.plan.expectations.iter().zip(&self.expectations);
+        let failed_expectations = expectations
+            .filter(|(_, result)| result.standing == VerdictStatus::Failed)
+            .map(|(expectation, result)| (expectation.name.to_string(), result.observed.clone()));
+        checks.chain(failed_expectations).collect()
+    }
+
     /// Reduces the report to the compact result needed for multi-run summaries.
     pub fn brief(&self) -> SeedResult {
         let claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);

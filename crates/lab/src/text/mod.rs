@@ -59,6 +59,7 @@ pub use topology::{EdgeListError, parse_edge_list};
 
 use crate::arithmetic::Parameters;
 use crate::plan::Plan;
+use crate::report::escape::one_line;
 pub(crate) use crate::suggest::did_you_mean;
 use error::{ParseResult, Problems};
 use quorate_harness::registry::Registry;
@@ -169,6 +170,19 @@ fn problem_at_path(root: &SpannedValue<'_>, path: &str, message: &str) -> Option
         };
     }
     Some(value.problem(format!("{missing_key_prefix}{message}")))
+}
+
+/// Warns about expectations that can never fail, and about nodes without any link. Each warning is one line.
+pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
+    let warning = |section: &str, key: &str, reason: String| {
+        let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
+        format!("{}{line}: warning: {section}.{}: {reason}", source.name, one_line(key))
+    };
+    let expectations = plan.expectations.iter();
+    let never_failing =
+        expectations.filter_map(|expectation| Some(warning("expect", &expectation.name, expectation.never_fails()?)));
+    let unlinked = plan.network.unlinked_warning(plan.nodes).map(|reason| warning("network", "topology", reason));
+    never_failing.chain(unlinked).collect()
 }
 
 /// Returns the line on which the file sets `section.key`, or `None` if the key is unset or comes from an override.

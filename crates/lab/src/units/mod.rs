@@ -11,6 +11,7 @@ mod rates;
 use crate::arithmetic::{Dimension, Quantity, Rational};
 use decimal::Decimal;
 use literal::{BYTE_UNITS, DURATION_UNITS, split_number};
+use quorate_engine::NodeSet;
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, format_duration};
 
@@ -19,6 +20,27 @@ pub use rates::{Rate, format_bytes_per_second, format_rate, parse_bytes_per_seco
 pub(crate) use rates::{
     is_period, looks_like_rate, missing_bandwidth_unit_message, missing_rate_unit_message, to_bytes_per_second, to_rate,
 };
+
+/// Parses a set of nodes in scenario syntax: numbers and half-open ranges, separated by commas.
+///
+/// # Errors
+/// If a part is neither a number nor a range with at least one node.
+pub fn parse_node_set(text: &str) -> Result<NodeSet, String> {
+    let error = || format!("{text:?} is not a set of nodes; write numbers and ranges, such as 0,3..6");
+    let parse_number = |text: &str| text.trim().parse::<u32>().map_err(|_| error());
+    let mut ranges = Vec::new();
+    for part in text.split(',') {
+        let (low, high) = match part.split_once("..") {
+            None => (parse_number(part)?, parse_number(part)?.checked_add(1).ok_or_else(error)?),
+            Some((low, high)) => (parse_number(low)?, parse_number(high)?),
+        };
+        if low >= high {
+            return Err(error());
+        }
+        ranges.push((low, high));
+    }
+    Ok(NodeSet::from_ranges(ranges))
+}
 
 /// Parses a duration such as `5ms`, `1.5s` or `2m`. Returns nanoseconds.
 ///

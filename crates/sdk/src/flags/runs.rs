@@ -4,7 +4,7 @@ use super::{Format, scenario_path};
 use clap::{Args, ValueEnum, ValueHint};
 use quorate_engine::NodeSet;
 use quorate_lab::sweep::Shard;
-use quorate_lab::units::parse_duration;
+use quorate_lab::units::{parse_duration, parse_node_set};
 use std::path::PathBuf;
 
 #[derive(Args)]
@@ -42,6 +42,9 @@ pub(crate) struct RunFlags {
     /// Run every seed twice and fail if the results differ.
     #[arg(long)]
     pub(crate) twice: bool,
+    /// Also print a link that opens the run in the playground at this address. Default: the value of QUORATE_PLAYGROUND.
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
+    pub(crate) playground: Option<String>,
 }
 
 impl RunFlags {
@@ -59,6 +62,7 @@ impl RunFlags {
             threads: None,
             verify: false,
             twice: false,
+            playground: None,
         }
     }
 }
@@ -203,7 +207,7 @@ pub(crate) struct TraceFlags {
     #[arg(long, value_name = "T", value_parser = parse_duration)]
     pub(crate) until: Option<u64>,
     /// Show only these nodes and their messages, such as --nodes 0,3..6 for the nodes 0, 3, 4 and 5.
-    #[arg(long, value_name = "SET", value_parser = node_set)]
+    #[arg(long, value_name = "SET", value_parser = parse_node_set)]
     pub(crate) nodes: Option<NodeSet>,
     /// Show only the events that led to the first violation of a check.
     #[arg(long)]
@@ -225,24 +229,6 @@ pub(crate) enum TraceFormat {
     Chrome,
     /// One JSON object for each event.
     Jsonl,
-}
-
-/// Parses a set of nodes in scenario syntax: numbers and half-open ranges, separated by commas.
-fn node_set(text: &str) -> Result<NodeSet, String> {
-    let error = || format!("{text:?} is not a set of nodes; write numbers and ranges, such as 0,3..6");
-    let parse_number = |text: &str| text.trim().parse::<u32>().map_err(|_| error());
-    let mut ranges = Vec::new();
-    for part in text.split(',') {
-        let (low, high) = match part.split_once("..") {
-            None => (parse_number(part)?, parse_number(part)?.checked_add(1).ok_or_else(error)?),
-            Some((low, high)) => (parse_number(low)?, parse_number(high)?),
-        };
-        if low >= high {
-            return Err(error());
-        }
-        ranges.push((low, high));
-    }
-    Ok(NodeSet::from_ranges(ranges))
 }
 
 #[derive(Args)]

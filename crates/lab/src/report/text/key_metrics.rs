@@ -8,10 +8,11 @@ use crate::metrics::{COMMON, LEADERS, Unit};
 use crate::plan::Plan;
 
 /// A metric with its value in one run, or its median over many.
-pub(super) struct KeyMetric {
-    pub(super) name: String,
-    pub(super) unit: Unit,
-    pub(super) value: f64,
+#[derive(Clone, PartialEq, Debug)]
+pub struct KeyMetric {
+    pub name: String,
+    pub unit: Unit,
+    pub value: f64,
 }
 
 const METRICS_MAX: usize = 8;

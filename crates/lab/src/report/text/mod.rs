@@ -12,7 +12,10 @@ pub(crate) mod numbers;
 mod single_run;
 mod summary;
 
+pub use key_metrics::KeyMetric;
 pub use layout::Style;
+pub use numbers::format_value;
+pub use summary::Overview;
 
 use crate::expect::{ExpectationVerdict, VerdictStatus};
 use crate::plan::Plan;

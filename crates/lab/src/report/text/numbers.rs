@@ -5,7 +5,7 @@ use crate::statistics::Interval;
 use quorate_engine::time::{Nanos, seconds};
 
 /// Formats a value with its unit, rounded for display.
-pub(crate) fn format_value(value: f64, unit: Unit) -> String {
+pub fn format_value(value: f64, unit: Unit) -> String {
     match unit {
         _ if value.is_nan() => "-".to_string(),
         _ if value.is_infinite() => if value > 0.0 { "infinite" } else { "-infinite" }.to_string(),

@@ -33,35 +33,58 @@ struct Finding {
     evidence: String,
 }
 
+/// The content of the short report, for front ends with a layout of their own.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Overview {
+    /// The reason for the verdict, such as `linearizable is violated`.
+    pub reason: String,
+    /// The evidence of the failures, as indented lines. Empty if there is none.
+    pub evidence: String,
+    /// `(label, sentence)` for the protocol, convergence, operations and faults.
+    pub facts: Vec<(&'static str, String)>,
+    /// The most informative metrics; for several runs, their medians.
+    pub metrics: Vec<KeyMetric>,
+}
+
+impl Overview {
+    /// The headline, the evidence and the facts.
+    fn to_text(&self, style: Style, verdict: VerdictStatus, subject: &str) -> String {
+        let facts: String = self.facts.iter().map(|(label, content)| paragraph_with_label(label, content)).collect();
+        format!("{}{}\n{facts}", headline(style, verdict, subject, &self.reason), self.evidence)
+    }
+}
+
 impl RunReport<'_> {
     /// The report on one screen.
     pub fn to_summary(&self, style: Style) -> String {
+        let overview = self.overview();
+        let mut text = overview.to_text(style, self.verdict, &format!("{}, seed {}", self.plan.name, self.seed));
+        text += &self.spread_chart();
+        if !overview.metrics.is_empty() {
+            text.push('\n');
+            text += &grid(&overview.metrics);
+        }
+        text
+    }
+
+    /// The content of the short report.
+    pub fn overview(&self) -> Overview {
         let findings = self.findings();
-        let subject = format!("{}, seed {}", self.plan.name, self.seed);
         let reason = describe_findings(&findings)
             .unwrap_or_else(|| describe_held(self.plan, 1, &describe_held_counts(&self.expectations, &self.check_results())));
-        let mut text = headline(style, self.verdict, &subject, &reason);
-        text += &describe_evidence(&findings);
-        text.push('\n');
-        text += &paragraph_with_label("Protocol", &describe_protocol(self.plan));
+        let mut facts = vec![("Protocol", describe_protocol(self.plan))];
         // If `converges` failed, its evidence already describes the replicas' states in more detail.
         let is_convergence_violated = findings.iter().any(|finding| finding.check == Some("converges"));
         let convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
-        text += &convergence.iter().map(|content| paragraph_with_label("Convergence", content)).collect::<String>();
+        let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
+        facts.extend(convergence.map(|content| ("Convergence", content)));
         let counts = OperationCounts::of(&self.outcome.operations);
         if counts.total > 1 || counts.ok < counts.total {
-            text += &paragraph_with_label("Operations", &super::availability::operation_counts(&counts));
+            facts.push(("Operations", super::availability::operation_counts(&counts)));
         }
-        text += &faults::summary(self.plan, &self.outcome)
-            .map_or_else(String::new, |content| paragraph_with_label("Faults", &content));
-        text += &self.spread_chart();
-        let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
+        facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         let metrics = key_metrics(self.plan, shown_elsewhere, |name| self.metric(name));
-        if !metrics.is_empty() {
-            text.push('\n');
-            text += &grid(&metrics);
-        }
-        text
+        Overview { reason, evidence: describe_evidence(&findings), facts, metrics }
     }
 
     /// Returns the causes of the verdict in this order: checks other than `converges`, then `converges`, then expectations.
@@ -137,36 +160,39 @@ impl RunReport<'_> {
 impl MultiRunReport<'_> {
     /// The report on one screen.
     pub fn to_summary(&self, style: Style) -> String {
-        let findings = self.findings();
-        let reason = describe_findings(&findings).unwrap_or_else(|| {
-            describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results()))
-        });
-        let mut text = headline(style, self.verdict, &self.subject(), &reason);
-        text += &describe_evidence(&findings);
-        text.push('\n');
-        text += &paragraph_with_label("Protocol", &describe_protocol(self.plan));
-        let bounds = self.checks.iter().filter_map(|check| check.failures_below);
-        let never_failed_count = bounds.clone().count();
-        if let Some(highest_bound) = bounds.reduce(f64::max) {
-            let percent = numbers::format_number(libm::ceil(highest_bound * 1e4) / 100.0);
-            let bound = format!("each fails with a probability below {percent}% (95% confidence)");
-            text += &paragraph_with_label("Checks", &format!("{never_failed_count} never failed: {bound}"));
-        }
+        let overview = self.overview();
+        let mut text = overview.to_text(style, self.verdict, &self.subject());
         text += &self.expectation_lines(style);
-        let median = |name: &str| self.summary_of(name).map(|summary| summary.p50);
-        let metrics = key_metrics(self.plan, &[], median);
         let row = |metric: &KeyMetric| {
             let summary = self.summary_of(&metric.name)?;
             let values = [summary.mean, summary.p50, summary.p99].map(|value| numbers::format_value(value, metric.unit));
             Some([metric.name.clone()].into_iter().chain(values).collect())
         };
-        let mut rows: Vec<Vec<String>> = metrics.iter().filter_map(row).collect();
+        let mut rows: Vec<Vec<String>> = overview.metrics.iter().filter_map(row).collect();
         if !rows.is_empty() {
             rows.insert(0, ["Metrics", "mean", "median", "p99"].map(String::from).to_vec());
             text.push('\n');
             text += &table(&rows);
         }
         text
+    }
+
+    /// The content of the short report, without the expectations.
+    pub fn overview(&self) -> Overview {
+        let findings = self.findings();
+        let reason = describe_findings(&findings).unwrap_or_else(|| {
+            describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results()))
+        });
+        let mut facts = vec![("Protocol", describe_protocol(self.plan))];
+        let bounds = self.checks.iter().filter_map(|check| check.failures_below);
+        let never_failed_count = bounds.clone().count();
+        if let Some(highest_bound) = bounds.reduce(f64::max) {
+            let percent = numbers::format_number(libm::ceil(highest_bound * 1e4) / 100.0);
+            let bound = format!("each fails with a probability below {percent}% (95% confidence)");
+            facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
+        }
+        let metrics = key_metrics(self.plan, &[], |name| self.summary_of(name).map(|summary| summary.p50));
+        Overview { reason, evidence: describe_evidence(&findings), facts, metrics }
     }
 
     /// The summary of a metric, or of a filtered message count, over the runs.

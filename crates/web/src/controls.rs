@@ -1,0 +1,207 @@
+//! Derives the page's sliders and menus from a scenario. A control is a key and a list of steps. Choosing a step overrides the
+//! key, as `--set` does, except for the step that stands for the scenario's own value.
+
+use crate::ladder::ladder;
+use crate::scenario::{Scenario, parse};
+use quorate_engine::time::{MILLISECOND, format_duration};
+use quorate_harness::options::{Field, FieldKind, Value as OptionValue};
+use quorate_lab::arithmetic::{Dimension, Quantity};
+use quorate_lab::metrics::Unit;
+use quorate_lab::plan::Plan;
+use quorate_lab::report::text::format_value;
+use quorate_lab::text::Override;
+use quorate_lab::units::parse_duration;
+use serde_json::{Value, json};
+
+/// Larger clusters get no slider, because finding out whether their size can change means parsing them again.
+const NODES_MAX: u32 = 2_000;
+const LOSS_PER_MILLE: [u32; 11] = [0, 1, 5, 10, 20, 50, 100, 200, 300, 500, 800];
+const LATENCY_PERCENT: [u64; 11] = [10, 20, 50, 100, 200, 300, 500, 1_000, 2_000, 5_000, 10_000];
+
+struct Step {
+    label: String,
+    /// The value of the override.
+    value: String,
+    help: &'static str,
+}
+
+struct Control {
+    key: String,
+    label: String,
+    help: &'static str,
+    is_slider: bool,
+    /// Whether the control is always visible.
+    is_primary: bool,
+    steps: Vec<Step>,
+    /// The value without an override of this key.
+    own_value: String,
+}
+
+impl Step {
+    fn plain(value: &dyn ToString) -> Step {
+        Step { label: value.to_string(), value: value.to_string(), help: "" }
+    }
+}
+
+impl Control {
+    fn slider(key: String, label: &str, help: &'static str, steps: Vec<Step>, own_value: String) -> Control {
+        Control { key, label: label.to_string(), help, is_slider: true, is_primary: true, steps, own_value }
+    }
+
+    fn into_json(mut self, overrides: &[Override]) -> Value {
+        let set = overrides.iter().find(|set| set.key.trim() == self.key).map(|set| set.value.trim().to_string());
+        // A link or a lesson may set a value that is not among the steps.
+        let mut position = |value: &String| {
+            self.steps.iter().position(|step| step.value == *value).unwrap_or_else(|| {
+                self.steps.push(Step::plain(value));
+                self.steps.len() - 1
+            })
+        };
+        let own = position(&self.own_value);
+        let chosen = set.as_ref().map_or(own, position);
+        let step = |step: &Step| json!({ "label": step.label, "value": step.value, "help": step.help });
+        json!({
+            "key": self.key,
+            "label": self.label,
+            "help": self.help,
+            "slider": self.is_slider,
+            "primary": self.is_primary || set.is_some(),
+            "steps": self.steps.iter().map(step).collect::<Vec<_>>(),
+            "own": own,
+            "chosen": chosen,
+        })
+    }
+}
+
+pub(crate) fn controls(scenario: &Scenario<'_>) -> Vec<Value> {
+    // The steps derive from the scenario as written, so that they stay in place while a slider moves.
+    let protocol: Vec<Override> = scenario.overrides.iter().filter(|set| set.key.trim() == "protocol").cloned().collect();
+    let written = parse(scenario.request, &protocol).ok().filter(|plan| plan.protocol == scenario.plan.protocol);
+    let written = written.as_ref().unwrap_or(&scenario.plan);
+    let mut controls: Vec<Control> = written.parameters.iter().filter_map(|(name, value)| parameter(name, *value)).collect();
+    controls.extend(nodes(written, |count| {
+        let nodes = Override { key: "nodes".to_string(), value: count.to_string() };
+        parse(scenario.request, &[&protocol[..], &[nodes]].concat()).is_ok()
+    }));
+    controls.push(loss(written));
+    controls.extend(latency(written));
+    controls.extend(written.protocol.options.iter().filter_map(|field| option(scenario, written, field)));
+    controls.extend(variant(written));
+    controls.into_iter().map(|control| control.into_json(&scenario.overrides)).collect()
+}
+
+fn count_steps(centre: u64, low: u64, high: u64) -> Vec<Step> {
+    ladder(centre, low, high).iter().map(|count| Step::plain(count)).collect()
+}
+
+/// A duration of zero has no scale of its own, so its steps are milliseconds.
+fn duration_steps(centre: u64, low: u64, high: u64) -> Vec<Step> {
+    let mut durations = ladder(if centre == 0 { 10 * MILLISECOND } else { centre }, low, high);
+    durations.splice(..0, (centre == 0).then_some(0));
+    durations.into_iter().map(|nanos| Step::plain(&format_duration(nanos))).collect()
+}
+
+/// Parameters that are durations or whole numbers get a slider.
+fn parameter(name: &str, quantity: Quantity) -> Option<Control> {
+    let value = u64::try_from(quantity.value.to_integer()?).ok()?;
+    let (steps, own_value) = match quantity.dimension {
+        Dimension::Plain => (count_steps(value, value.min(1), u64::MAX), value.to_string()),
+        Dimension::Time => (duration_steps(value, 1, u64::MAX), format_duration(value)),
+        _ => return None,
+    };
+    Some(Control::slider(format!("parameters.{name}"), name, "a parameter of this scenario", steps, own_value))
+}
+
+/// Offers a slider only if the scenario accepts another node, and if no parameter already sets their number.
+fn nodes(plan: &Plan, accepts: impl Fn(u64) -> bool) -> Option<Control> {
+    let is_node_count =
+        |value: &Quantity| value.dimension == Dimension::Plain && value.value.to_integer() == Some(plan.nodes.into());
+    let has_parameter = plan.parameters.iter().any(|(_, value)| is_node_count(value));
+    if plan.nodes > NODES_MAX || has_parameter || !accepts(u64::from(plan.nodes) + 1) {
+        return None;
+    }
+    let counts = ladder(plan.nodes.into(), 1, NODES_MAX.into());
+    // Faults and clients that name a node set a lower limit.
+    let first = counts.partition_point(|count| *count < plan.nodes.into() && !accepts(*count));
+    let steps = counts[first..].iter().map(|count| Step::plain(count)).collect();
+    Some(Control::slider("nodes".to_string(), "nodes", "the number of simulated processes", steps, plan.nodes.to_string()))
+}
+
+fn loss(plan: &Plan) -> Control {
+    let own = plan.to_json()["network"]["loss"].as_f64().unwrap_or_default();
+    let mut shares: Vec<f64> = LOSS_PER_MILLE.iter().map(|per_mille| f64::from(*per_mille) / 1e3).collect();
+    if let Err(position) = shares.binary_search_by(|share| share.total_cmp(&own)) {
+        shares.insert(position, own);
+    }
+    let percent = |share: f64| format!("{} %", format_value(share * 100.0, Unit::Count));
+    let steps = shares.into_iter().map(|share| Step { label: percent(share), value: share.to_string(), help: "" }).collect();
+    Control::slider("network.loss".to_string(), "loss", "the share of messages that the network loses", steps, own.to_string())
+}
+
+/// Scales the latency distribution and keeps its shape. A matrix takes the place of this latency, and samples are too long for a
+/// link.
+fn latency(plan: &Plan) -> Option<Control> {
+    let (written, mean_ns) = (plan.to_json()["network"]["latency"].take(), plan.network.link.latency.mean());
+    if plan.network.matrix.is_some() || mean_ns == 0.0 || !mean_ns.is_finite() || written.to_string().contains("empirical") {
+        return None;
+    }
+    let value = |percent: u64| scaled_latency(&written, percent).trim_matches('"').to_string();
+    let step = |percent: u64| Step {
+        label: format_value(mean_ns * percent as f64 / 1e11, Unit::Seconds),
+        value: value(percent),
+        help: "",
+    };
+    let steps = LATENCY_PERCENT.into_iter().map(step).collect();
+    Some(Control::slider("network.latency".to_string(), "latency", "the mean time that a message travels", steps, value(100)))
+}
+
+/// Writes a latency distribution as a TOML value, with every duration in it scaled.
+fn scaled_latency(latency: &Value, percent: u64) -> String {
+    let scaled = |part: &Value| scaled_latency(part, percent);
+    match latency {
+        Value::Array(items) => format!("[{}]", items.iter().map(scaled).collect::<Vec<_>>().join(",")),
+        Value::Object(entries) => {
+            format!("{{{}}}", entries.iter().map(|(key, part)| format!("{key}={}", scaled(part))).collect::<Vec<_>>().join(","))
+        }
+        _ => match latency.as_str().and_then(|text| parse_duration(text).ok()) {
+            Some(nanos) => format!("\"{}\"", format_duration(nanos.saturating_mul(percent) / 100)),
+            None => latency.to_string(),
+        },
+    }
+}
+
+fn option(scenario: &Scenario<'_>, written: &Plan, field: &Field) -> Option<Control> {
+    let key = format!("protocol.{}.{}", written.protocol.name, field.name);
+    // Without an override, the option follows the parameters that it is computed from.
+    let is_overridden = scenario.overrides.iter().any(|set| set.key.trim() == key);
+    let plan = if is_overridden { written } else { &scenario.plan };
+    let (_, value) = plan.options.iter().find(|(name, _)| *name == field.name)?;
+    let (is_slider, steps) = match (field.kind, value) {
+        (FieldKind::Integer(low, high), OptionValue::Integer(value)) => (true, count_steps(*value, low, high)),
+        (FieldKind::Duration(low, high), OptionValue::Duration(value)) => (true, duration_steps(*value, low, high)),
+        (FieldKind::Choice(choices), _) => {
+            (false, choices.iter().map(|choice| Step { help: choice.doc, ..Step::plain(&choice.name) }).collect())
+        }
+        _ => (false, vec![Step::plain(&false), Step::plain(&true)]),
+    };
+    let is_random = plan.random_options.iter().any(|(name, _)| *name == field.name);
+    let own_value = if is_random { "by seed".to_string() } else { value.to_string() };
+    let is_written =
+        scenario.request.text().lines().any(|line| line.split('=').next().is_some_and(|key| key.trim() == field.name));
+    let is_primary = is_written && !is_random;
+    Some(Control { key, label: field.name.to_string(), help: field.doc, is_slider, is_primary, steps, own_value })
+}
+
+fn variant(plan: &Plan) -> Option<Control> {
+    let correct = Step { label: "none".to_string(), value: "right".to_string(), help: "" };
+    let mistakes = plan.protocol.variants.iter().map(|variant| Step { help: variant.summary, ..Step::plain(&variant.name) });
+    (!plan.protocol.variants.is_empty()).then(|| Control {
+        key: "variant".to_string(),
+        label: "planted mistake".to_string(),
+        help: "a deliberate error in the protocol, which its checks must find",
+        is_slider: false,
+        is_primary: true,
+        steps: [correct].into_iter().chain(mistakes).collect(),
+        own_value: plan.variant.to_string(),
+    })
+}

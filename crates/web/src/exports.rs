@@ -1,0 +1,37 @@
+//! The C interface of the WebAssembly module. The host copies a request into the buffer of [`quorate_request_buffer`] and calls
+//! [`quorate_answer`], which passes each message to the imported function `host.emit`.
+
+use serde_json::{Value, json};
+use std::cell::RefCell;
+
+thread_local! {
+    static REQUEST: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+}
+
+#[link(wasm_import_module = "host")]
+unsafe extern "C" {
+    /// Receives a message as UTF-8 JSON. The bytes are valid only during the call.
+    safe fn emit(message: *const u8, length: usize);
+}
+
+/// Returns a buffer of `length` bytes for the next request.
+#[unsafe(no_mangle)]
+extern "C" fn quorate_request_buffer(length: usize) -> *mut u8 {
+    REQUEST.with_borrow_mut(|request| {
+        request.resize(length, 0);
+        request.as_mut_ptr()
+    })
+}
+
+/// Answers the request in the buffer. A panic emits a message of the kind `panic` and then traps, because WebAssembly cannot
+/// unwind. The instance must not be used after a trap.
+#[unsafe(no_mangle)]
+extern "C" fn quorate_answer() {
+    std::panic::set_hook(Box::new(|panic| emit_json(json!({ "kind": "panic", "message": panic.to_string() }))));
+    crate::answer(&REQUEST.take(), &mut emit_json);
+}
+
+fn emit_json(message: Value) {
+    let text = message.to_string();
+    emit(text.as_ptr(), text.len());
+}

@@ -1,0 +1,50 @@
+//! Runs consecutive seeds, as `quorate run --seeds` does.
+
+use crate::histogram::histogram;
+use crate::one_seed::{figures, metric_summary};
+use crate::overview_json;
+use crate::scenario::{Problems, Scenario};
+use quorate_lab::expect::{RunResults, StoppingRule};
+use quorate_lab::figures::RunData;
+use quorate_lab::report::text::{KeyMetric, Style, format_value};
+use quorate_lab::run::{ReportDetail, Verify, run_seed_with_detail, summarise};
+use serde_json::{Value, json};
+
+pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &mut dyn FnMut(Value)) -> Result<(), Problems> {
+    let plan = &scenario.plan;
+    let last_seed = first_seed.checked_add(count - 1).ok_or_else(|| {
+        Problems::unlocated(format!("{count} seeds that start with {first_seed} go beyond the last seed, {}", u64::MAX))
+    })?;
+    let (mut results, mut figure_data, mut operation_count) = (Vec::new(), Vec::new(), 0);
+    for seed in first_seed..=last_seed {
+        let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics);
+        let report = report.map_err(|failure| scenario.locate(seed, &failure))?;
+        let result = report.brief();
+        emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": result.verdict.name() }));
+        results.push(result);
+        figure_data.push(RunData::of(&report));
+        operation_count += report.outcome.operations.len();
+    }
+    let summary = summarise(plan, &results, StoppingRule::FixedSample);
+    let overview = summary.overview();
+    let distribution = |metric: &KeyMetric| {
+        let values: Vec<(u64, f64)> = results.iter().filter_map(|run| Some((run.seed, run.metric(&metric.name)?))).collect();
+        json!({
+            "name": metric.name,
+            "summary": metric_summary(plan, &metric.name),
+            "value": format_value(metric.value, metric.unit),
+            "histogram": histogram(values, metric.unit),
+        })
+    };
+    emit(json!({
+        "kind": "seeds",
+        "verdict": summary.verdict.name(),
+        "digest": summary.digest.to_string(),
+        "overview": overview_json(&overview),
+        "metrics": overview.metrics.iter().map(distribution).collect::<Vec<_>>(),
+        "figures": figures(plan, figure_data, operation_count),
+        "report": summary.to_text(Style::Plain, |seed| scenario.command("run", seed)),
+        "command": format!("{} --seeds {count}", scenario.command("run", first_seed)),
+    }));
+    Ok(())
+}

@@ -1,0 +1,99 @@
+//! A request of the page. Its fields correspond to the flags of `quorate run` and `quorate trace`, and hold text as the user
+//! typed it or as a link gave it.
+
+use crate::scenario::Problems;
+use quorate_engine::{NodeSet, Time};
+use quorate_lab::text::Override;
+use quorate_lab::units::{parse_duration, parse_node_set};
+use serde_json::Value;
+
+/// The page keeps every run in memory and draws a square for each.
+const SEEDS_MAX: u64 = 10_000;
+
+pub(crate) struct Request(Value);
+
+impl Request {
+    pub(crate) fn parse(bytes: &[u8]) -> Request {
+        let request: Value = serde_json::from_slice(bytes).expect("a request is JSON");
+        assert!(request["text"].is_string(), "the request has no scenario text");
+        Request(request)
+    }
+
+    /// An empty field counts as absent.
+    fn field(&self, name: &str) -> Option<&str> {
+        self.0[name].as_str().filter(|text| !text.is_empty())
+    }
+
+    fn parse_field<T>(&self, name: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Option<T>, Problems> {
+        self.field(name).map(parse).transpose().map_err(|message| Problems::unlocated(format!("{name}: {message}")))
+    }
+
+    /// The built-in scenario that the text is or derives from, such as `raft/leader-crash`.
+    pub(crate) fn scenario(&self) -> Option<&str> {
+        self.field("scenario")
+    }
+
+    pub(crate) fn text(&self) -> &str {
+        self.field("text").unwrap_or_default()
+    }
+
+    /// The scenario's name, if the command knows the same text by this name.
+    pub(crate) fn built_in_name(&self) -> Option<&str> {
+        self.scenario().filter(|_| self.0["edited"] != true)
+    }
+
+    /// The content of a built-in data file, by its path below `scenarios/`.
+    pub(crate) fn file(&self, path: &str) -> Option<&str> {
+        self.0["files"][path].as_str()
+    }
+
+    pub(crate) fn overrides(&self) -> Result<Vec<Override>, Problems> {
+        let parse = |set: &str| {
+            Override::parse(set)
+                .ok_or_else(|| Problems::unlocated(format!("set={set}: write KEY=VALUE, as in network.loss=0.05")))
+        };
+        self.0["set"].as_array().into_iter().flatten().filter_map(Value::as_str).map(parse).collect()
+    }
+
+    pub(crate) fn seed(&self) -> Result<Option<u64>, Problems> {
+        self.parse_field("seed", |text| text.parse().map_err(|_| format!("write a whole number from 0 to {}", u64::MAX)))
+    }
+
+    pub(crate) fn seed_count(&self) -> Result<Option<u64>, Problems> {
+        self.parse_field("seeds", |text| {
+            let count = text.parse().ok().filter(|count| (1..=SEEDS_MAX).contains(count));
+            count.ok_or_else(|| format!("write a whole number from 1 to {SEEDS_MAX}; the command can run more"))
+        })
+    }
+
+    /// The diagram's time range. `None` leaves the choice to the diagram.
+    pub(crate) fn time_range(&self) -> Result<Option<(Time, Time)>, Problems> {
+        let (from, until) = (self.parse_field("from", parse_duration)?, self.parse_field("until", parse_duration)?);
+        let range = (from.map_or(Time::ZERO, Time), until.map_or(Time::NEVER, Time));
+        if range.0 >= range.1 {
+            return Err(Problems::unlocated("from must be before until".to_string()));
+        }
+        Ok(from.or(until).map(|_| range))
+    }
+
+    /// The nodes that the diagram shows, out of `node_count`.
+    pub(crate) fn nodes(&self, node_count: u32) -> Result<Option<NodeSet>, Problems> {
+        self.parse_field("nodes", |text| {
+            let nodes = parse_node_set(text)?;
+            match nodes.last() {
+                Some(last) if last.0 >= node_count => Err(format!("there is no node {}; the last is {}", last.0, node_count - 1)),
+                _ => Ok(nodes),
+            }
+        })
+    }
+
+    /// Whether the diagram shows only the events that led to the first violation.
+    pub(crate) fn shows_past_only(&self) -> bool {
+        self.field("past").is_some()
+    }
+
+    /// The flags of `quorate trace` that select the same part of the run. Valid only after the fields have been parsed.
+    pub(crate) fn diagram_flags(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        ["from", "until", "nodes"].into_iter().filter_map(|name| Some((name, self.field(name)?)))
+    }
+}

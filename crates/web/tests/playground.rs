@@ -1,0 +1,141 @@
+//! Sends requests as the page does. `scripts/check-playground` tests the page and the WebAssembly build in a browser.
+
+use serde_json::{Value, json};
+use std::path::Path;
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)).unwrap()
+}
+
+/// The answers to a request for a built-in scenario, with `fields` added.
+fn ask(scenario: &str, fields: Value) -> Vec<Value> {
+    let files = json!({ "data/five.edges": read("scenarios/data/five.edges") });
+    let mut request = json!({ "scenario": scenario, "text": read(&format!("scenarios/{scenario}.toml")), "files": files });
+    request.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    let mut messages = Vec::new();
+    quorate_web::answer(request.to_string().as_bytes(), &mut |message| messages.push(message));
+    messages
+}
+
+fn kinds(messages: &[Value]) -> Vec<&str> {
+    messages.iter().map(|message| message["kind"].as_str().unwrap()).collect()
+}
+
+fn control<'m>(messages: &'m [Value], key: &str) -> Option<&'m Value> {
+    messages[0]["controls"].as_array().unwrap().iter().find(|control| control["key"] == key)
+}
+
+const SMALL: &str = r#"schema = 1
+name = "small"
+duration = "10s"
+nodes = 5
+[protocol.gossip]
+fanout = 1
+[network]
+latency = { lognormal = { median = "5ms", p99 = "40ms" } }
+[workload.updates]
+at = "1s"
+from = 0
+"#;
+
+fn ask_edited(text: &str, mut fields: Value) -> Vec<Value> {
+    (fields["text"], fields["edited"]) = (text.into(), true.into());
+    ask("gossip/push", fields)
+}
+
+#[test]
+fn a_run_has_the_golden_digest() {
+    let golden = read("crates/cli/tests/golden-digests.txt");
+    for scenario in ["gossip/push-pull-100", "commit/coordinator-crash"] {
+        let messages = ask(scenario, json!({}));
+        assert_eq!(kinds(&messages), ["scenario", "run", "diagram"]);
+        assert!(golden.contains(&format!("{scenario}.toml {}\n", messages[1]["digest"].as_str().unwrap())), "{scenario}");
+        assert!(messages[2]["svg"].as_str().unwrap().starts_with("<svg"));
+    }
+}
+
+#[test]
+fn wrong_input_is_reported_at_its_line() {
+    let check = |text: &str, fields: Value, line: Option<u64>, expected: &str| {
+        let messages = ask_edited(text, fields);
+        let problem = &messages.last().unwrap()["problems"][0];
+        assert!(problem["text"].as_str().is_some_and(|text| text.contains(expected)), "{expected}: {problem}");
+        assert_eq!(problem["line"].as_u64(), line, "{problem}");
+    };
+    check(&SMALL.replace("fanout", "fanuot"), json!({}), Some(6), "gossip/push.toml:6:1: protocol.gossip");
+    check(&SMALL.replace("nodes = 5", "nodes = "), json!({}), Some(4), "gossip/push.toml:4:");
+    let contradictory = SMALL.replace("[protocol.gossip]\nfanout = 1", "[protocol.raft]\nelection-max = \"1ms\"");
+    check(&contradictory, json!({}), Some(6), "protocol.raft.election-max");
+    check("", json!({}), None, "the file is empty");
+    check(SMALL, json!({ "set": ["network.loss=2"] }), None, "--set network.loss=2");
+    check(SMALL, json!({ "set": ["loss"] }), None, "write KEY=VALUE");
+    check(SMALL, json!({ "set": ["network.topology={edge-list={file=\"mine.edges\"}}"] }), None, "only the built-in data files");
+    check(SMALL, json!({ "seed": "-1" }), None, "seed: write a whole number");
+    check(SMALL, json!({ "seeds": "0" }), None, "seeds: write a whole number");
+    check(SMALL, json!({ "seeds": "2", "seed": u64::MAX.to_string() }), None, "beyond the last seed");
+    check(SMALL, json!({ "from": "2s", "until": "1s" }), None, "from must be before until");
+    check(SMALL, json!({ "nodes": "3..6" }), None, "there is no node 5");
+    check(SMALL, json!({ "past": "yes" }), None, "violates no check");
+}
+
+#[test]
+fn every_step_of_a_control_runs_and_is_then_the_chosen_one() {
+    let original = ask_edited(SMALL, json!({}));
+    for key in ["nodes", "network.loss", "network.latency", "protocol.gossip.fanout", "protocol.gossip.mode", "variant"] {
+        let before = control(&original, key).unwrap();
+        assert_eq!(before["own"], before["chosen"]);
+        for (index, step) in before["steps"].as_array().unwrap().iter().enumerate() {
+            let messages =
+                ask_edited(SMALL, json!({ "set": [format!("{key}={}", step["value"].as_str().unwrap())], "seeds": "1" }));
+            assert_eq!(kinds(&messages), ["scenario", "seed", "seeds"], "{key}, {step}: {:?}", messages.last());
+            let after = control(&messages, key).unwrap();
+            assert_eq!((&after["steps"], &after["chosen"]), (&before["steps"], &json!(index)));
+        }
+    }
+    let latency = control(&original, "network.latency").unwrap();
+    assert_eq!(latency["steps"][4]["value"], r#"{lognormal={median="10ms",p99="80ms"}}"#);
+}
+
+#[test]
+fn options_follow_their_parameters() {
+    let messages = ask("raft/wan-failover", json!({ "set": ["parameters.timeout=200ms"], "seeds": "1" }));
+    let option = control(&messages, "protocol.raft.election-max").unwrap();
+    assert_eq!(option["steps"][option["chosen"].as_u64().unwrap() as usize]["label"], "400ms");
+    assert!(control(&messages, "network.latency").is_none());
+}
+
+#[test]
+fn the_slider_for_nodes_keeps_the_nodes_that_the_scenario_names() {
+    let messages = ask_edited(&SMALL.replace("from = 0", "from = 3"), json!({}));
+    assert_eq!(control(&messages, "nodes").unwrap()["steps"][0]["value"], "4");
+}
+
+#[test]
+fn a_saved_scenario_needs_neither_data_files_nor_overrides() {
+    let with_file = SMALL.replace(
+        "[network]",
+        "[network]\ntopology = { edge-list = { file = \"../data/five.edges\" } }\nrouting = \"fewest-hops\"",
+    );
+    let messages = ask_edited(&with_file, json!({ "set": ["network.loss=0.1"] }));
+    assert_eq!(messages[1]["command"], "quorate run small.toml --seed 1");
+    let saved = ask_edited(messages[0]["file"]["text"].as_str().unwrap(), json!({ "files": {} }));
+    assert_eq!(saved[1]["digest"], messages[1]["digest"]);
+}
+
+#[test]
+fn histograms_count_every_seed_and_name_the_extremes() {
+    let messages = ask_edited(SMALL, json!({ "seed": "5", "seeds": "30" }));
+    assert_eq!(kinds(&messages).iter().filter(|kind| **kind == "seed").count(), 30);
+    let summary = messages.last().unwrap();
+    assert_eq!(summary["command"], "quorate run small.toml --seed 5 --seeds 30");
+    let metrics = summary["metrics"].as_array().unwrap();
+    assert!(metrics.iter().any(|metric| metric["histogram"]["bins"].as_array().unwrap().len() > 1));
+    for metric in metrics {
+        let histogram = &metric["histogram"];
+        assert_eq!(histogram["bins"].as_array().unwrap().iter().map(|bin| bin["count"].as_u64().unwrap()).sum::<u64>(), 30);
+        for extreme in [&histogram["lowest"], &histogram["highest"]] {
+            let run = &ask_edited(SMALL, json!({ "seed": extreme["seed"] }))[1];
+            assert_eq!(run["values"][metric["name"].as_str().unwrap()], extreme["value"]);
+        }
+    }
+}
