@@ -1,12 +1,11 @@
 //! Draws shapes with the SVG backend of plotters. The backend supports neither dashes nor groups, so shapes that share attributes
 //! are drawn as a separate document and then copied into a group.
 
-use crate::look::{self, Marker, PAGE};
+use crate::look::{self, Colour, Marker, PAGE};
+use crate::styles::{Font, Stroke, opaque};
 use crate::text;
-use plotters::backend::DrawingBackend;
-use plotters::prelude::SVGBackend;
-use plotters::style::text_anchor::{HPos, Pos, VPos};
-use plotters::style::{Color, FontFamily, FontStyle, IntoTextStyle, RGBColor, ShapeStyle};
+use plotters_backend::DrawingBackend;
+use plotters_svg::SVGBackend;
 use quorate_check::visible::escape_markup;
 
 /// The (x, y) offset from the top left corner, in twentieths of a typographic point.
@@ -31,7 +30,7 @@ pub(crate) enum Anchor {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TextStyle {
     pub(crate) size: i32,
-    pub(crate) colour: RGBColor,
+    pub(crate) colour: Colour,
     pub(crate) is_bold: bool,
 }
 
@@ -59,8 +58,8 @@ impl Canvas {
     }
 
     /// Draws a line. `dashes` is an SVG dash pattern, or empty for a solid line.
-    pub(crate) fn line(&mut self, points: &[Position], colour: RGBColor, width: i32, dashes: &str) {
-        let style = ShapeStyle { color: colour.to_rgba(), filled: false, stroke_width: width as u32 };
+    pub(crate) fn line(&mut self, points: &[Position], colour: Colour, width: i32, dashes: &str) {
+        let style = Stroke { colour, width: width as u32 };
         let attributes = match dashes {
             "" if points.len() <= 2 => String::new(),
             "" => "stroke-linejoin=\"round\"".to_string(),
@@ -72,14 +71,14 @@ impl Canvas {
     }
 
     /// Draws a filled polygon with an opacity in per cent.
-    pub(crate) fn area(&mut self, points: &[Position], colour: RGBColor, opacity_percent: u32) {
-        let colour = colour.mix(f64::from(opacity_percent) / 100.0);
+    pub(crate) fn area(&mut self, points: &[Position], colour: Colour, opacity_percent: u32) {
+        let colour = opaque(colour).mix(f64::from(opacity_percent) / 100.0);
         self.group("", |backend| {
             backend.fill_polygon(points.iter().copied(), &colour).expect("writing to a string cannot fail");
         });
     }
 
-    pub(crate) fn rectangle(&mut self, from: Position, to: Position, colour: RGBColor) {
+    pub(crate) fn rectangle(&mut self, from: Position, to: Position, colour: Colour) {
         self.area(&[from, (to.0, from.1), to, (from.0, to.1)], colour, 100);
     }
 
@@ -97,13 +96,13 @@ impl Canvas {
         // Hollow markers are larger, so that they are visible around a filled marker at the same position.
         let scale = |length: i32| if is_hollow { length * 8 / 5 } else { length };
         let corners: Vec<Position> = corners.iter().map(|(right, down)| (x + scale(*right), y + scale(*down))).collect();
-        let layers: &[(RGBColor, bool)] = if is_hollow { &[(PAGE, true), (colour, false)] } else { &[(colour, true)] };
+        let layers: &[(Colour, bool)] = if is_hollow { &[(PAGE, true), (colour, false)] } else { &[(colour, true)] };
         self.group("", |backend| {
             for (colour, is_filled) in layers {
-                let style = ShapeStyle { color: colour.to_rgba(), filled: *is_filled, stroke_width: 16 };
+                let style = Stroke { colour: *colour, width: 16 };
                 let result = match &corners[..] {
                     [] => backend.draw_circle(centre, scale(38) as u32, &style, *is_filled),
-                    corners if *is_filled => backend.fill_polygon(corners.iter().copied(), colour),
+                    corners if *is_filled => backend.fill_polygon(corners.iter().copied(), &opaque(*colour)),
                     corners => backend.draw_path(corners.iter().chain(&corners[..1]).copied(), &style),
                 };
                 result.expect("writing to a string cannot fail");
@@ -116,15 +115,8 @@ impl Canvas {
         if text.is_empty() {
             return;
         }
-        let horizontal_anchor = match anchor {
-            Anchor::Start => HPos::Left,
-            Anchor::Middle => HPos::Center,
-            Anchor::End => HPos::Right,
-        };
-        let font_style = if text_style.is_bold { FontStyle::Bold } else { FontStyle::Normal };
-        // The backend divides font sizes by 1.24 and places the baseline 0.76 font sizes below the given position.
-        let font = (FontFamily::Name(text::FONT_FAMILY), f64::from(text_style.size) * 1.24, font_style).into_text_style(&(1, 1));
-        let style = font.color(&text_style.colour).pos(Pos::new(horizontal_anchor, VPos::Top));
+        let style = Font { text_style, anchor };
+        // The backend places the baseline 0.76 font sizes below the given position.
         let top = (baseline.0, baseline.1 - text_style.size * 76 / 100);
         let shape = Canvas::render(|backend| {
             backend.draw_text(&text::replace_hidden(text), &style, top).expect("writing to a string cannot fail");

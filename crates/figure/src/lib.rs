@@ -9,6 +9,7 @@ mod layout;
 mod look;
 mod number;
 mod panel;
+mod styles;
 mod text;
 
 pub use look::NEUTRAL;

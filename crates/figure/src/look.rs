@@ -1,16 +1,18 @@
 //! Colours, dash patterns and markers. The colours are the colour-blind-safe palette of Okabe and Ito. Dashes and markers keep
 //! series distinguishable in greyscale. In dark mode, CSS swaps each colour for a dark-mode equivalent.
 
-use plotters::style::RGBColor;
+/// Red, green and blue.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Colour(pub(crate) u8, pub(crate) u8, pub(crate) u8);
 
 /// A colour on light pages with its replacement on dark pages.
 struct ThemedColour {
-    light: RGBColor,
+    light: Colour,
     dark: &'static str,
 }
 
 const fn themed(red: u8, green: u8, blue: u8, dark: &'static str) -> ThemedColour {
-    ThemedColour { light: RGBColor(red, green, blue), dark }
+    ThemedColour { light: Colour(red, green, blue), dark }
 }
 
 /// The colours of series: blue, vermilion, bluish green, reddish purple, orange, sky blue.
@@ -33,17 +35,17 @@ const OTHER_COLOURS: [ThemedColour; 6] = [
 ];
 
 /// The background.
-pub(crate) const PAGE: RGBColor = OTHER_COLOURS[0].light;
+pub(crate) const PAGE: Colour = OTHER_COLOURS[0].light;
 /// Text and axes.
-pub(crate) const INK: RGBColor = OTHER_COLOURS[1].light;
+pub(crate) const INK: Colour = OTHER_COLOURS[1].light;
 /// Secondary text.
-pub(crate) const FAINT: RGBColor = OTHER_COLOURS[2].light;
+pub(crate) const FAINT: Colour = OTHER_COLOURS[2].light;
 /// Grid lines behind the data.
-pub(crate) const GRID: RGBColor = OTHER_COLOURS[3].light;
+pub(crate) const GRID: Colour = OTHER_COLOURS[3].light;
 /// Shaded periods.
-pub(crate) const SHADE: RGBColor = OTHER_COLOURS[4].light;
+pub(crate) const SHADE: Colour = OTHER_COLOURS[4].light;
 /// The bars of lanes above the axes.
-pub(crate) const LANE: RGBColor = OTHER_COLOURS[5].light;
+pub(crate) const LANE: Colour = OTHER_COLOURS[5].light;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Marker {
@@ -61,7 +63,7 @@ const DASHES: [&str; 5] = ["", "110 45", "35 35", "150 40 30 40", "60 30"];
 /// The style of legend entries that explain a kind of marker instead of a series.
 pub const NEUTRAL: usize = usize::MAX;
 
-pub(crate) fn colour(series_style: usize) -> RGBColor {
+pub(crate) fn colour(series_style: usize) -> Colour {
     if series_style == NEUTRAL {
         return INK;
     }
@@ -83,7 +85,7 @@ pub(crate) fn dashes(series_style: usize) -> &'static str {
 /// Returns CSS that swaps in the dark-mode colours for figures within `selector`, or for all figures if `selector` is empty.
 /// Viewers without CSS support show the light colours.
 pub(crate) fn dark_page_css(selector: &str) -> String {
-    let rule = |ThemedColour { light: RGBColor(red, green, blue), dark }: &ThemedColour| {
+    let rule = |ThemedColour { light: Colour(red, green, blue), dark }: &ThemedColour| {
         let light = format!("#{red:02X}{green:02X}{blue:02X}");
         format!("{selector}[fill=\"{light}\"]{{fill:{dark}}}{selector}[stroke=\"{light}\"]{{stroke:{dark}}}")
     };

@@ -3,9 +3,8 @@
 use crate::axis::{ScaledAxis, Tick};
 use crate::canvas::{Anchor, Canvas, POINT, Position, TextStyle};
 use crate::layout::{LINE_HEIGHT, MARGIN, TEXT_STYLE};
-use crate::look::{self, FAINT, GRID, INK, LANE, SHADE};
+use crate::look::{self, Colour, FAINT, GRID, INK, LANE, SHADE};
 use crate::{Mark, Panel, Point, Scale, Series, text};
-use plotters::style::RGBColor;
 
 const LANE_HEIGHT: i32 = 8 * POINT;
 /// Lines with more points than this have no markers.
@@ -295,7 +294,7 @@ pub(crate) fn draw_line(canvas: &mut Canvas, points: &[Position], series_style: 
 }
 
 /// Draws a cross that is visible around a dot at the same position.
-pub(crate) fn draw_cross(canvas: &mut Canvas, (x, y): Position, colour: RGBColor) {
+pub(crate) fn draw_cross(canvas: &mut Canvas, (x, y): Position, colour: Colour) {
     canvas.line(&[(x - 52, y - 52), (x + 52, y + 52)], colour, POINT * 3 / 4, "");
     canvas.line(&[(x - 52, y + 52), (x + 52, y - 52)], colour, POINT * 3 / 4, "");
 }
