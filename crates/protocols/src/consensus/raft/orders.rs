@@ -20,6 +20,8 @@ pub(super) const ORDERS_DONE: CheckInfo =
 struct Timeline<'a> {
     configurations: Vec<(Time, &'a Configuration)>,
     leaders: Vec<(Time, NodeId)>,
+    /// Elections that were won after a later term already had a leader, for example by a candidate that was paused.
+    overtaken_elections: Vec<(Time, NodeId)>,
 }
 
 pub(super) fn check(view: &RunView<'_, Raft>, report: &Report) -> Check {
@@ -43,6 +45,7 @@ impl<'a> Timeline<'a> {
         let mut configurations: BTreeMap<Index, (Time, &Configuration)> =
             BTreeMap::from([(0, (Time::ZERO, &view.options.initial_members))]);
         let mut leaders: Vec<(Time, NodeId)> = Vec::new();
+        let mut overtaken_elections = Vec::new();
         let mut latest_term: Term = 0;
         for (time, node, fact) in view.facts {
             match fact {
@@ -56,16 +59,22 @@ impl<'a> Timeline<'a> {
                     latest_term = *term;
                     leaders.push((*time, *node));
                 }
+                Fact::Elected(_) => overtaken_elections.push((*time, *node)),
                 _ => {}
             }
         }
-        Timeline { configurations: configurations.into_values().collect(), leaders }
+        Timeline { configurations: configurations.into_values().collect(), leaders, overtaken_elections }
     }
 
     /// Whether `change` was in effect at any time between `from` and `to`.
     fn was_in_effect_between(&self, change: &AdminCommand, from: Time, to: Time) -> bool {
         match change {
-            AdminCommand::TransferLeadership(target) => values_between(&self.leaders, from, to).any(|leader| leader == target),
+            // A transfer is complete when its target wins an election. Neither the target nor the old leader can know whether a
+            // later term has begun elsewhere.
+            AdminCommand::TransferLeadership(target) => {
+                values_between(&self.leaders, from, to).any(|leader| leader == target)
+                    || self.overtaken_elections.iter().any(|(at, winner)| winner == target && (from..=to).contains(at))
+            }
             change => values_between(&self.configurations, from, to).any(|configuration| is_in_effect(change, configuration)),
         }
     }
@@ -106,6 +115,7 @@ mod tests {
         let timeline = Timeline {
             configurations: [0, 10, 20].map(Time).into_iter().zip(&configurations).collect(),
             leaders: vec![(Time(5), NodeId(0)), (Time(15), NodeId(1))],
+            overtaken_elections: vec![(Time(17), NodeId(2))],
         };
         let only = |node| NodeSet::one(NodeId(node));
         for (change, in_effect) in [
@@ -114,6 +124,7 @@ mod tests {
             (AdminCommand::RemoveMembers(only(3)), 20..30),
             (AdminCommand::SetMembers(NodeSet::range(0, 4)), 10..20),
             (AdminCommand::TransferLeadership(NodeId(0)), 5..15),
+            (AdminCommand::TransferLeadership(NodeId(2)), 17..18),
         ] {
             for (from, to) in (0..30).flat_map(|from| (from..30).map(move |to| (from, to))) {
                 let overlaps = from < in_effect.end && in_effect.start <= to;
