@@ -259,3 +259,13 @@ fn selections_by_time_and_node_work() {
     }
     assert_eq!(trace.initial_states[4].summary.role, "leader", "n4 must be the leader when the selection begins");
 }
+
+#[test]
+fn the_extension_of_the_output_file_selects_the_format() {
+    let folder = TestFolder::new();
+    for (file, format) in [("run.html", "html"), ("run.jsonl", "jsonl"), ("run.svg", "svg"), ("run", "svg")] {
+        check(&folder.run(&["trace", "crdt/alice-and-bob", "--out", file]), 0, &[]);
+        let expected = run_successfully(&["trace", "crdt/alice-and-bob"], &["--to", format]);
+        assert_eq!(std::fs::read_to_string(folder.path(file)).unwrap(), expected, "{file}");
+    }
+}

@@ -43,7 +43,7 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
         trace.retain_causal_past(violation);
     }
     let run_info = describe_run(&plan, &report);
-    let text = match flags.to {
+    let text = match output_format(flags) {
         TraceFormat::Svg => diagram::svg(&trace, &run_info),
         TraceFormat::Html => html::page(&trace, &run_info),
         TraceFormat::Shiviz => shiviz::export(&trace, &run_info),
@@ -55,6 +55,14 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
         None => print_exactly(&text)?,
     }
     Ok(Status::Held)
+}
+
+fn output_format(flags: &TraceFlags) -> TraceFormat {
+    flags.to.unwrap_or(match flags.out.as_ref().and_then(|path| path.extension()?.to_str()) {
+        Some("html") => TraceFormat::Html,
+        Some("jsonl") => TraceFormat::Jsonl,
+        _ => TraceFormat::Svg,
+    })
 }
 
 /// Collects the captions of a diagram: the scenario, protocol and seed, and the checks and expectations that failed.

@@ -194,9 +194,9 @@ pub(crate) struct TraceFlags {
     /// Seed to run. Default: the seed in the file.
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// Output format.
-    #[arg(long, value_enum, default_value_t = TraceFormat::Svg)]
-    pub(crate) to: TraceFormat,
+    /// Output format. Default: html or jsonl if the --out file has that extension, otherwise svg.
+    #[arg(long, value_enum)]
+    pub(crate) to: Option<TraceFormat>,
     /// File to write to. Default: standard output.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,
