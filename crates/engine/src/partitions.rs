@@ -17,13 +17,19 @@ pub(crate) struct Partitions {
     /// The class of each node, including clients.
     classes: Vec<u8>,
     /// Bit `b` of `blocked[a]` is set if messages from class `a` to class `b` are lost.
-    blocked: Vec<u64>,
+    blocked: [u64; PARTITION_CLASSES_MAX],
+    class_count: usize,
     /// A bitmask of the classes whose nodes reach fewer than half of the members. See [`Partitions::update_isolated`].
     isolated: u64,
     active: Vec<ActivePartition>,
     /// The number of partitions started so far, which orders their activations.
     start_count: u64,
+    /// See [`Partitions::epoch`].
+    epoch: u8,
 }
+
+/// The last epoch. A queue entry has six bits for the epoch, and 0 stands for none.
+const EPOCH_MAX: u8 = 63;
 
 #[derive(Clone, Debug)]
 struct ActivePartition {
@@ -42,17 +48,33 @@ impl Partitions {
         Partitions {
             any_active: false,
             classes: vec![0; node_count],
-            blocked: Vec::new(),
+            blocked: [0; PARTITION_CLASSES_MAX],
+            class_count: 1,
             isolated: 0,
             active: Vec::new(),
             start_count: 0,
+            epoch: 1,
         }
     }
 
     /// Whether a partition currently blocks messages from `from` to `to`.
     #[inline]
     pub(crate) fn blocks(&self, from: NodeId, to: NodeId) -> bool {
-        self.any_active && self.blocked[usize::from(self.classes[from.index()])] >> self.classes[to.index()] & 1 != 0
+        // The modulo never changes a class. It lets the compiler remove the bounds check.
+        let class_of = |node: NodeId| usize::from(self.classes[node.index()]) % PARTITION_CLASSES_MAX;
+        self.any_active && self.blocked[class_of(from)] >> class_of(to) & 1 != 0
+    }
+
+    /// A number from 1 that grows whenever a partition starts, until it reaches its maximum.
+    #[inline]
+    pub(crate) fn epoch(&self) -> u8 {
+        self.epoch
+    }
+
+    /// Whether it is certain that no partition has started since `epoch`. A message that was not blocked then is not blocked now.
+    #[inline]
+    pub(crate) fn none_started_since(&self, epoch: u8) -> bool {
+        epoch == self.epoch && epoch < EPOCH_MAX
     }
 
     /// Whether partitions let the node reach fewer than half of the members, itself included, as of the last
@@ -67,7 +89,7 @@ impl Partitions {
         if !self.any_active {
             return;
         }
-        let mut class_sizes = vec![0; self.blocked.len()];
+        let mut class_sizes = vec![0; self.class_count];
         members.iter().for_each(|node| class_sizes[usize::from(self.classes[node.index()])] += 1);
         let is_blocked = |one: usize, other: usize| (self.blocked[one] >> other | self.blocked[other] >> one) & 1 != 0;
         for class in 0..class_sizes.len() {
@@ -92,6 +114,7 @@ impl Partitions {
     /// The number of classes, if it would exceed [`PARTITION_CLASSES_MAX`].
     pub(crate) fn add(&mut self, number: u32, partition: Partition, fault: usize) -> Result<(), usize> {
         self.start_count += 1;
+        self.epoch = EPOCH_MAX.min(self.epoch + 1);
         let is_same = |active: &&mut ActivePartition| active.number == number && active.partition == partition;
         if let Some(existing) = self.active.iter_mut().find(is_same) {
             existing.activations.begin(self.start_count);
@@ -162,7 +185,8 @@ impl Partitions {
         };
         let is_blocked = |from: usize, to: usize| self.active.iter().any(|active| blocks(active, from, to));
         let blocked_from = |from| (0..class_sets.len()).fold(0, |bits, to| bits | u64::from(is_blocked(from, to)) << to);
-        self.blocked = (0..class_sets.len()).map(blocked_from).collect();
+        self.blocked = std::array::from_fn(|from| if from < class_sets.len() { blocked_from(from) } else { 0 });
+        self.class_count = class_sets.len();
         self.any_active = !self.active.is_empty();
         Ok(())
     }
@@ -240,6 +264,19 @@ mod tests {
             "half is enough: one of a pair may serve alone"
         );
         assert_eq!(isolated(groups(&[(0, 1), (1, 3)]), NodeSet::range(0, 3)), [0], "non-members do not count");
+    }
+
+    #[test]
+    fn every_start_of_a_partition_ends_the_epoch() {
+        let mut state = Partitions::new(2);
+        assert!(state.none_started_since(state.epoch()) && !state.none_started_since(0));
+        let mut earlier_epochs = Vec::new();
+        for _ in 0..300 {
+            earlier_epochs.push(state.epoch());
+            state.add(0, groups(&[(0, 1), (1, 2)]), 0).unwrap();
+            assert!(!earlier_epochs.iter().any(|epoch| state.none_started_since(*epoch)));
+            assert!(u32::from(state.epoch()) <= crate::queue::Tag::TIMER_MAX);
+        }
     }
 
     #[test]

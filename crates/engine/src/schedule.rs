@@ -15,6 +15,10 @@ pub(crate) trait Schedule<M> {
     fn new() -> Self;
     /// Adds a message that will arrive at `to`.
     fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M);
+    /// Adds a message of the first link class that no partition blocked in `partition_epoch`.
+    fn push_unblocked_message(&mut self, key: Key, to: NodeId, depth: u16, _partition_epoch: u8, message: M) {
+        self.push_message(key, to, depth, LinkClass::FIRST, message);
+    }
     fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event);
 }
 
@@ -79,6 +83,13 @@ impl<M> Schedule<M> for TimedSchedule<M> {
         self.wheel.push(Entry { key, destination: to.0, tag: Tag::new(MESSAGE_CLASS, 0, class.0, depth), payload });
     }
 
+    #[inline(always)]
+    fn push_unblocked_message(&mut self, key: Key, to: NodeId, depth: u16, partition_epoch: u8, message: M) {
+        let tag = Tag::new(MESSAGE_CLASS, u32::from(partition_epoch), LinkClass::FIRST.0, depth);
+        let payload = self.messages.put(message);
+        self.wheel.push(Entry { key, destination: to.0, tag, payload });
+    }
+
     #[inline]
     fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event) {
         // Within `OTHER_CLASS`, the tag's timer field identifies the variant. Keep these numbers in step with `unpack`.
@@ -100,13 +111,19 @@ impl<M> Schedule<M> for TimedSchedule<M> {
     }
 }
 
+/// The epoch that [`Schedule::push_unblocked_message`] stored in the timer field of a message's tag; 0 for other messages.
+#[inline]
+pub(crate) fn partition_epoch(tag: Tag) -> u8 {
+    tag.timer() as u8
+}
+
 fn pack(operation: OpId, number: u32) -> u64 {
     u64::from(number) << 32 | u64::from(operation.0)
 }
 
 impl<M> TimedSchedule<M> {
     /// Removes the next entry. [`TimedSchedule::unpack`] gives its event.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop(&mut self) -> Option<Entry> {
         self.wheel.pop()
     }
@@ -138,16 +155,9 @@ impl<M> TimedSchedule<M> {
         })
     }
 
-    /// A counter that changes whenever [`TimedSchedule::upcoming_destinations`] has new entries.
-    #[inline]
-    pub(crate) fn buckets_opened(&self) -> u64 {
-        self.wheel.buckets_opened()
-    }
-
-    /// The destination nodes of the upcoming entries that the wheel has already sorted, in order.
-    #[inline]
-    pub(crate) fn upcoming_destinations(&self) -> impl Iterator<Item = u32> {
-        self.wheel.open_entries().iter().rev().map(|entry| entry.destination)
+    /// See [`Wheel::prefetch_from`].
+    pub(crate) fn prefetch_from<T>(&mut self, nodes: &[T]) {
+        self.wheel.prefetch_from(nodes);
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -156,17 +166,6 @@ impl<M> TimedSchedule<M> {
 
     pub(crate) fn footprint_bytes(&self) -> usize {
         self.wheel.footprint_bytes() + self.messages.footprint_bytes()
-    }
-}
-
-impl<M> Drop for TimedSchedule<M> {
-    fn drop(&mut self) {
-        // A payload that is never taken would leak its message.
-        if std::mem::needs_drop::<M>() {
-            while let Some(entry) = self.wheel.pop() {
-                drop(self.unpack(entry.tag, entry.payload));
-            }
-        }
     }
 }
 

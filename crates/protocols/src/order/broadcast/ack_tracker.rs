@@ -77,9 +77,12 @@ impl AckTracker {
         others: impl Iterator<Item = NodeId>,
     ) -> Vec<(Update, Vec<NodeId>)> {
         let recently_heard_from = std::mem::take(&mut self.recently_heard_from);
+        if !self.has_retransmissions() {
+            return Vec::new();
+        }
         let with_budget = |node: NodeId| (node, if recently_heard_from.contains(&node) { batch_size_max } else { 1 });
         // How many more messages each receiver may get in this round.
-        let mut budget_by_node: BTreeMap<NodeId, usize> =
+        let mut budget_by_node: Vec<(NodeId, usize)> =
             others.filter(|node| !self.withdrawn.contains(node)).map(with_budget).collect();
         let mut due = Vec::new();
         for (id, holders) in self.holders_by_message.iter_mut().filter(|(_, holders)| holders.is_retransmitting) {
