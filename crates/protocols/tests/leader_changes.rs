@@ -32,7 +32,7 @@ fn check(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<Sc
     overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
     let mut write = operation_at(WRITE_MS, 0, ClientOperation::Update { key: 0, amount: 1 });
     write.timeout = Some((deadline_ms - WRITE_MS) * MILLISECOND);
-    // An earlier write ends the leader's probing of its followers.
+    // A warm-up write makes the leader finish probing its followers' logs before the write under test.
     let workload = [operation_at(WRITE_MS - 200, 0, ClientOperation::Update { key: 1, amount: 1 }), write];
     let setup = setup_with_faults(NODE_COUNT, faults);
     let job =

@@ -18,7 +18,7 @@ pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &Clie
     let (value, mut seen_counts) = (operation_number + 1, None);
     let data_request = match (kind, operation) {
         (_, &ClientOperation::Read { key }) => types::Request::Read { key },
-        // Node 0 is the root, which cannot move.
+        // Tree node 0 is the root, which cannot move, so an update of `key` moves tree node `key + 1`.
         (CrdtKind::Tree, &ClientOperation::Update { key, .. }) => types::Request::Move { node: key + 1, parent: None },
         (CrdtKind::Tree, &ClientOperation::Move { key, parent }) => types::Request::Move { node: key, parent },
         (_, &ClientOperation::Update { key, amount }) => types::Request::Add { key, amount, value },
@@ -100,7 +100,7 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
                     types::Request::Remove { amount, .. } => Call::Increment(-amount),
                     _ => Call::Read,
                 };
-                // Only a cart has a counter for each key.
+                // A cart has one counter per key. The other types have a single counter, recorded under the null key.
                 (if T::KIND == CrdtKind::Cart { intern_key(key, value_table) } else { Value::NULL }, call)
             }
         }

@@ -2,15 +2,16 @@
 //! Kleppmann, "How to do distributed locking", 2016: a holder acquires a lock, reads a counter from the resource, works, writes
 //! the counter back, and releases the lock. Each step is a message, so a pause or a late message can fall between any two.
 //!
-//! | protocol | servers | tokens |
+//! | protocol | servers | fencing tokens |
 //! |---|---|---|
-//! | `lease-lock` | one, which logs each grant | ascend |
-//! | `replicated-lock` | a primary that replicates grants asynchronously, and backups | ascend until a failover |
-//! | `raft-lock` | a Raft cluster | ascend |
+//! | `lease-lock` | one, which logs each grant | increasing |
+//! | `replicated-lock` | a primary that replicates grants asynchronously to backups | increasing until a failover |
+//! | `raft-lock` | a Raft cluster | increasing |
 //! | `redlock` | independent, without disks; a majority must grant | random |
 //!
-//! The first nodes are the `servers`, and the last node is the `resource`. A node acts as a `holder` for the updates that clients
-//! send to it. `checks` verifies the guarantees of each service, and `report` counts anomalies even where they are allowed.
+//! The first nodes are the lock servers (module `servers`), and the last node is the protected resource (`resource`). A node that
+//! receives a client's update runs the steps above as the lock holder (`holder`). The module `checks` verifies the guarantees of
+//! each protocol, and `report` counts anomalies, including those that the protocol allows.
 
 mod checks;
 mod clocks;

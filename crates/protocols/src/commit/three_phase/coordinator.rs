@@ -1,4 +1,4 @@
-//! The coordinator collects votes, has the participants precommit, and decides, unless another node takes over.
+//! The coordinator collects votes, asks the participants to precommit, and decides, unless another node takes over.
 
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
 use super::node::{Alarm, Ctx, Node, Task};
@@ -95,8 +95,8 @@ impl Node {
             Stage::Voting => return self.decide(ctx, tx, Some(AbortReason::Conflict)),
             Stage::Deciding(_) => return,
             Stage::Precommitting if ctx.options().termination == Termination::Skeen => {
-                // Skeen's rule treats silent participants as crashed. If all are silent, none has precommitted as far as the
-                // coordinator knows, so it leaves the decision to them.
+                // Skeen's rule treats silent participants as crashed, so one acknowledged precommit is enough to commit. With
+                // none, the coordinator steps down and leaves the decision to the termination protocol.
                 return match state.precommitted.is_empty() {
                     true => self.step_down_as_coordinator(ctx, tx),
                     false => self.decide(ctx, tx, None),
@@ -136,7 +136,7 @@ impl Node {
         }
     }
 
-    /// Decides to commit if `refusal` is `None`, and to abort otherwise.
+    /// Decides to commit if `abort_reason` is `None`, and to abort otherwise.
     fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: Option<AbortReason>) {
         self.alarms.cancel(ctx, Alarm::CoordinatorTimeout(tx));
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };

@@ -200,12 +200,13 @@ impl Node {
 
     pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, commit: bool) {
         self.apply_decision(ctx, tx, commit);
-        // A coordinator that is still writing its own decision announces it when the write completes.
+        // Finish as the coordinator here only if another node sent the decision. A coordinator that is still writing its own
+        // decision finishes in `announce_decision`, once the write completes.
         let state = self.coordinator_states.get(&tx).filter(|_| from != self.me && !self.is_deciding(tx));
         let receivers = state.map(CoordinatorState::decision_receivers);
         let was_coordinator = receivers.is_some();
         let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
-        // A leader or coordinator forwards the decision, because the other nodes may be waiting for it too.
+        // The coordinator or the leader of a termination attempt forwards the decision, because other nodes may be waiting too.
         let informed = [self.me, from];
         for node in attempt_members.or(receivers).unwrap_or_default().into_iter().filter(|node| !informed.contains(node)) {
             ctx.send(node, Message::Decision { tx, commit, again: true });

@@ -6,7 +6,7 @@ use super::message::State;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NextStep {
     Abort,
-    /// If `true`, precommit the ready participants and then commit. If `false`, preabort them and then abort.
+    /// `Move(true)`: precommit the ready participants, then commit. `Move(false)`: preabort them, then abort.
     Move(bool),
     /// No decision is possible.
     Blocked,
@@ -29,8 +29,8 @@ pub fn next_step_by_quorum(states: &[State], [commit_size, abort_size]: [usize; 
     }
 }
 
-/// The rule without quorums (Bernstein, Hadzilacos and Goodman 1987, §7.5, TR3 and TR4): if no responding participant has
-/// precommitted, nobody can have committed. TR1 and TR2 cover known decisions.
+/// The rule without quorums (Bernstein, Hadzilacos and Goodman 1987, §7.5, termination rules TR3 and TR4): if no responding
+/// participant has precommitted, nobody can have committed, so abort. TR1 and TR2 cover known decisions and are not needed here.
 pub fn next_step_by_states(states: &[State]) -> NextStep {
     match count(states, State::Precommitted) {
         _ if states.is_empty() => NextStep::Blocked,
@@ -59,7 +59,8 @@ mod tests {
                     for preaborted in 0..=participants - precommitted {
                         let ready = participants - precommitted - preaborted;
                         let step = next_step(ready, precommitted, preaborted, quorums);
-                        // If a quorum is in one state, an earlier leader may have decided accordingly.
+                        // If a quorum has precommitted (or preaborted), an earlier leader may already have committed (or
+                        // aborted), so this leader must choose the same outcome.
                         if precommitted >= quorums[0] {
                             assert_eq!(step, NextStep::Move(true));
                         } else if preaborted >= quorums[1] {

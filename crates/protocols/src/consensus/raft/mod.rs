@@ -9,7 +9,7 @@
 //! | RequestVote (figure 2, §5.2, §5.4.1) | [`message::Message::RequestVote`], [`message::Message::Vote`]; `election` |
 //! | InstallSnapshot (figure 13, §7) | [`message::Message::InstallSnapshot`], [`message::Message::Installed`]; `snapshots` |
 //! | `readIndex`, leases (thesis §6.4) | `reads` |
-//! | PreVote (thesis §9.6), CheckQuorum (thesis §6.2), voters that keep to their leader (thesis §4.2.3) | options, `election` |
+//! | PreVote (thesis §9.6), CheckQuorum (thesis §6.2), leader stickiness (thesis §4.2.3) | [`options`], `election` |
 //! | the properties of figure 3 | [`monitor`] |
 //!
 //! Figure 2 requires some state to be on stable storage before a server responds. The server appends that state to its journal
@@ -76,7 +76,7 @@ struct ReplicatedLog;
 
 impl Declaration for ReplicatedLog {
     type Actor = Raft;
-    /// Only a default: the option `object` selects the actual requests and history.
+    /// Only a default: `request` and `history` below use the replicated object that the option `object` selects.
     type Object = KeyValue;
 
     const NAME: &'static str = "raft";

@@ -9,8 +9,8 @@ use quorate_engine::outcome::FaultRecord;
 pub(super) fn was_disk_destroyed(faults: &[FaultRecord], node: NodeId) -> bool {
     faults.iter().any(|record| match &record.planned.fault {
         Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Join(_) => record.changed_nodes.nodes().contains(node),
-        // `Leave` also replaces the disk of a node that is already down, which `changed_nodes` omits. If the target is chosen at
-        // run time, `nodes` names only the latest one, so any node may have been affected.
+        // `Leave` replaces a node's disk even if the node is already down, but `changed_nodes` omits such a node, so use `nodes`.
+        // A fault with a `template` picks its target at run time, and `nodes` names only the latest target, so count every node.
         Fault::Leave(nodes) => record.was_applied() && (nodes.contains(node) || record.template.is_some()),
         _ => false,
     })

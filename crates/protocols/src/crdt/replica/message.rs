@@ -42,16 +42,16 @@ pub enum Message {
     PushPull(SharedContent<VersionedData>),
     /// The answer to [`Message::PushPull`]: the sender's state.
     PushPullReply(SharedContent<VersionedData>),
-    /// The sender's changes after change number `from`, up to and including `upto`. If `from` is 0, the whole state.
+    /// The join of the sender's deltas with sequence numbers `from + 1..=upto`. If `from` is 0, the whole state.
     Delta {
         sessions: Sessions,
-        /// The change before the first included one. The receiver must have all changes up to this one.
+        /// Exclusive lower bound. The receiver must already have the sender's deltas up to this sequence number.
         from: u64,
         upto: u64,
-        /// `None` if all of these changes came from the receiver.
+        /// `None` if all of these deltas came from the receiver.
         delta: Option<SharedContent<VersionedData>>,
     },
-    /// The sender has all changes of the receiver up to `upto`, and requests the following ones.
+    /// Acknowledges the receiver's deltas up to sequence number `upto`, and requests the later ones.
     Acknowledge {
         sessions: Sessions,
         upto: u64,
@@ -72,7 +72,7 @@ pub enum Message {
     /// The inner nodes of Merkle trees below which the two states differ.
     #[kind("nodes")]
     MerkleNodes(Descent, Rc<Vec<MerkleNode>>),
-    /// The sender's pieces in the leaves where the two states differ.
+    /// The parts of the sender's state (its pieces) that belong to the Merkle leaves where the two states differ.
     Pieces {
         descent: Descent,
         leaves: Rc<Vec<u32>>,
@@ -87,7 +87,8 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Sessions {
     pub sender: u32,
-    /// The receiver's session as last known to the sender. If it is stale, the receiver may have lost deltas that it once sent.
+    /// The receiver's session as last known to the sender. A stale number means that the receiver has restarted, and may have
+    /// lost deltas that the sender omits because they came from the receiver.
     pub receiver: u32,
 }
 
@@ -132,8 +133,8 @@ pub enum Record {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Request {
     pub data_request: types::Request,
-    /// Set only when replaying a recorded editing session: how many edits of each author this edit's author had seen. The replica
-    /// delays the request until it has those edits.
+    /// For each author, the number of that author's edits that causally precede this edit. The replica delays the request until
+    /// it has those edits. Set only when replaying a recorded editing session.
     #[wire(skip)]
     pub seen_counts: Option<Rc<Vec<u32>>>,
 }

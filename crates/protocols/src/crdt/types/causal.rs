@@ -96,7 +96,7 @@ impl<S: CausalSemantics> CausalStore<S> {
                 their_dots.next_if_eq(dot).is_none()
             })
         });
-        // The remaining dots of its context follow a gap, so look them up individually.
+        // The rest of the context of `other` is its dot cloud: dots that are not contiguous, so look each one up.
         let cloud_dots = other.context.cloud.iter().filter(|dot| !other.key_of_dot.contains_key(dot));
         let removed_in_cloud = cloud_dots.filter_map(|dot| self.key_of_dot.get_key_value(dot));
         removed_in_vector.chain(removed_in_cloud).map(|(dot, key)| (*dot, *key))

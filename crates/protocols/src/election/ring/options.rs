@@ -55,7 +55,8 @@ impl Options {
             IdOrder::Ascending => {}
             IdOrder::Descending => self.ids.reverse(),
             IdOrder::Random => {
-                // A Fisher-Yates shuffle. All orders must be equally likely for the mean cost to be n H(n) messages.
+                // A Fisher-Yates shuffle. The mean cost of n H(n) messages, where H(n) is the n-th harmonic number, holds only if
+                // all orders are equally likely.
                 let random_stream = StreamKey::new(mix(job.setup.seed, IDS_STREAM), mix(IDS_STREAM, job.setup.seed));
                 for last in 1..job.setup.nodes {
                     self.ids.swap(last as usize, random_stream.below(0, last, u64::from(last) + 1) as usize);
@@ -63,7 +64,8 @@ impl Options {
             }
         }
         if self.mistake == Some(Mistake::DuplicateIds) {
-            // Halving gives each id to two nodes. The offset ensures that the highest id is shared when the node count is odd.
+            // Halving gives each id to two nodes. An odd node count leaves one id unshared; adding 1 first makes that the lowest
+            // id, so the highest is always duplicated.
             self.ids.iter_mut().for_each(|id| *id = (*id + job.setup.nodes % 2) / 2);
         }
         Ok(())

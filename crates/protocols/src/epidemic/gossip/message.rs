@@ -1,11 +1,11 @@
 //! Gossip messages: full states and requests for them. States are shared by reference, so a message occupies 16 bytes of memory,
-//! but the ledger counts the full encoded size of its state.
+//! but the engine's traffic statistics (the ledger) count the full encoded size of the state.
 
 use super::store::Store;
 use quorate_derive::{Message, Timer};
 use quorate_engine::SharedContent;
 
-/// A missing state is the same as an empty store.
+/// A gossip message. In each variant that carries a state, `None` stands for an empty store.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::forged)]
 pub enum Message {
@@ -22,7 +22,7 @@ pub enum Message {
 }
 
 impl Message {
-    /// The version that a byzantine node sends: one entry of the state is altered.
+    /// Returns the message as a Byzantine node would send it, with one entry of the state altered.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {

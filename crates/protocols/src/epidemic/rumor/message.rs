@@ -1,12 +1,12 @@
 //! The messages and log records of rumor mongering. A message carries at most one rumor, so that message counts are comparable
-//! with the paper's traffic.
+//! with the traffic figures of Demers et al. 1987.
 
 use crate::epidemic::newest::Entry;
 use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::{OpId, Update};
 
-/// The number of unnecessary contacts for a rumor, that is, contacts that already knew it. Push-pull compares these counters (the
-/// paper's minimization). A node that no longer spreads the rumor reports [`Counter::MAX`].
+/// Counts a node's unnecessary contacts for a rumor: those with peers that already knew the rumor. In push-pull, when both nodes
+/// know the rumor, only the node with the smaller counter counts the contact, or both on a tie ("minimization" in Demers et al.).
 pub type Counter = u32;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -19,19 +19,20 @@ pub enum Message {
     Pull(Vec<Update>),
     /// Answers [`Message::Pull`] with one rumor.
     PullReply(Entry, Counter),
-    /// Reports whether a rumor was new to the recipient.
+    /// Tells the sender of a rumor whether the rumor was new to its recipient.
     Feedback {
         key: u32,
         update: Update,
         is_needed: bool,
-        /// The recipient's counter.
+        /// The counter of the rumor's recipient, for minimization. [`Counter::MAX`] if the mode is not push-pull, if the rumor
+        /// was needed, or if the recipient no longer spreads the rumor.
         counter: Counter,
     },
 }
 
 impl Message {
-    /// The version that a byzantine node sends: inverts feedback, or adds `1..=1024` to a rumor's value and half of the time also
-    /// increments its timestamp.
+    /// Returns the message as a Byzantine node would send it. Feedback is inverted. A rumor's value grows by 1 to 1024, and half
+    /// of the time its timestamp grows by 1.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {

@@ -68,7 +68,7 @@ pub(super) enum AfterSync {
         channel: u32,
         delivery_count: usize,
     },
-    /// Reply with `Sealed` and the entries that the candidate has not delivered.
+    /// Answer the `Seal` of a takeover candidate with `Sealed`, which carries the entries after `delivered_upto`.
     AnswerSeal {
         candidate: NodeId,
         channel: u32,
@@ -102,7 +102,7 @@ impl Process {
         let me = ctx.node();
         let placement = &ctx.options().placement;
         if !placement.is_receiver(channel, me) {
-            // Redirect the client to a member of the channel. The value spreads clients over the members.
+            // Redirect the client to a receiver that is not a sequencer. Choosing by `value` spreads clients over the receivers.
             let members: Vec<NodeId> =
                 placement.receivers(channel).iter().copied().filter(|node| !placement.may_sequence(*node)).collect();
             return ctx.redirect(operation, members[(value % members.len() as u64) as usize]);

@@ -11,7 +11,7 @@ use quorate_engine::{NodeId, Update};
 const RETRANSMIT_BATCH_MAX: usize = 64;
 
 impl Process {
-    /// Adds a message to the current batch. If the message already has a sequence number, retransmits it to its sender instead.
+    /// Adds a message to the current batch. If the message is already numbered, retransmits the message to its origin instead.
     pub(super) fn sequence_message(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         let Envelope { id, channel, .. } = envelope;
         if let Some(number) = self.assigned_number(ctx, channel, id) {

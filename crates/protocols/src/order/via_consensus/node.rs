@@ -65,7 +65,7 @@ impl Process {
         }
     }
 
-    /// Appends the next delivery of the message's channel to the log.
+    /// Logs the message as the next delivery of its channel. The delivery takes effect once the record is durable.
     fn log_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         *self.logged_delivery_counts.entry(envelope.channel).or_default() += 1;
         self.logged_delivery_ids.insert(envelope.id);
@@ -165,7 +165,7 @@ impl Process {
         }
     }
 
-    /// Restores the state from one of the broadcast's own records.
+    /// Replays one record of the broadcast layer after a restart. Raft replays its own records.
     fn replay_record(&mut self, ctx: &mut Ctx<'_>, record: &Record) {
         match *record {
             Record::Broadcast(envelope) => {
@@ -232,7 +232,7 @@ impl Actor for Process {
         ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
         self.log.record_raft_appends(self.raft.records() - raft_records.len() as u64);
         ctx.publish(self.combined_digest());
-        // Deliver what the recovered Raft has applied and the log does not contain yet.
+        // The empty handler only triggers delivery of the entries that Raft has applied but that have no `Delivered` record yet.
         self.with_raft(ctx, |_, _| {});
         self.run_durable_actions(ctx);
     }

@@ -15,8 +15,8 @@ pub struct Addition {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::corrupt)]
 pub enum Message {
-    /// An update, which the receiver must acknowledge. In a tree, it does so once all nodes that the sender reaches through it
-    /// have the update.
+    /// An update, which the receiver must acknowledge. In a tree, the receiver acknowledges only once every node on its side of
+    /// the edge has the update.
     #[kind("tell")]
     #[kind("tell-again", retry, is_retry: true)]
     Update {
@@ -25,7 +25,7 @@ pub enum Message {
         #[wire(skip)]
         is_retry: bool,
     },
-    /// These nodes have the update.
+    /// Reports that the nodes in `holders` have the update of `operation`.
     #[kind("ack")]
     #[kind("ack-again", retry, is_retry: true)]
     Ack {
@@ -61,7 +61,7 @@ pub enum Record {
         /// Whether the update came from a client, which makes this node responsible for spreading it.
         is_own: bool,
     },
-    /// All nodes have the update. This record is not forced: if it is lost, the node simply asks the others again.
+    /// All nodes have the update. This record is not forced to disk: if a crash loses the record, the node resends the update.
     AllHave(OpId),
 }
 

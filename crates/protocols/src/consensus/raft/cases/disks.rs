@@ -20,7 +20,7 @@ fn commits_write(cluster: &mut Cluster) -> bool {
     cluster.server(1).commit_index == cluster.server(1).log.last_index()
 }
 
-/// Fires the leader's quorum check `timeouts` times.
+/// Lets `timeouts` election timeouts pass on server 1, by firing its quorum check once for each.
 fn pass_election_timeouts(cluster: &mut Cluster, timeouts: usize) {
     for _ in 0..timeouts {
         cluster.fire_timer(1, Timer::Quorum);
