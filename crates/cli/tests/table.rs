@@ -329,7 +329,9 @@ fn table_names_are_found_from_subfolders() {
         let stem = Path::new(&name).file_stem().unwrap().to_str().unwrap().to_string();
         assert!(listed.stdout.contains(&stem), "{}", listed.stdout);
         let page = run(&["describe", &stem]).stdout;
-        assert!(page.starts_with(&format!("{stem}: a table\n")) && page.lines().all(|line| line.chars().count() <= 80), "{page}");
+        // Other topics of the same name, such as the fault `partition`, come first.
+        let has_heading = page.lines().any(|line| line == format!("{stem}: a table"));
+        assert!(has_heading && page.lines().all(|line| line.chars().count() <= 80), "{page}");
     }
     let output = run(&["run", &scenario("tables/split-votes.toml")]);
     assert!(output.status == 2 && output.stderr.contains("run it with quorate table"), "{}", output.stderr);

@@ -32,7 +32,11 @@ pub(crate) fn describe_name(registry: &Registry, flags: &DescribeFlags) -> Resul
         let table = tables::find_by_name(name).ok_or_else(|| unknown_name(registry, name))?;
         return print_as(flags.format, || tables::page(&table), || vec![table.to_json()].into());
     }
-    let text = || topics.iter().map(|topic| topic_page(registry, topic)).collect::<Vec<_>>().join("\n");
+    let text = || {
+        // A table may share its name with a topic, as `partition` does.
+        let table_page = tables::find_by_name(name).map(|table| tables::page(&table));
+        topics.iter().map(|topic| topic_page(registry, topic)).chain(table_page).collect::<Vec<_>>().join("\n")
+    };
     print_as(flags.format, text, || topics.iter().map(|topic| topic.to_json(registry)).collect::<Vec<Value>>().into())
 }
 
