@@ -48,6 +48,7 @@ pub static PROTOCOLS: &[Protocol] = &[
     local::PROTOCOL,
     epidemic::gossip::PROTOCOL,
     epidemic::rumor::PROTOCOL,
+    epidemic::flooding::PROTOCOL,
     crdt::G_COUNTER,
     crdt::PN_COUNTER,
     crdt::BOUNDED_COUNTER,

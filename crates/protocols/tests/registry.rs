@@ -265,7 +265,7 @@ fn search(protocol: &Protocol, nodes: u32, variant: &str, bounds: &SearchBounds)
 
 /// Variants that no search of this size finds.
 ///
-/// - Data types and gossip: replicas that never converge violate no property in any single state, only at the end of a run.
+/// - Data types, gossip and flooding: replicas that never converge violate no property in any single state, only at the end.
 /// - Primary-backup: the pair must be up, both nodes must crash, and one must lead again, which takes at least 19 steps.
 /// - Two-phase commit: the coordinator must decide, crash and recover, or a participant must time out. Locks that are released
 ///   too early show only in transactions on lists.
@@ -286,6 +286,8 @@ fn search(protocol: &Protocol, nodes: u32, variant: &str, bounds: &SearchBounds)
 /// - Byzantine agreement: the mistakes need a liar, a view change or more nodes.
 const NOT_FOUND_BY_SEARCH: &[(&str, &str)] = &[
     ("gossip", "strict-timestamp"),
+    ("flooding-broadcast", "no-resend"),
+    ("flooding-broadcast", "no-resume"),
     ("resettable-counter", "pncounter-reset"),
     ("lww-register", "lww-skew"),
     ("mv-register", "vv-per-server"),

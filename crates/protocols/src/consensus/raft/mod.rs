@@ -137,6 +137,7 @@ impl Declaration for ReplicatedLog {
         "raft/clock-drift.toml",
         "raft/counter.toml",
         "raft/disk-loss.toml",
+        "raft/downtime.toml",
         "raft/elections.toml",
         "raft/flapping-link-without-pre-vote.toml",
         "raft/flapping-link.toml",

@@ -1,0 +1,34 @@
+//! Broadcast by flooding: a node that receives a message for the first time forwards it to all its neighbours in the topology,
+//! except the one that it came from. On a connected graph of n nodes and e links, a broadcast takes 2e - (n - 1) messages, and as
+//! many acknowledgements.
+//!
+//! A node delivers, forwards and acknowledges a message only once it is on disk. It repeats the message until each neighbour has
+//! acknowledged it. Acknowledgements are not logged, so a restarted node sends its whole log again.
+//!
+//! Not implemented: batching, garbage collection of the log, and catching up a node that has lost its disk or got a new link.
+
+mod message;
+mod node;
+mod options;
+
+use node::Node;
+use quorate::objects::broadcast::Broadcast;
+use quorate::prelude::*;
+
+pub const PROTOCOL: Protocol = Protocol::of::<Flooding>();
+
+struct Flooding;
+
+impl Declaration for Flooding {
+    type Actor = Node;
+    type Object = Broadcast;
+
+    const NAME: &'static str = "flooding-broadcast";
+    const FAMILY: &'static str = "epidemic";
+    const SUMMARY: &'static str = "a node forwards each new message to its neighbours in the topology until they acknowledge it";
+    const SOURCE: &'static str = "Kingsbury, Maelstrom guide, chapter 3";
+    // The object's check needs final reads. `converges` judges the same promise in every workload.
+    const GUARANTEES: &'static [&'static str] = &[];
+    const CONVERGES: bool = true;
+    const SCENARIOS: &'static [&'static str] = &["gossip/flooding.toml", "gossip/flooding-swarm.toml"];
+}

@@ -1,0 +1,162 @@
+//! The state machine of a flooding node.
+
+use super::message::{Entry, Message, Resend};
+use super::options::{Mistake, Options};
+use quorate::journal::{Journal, SyncQueue};
+use quorate::objects::broadcast::{Request, Response};
+use quorate::prelude::*;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Node {
+    /// The entries on disk.
+    delivered: BTreeMap<Update, Entry>,
+    /// The sum of the digests of the delivered entries, which does not depend on their order.
+    digest: u64,
+    /// The entries in the log, on disk or not.
+    logged: BTreeSet<Update>,
+    own_entry_count: u32,
+    /// The value says whether the message was already unacknowledged at the last tick, and so is repeated at the next.
+    unacknowledged: BTreeMap<(NodeId, Update), bool>,
+    journal: Journal,
+    waiting: SyncQueue<(Entry, Sender)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Sender {
+    Client,
+    Neighbour { node: NodeId, is_retry: bool },
+}
+
+type Ctx<'a> = Context<'a, Node>;
+
+impl Node {
+    fn receive(&mut self, ctx: &mut Ctx<'_>, entry: Entry, sender: Sender) {
+        if self.logged.insert(entry.id) {
+            self.journal.append(ctx, entry);
+            self.journal.force(ctx);
+        }
+        self.waiting.push(&self.journal, (entry, sender));
+        self.handle_durable(ctx);
+    }
+
+    fn handle_durable(&mut self, ctx: &mut Ctx<'_>) {
+        while let Some((entry, sender)) = self.waiting.pop_durable(&self.journal) {
+            if !self.delivered.contains_key(&entry.id) {
+                self.deliver(ctx, entry);
+                ctx.publish(self.digest);
+                self.forward(ctx, entry, sender);
+            }
+            match sender {
+                Sender::Client => ctx.reply(entry.operation, Response::Accepted),
+                Sender::Neighbour { node, is_retry } => ctx.send(node, Message::Ack { id: entry.id, is_retry }),
+            }
+        }
+    }
+
+    fn deliver(&mut self, ctx: &mut Ctx<'_>, entry: Entry) {
+        self.delivered.insert(entry.id, entry);
+        self.digest = self.digest.wrapping_add(entry.wire_digest());
+        ctx.accept(entry.operation, entry.id);
+    }
+
+    fn forward(&mut self, ctx: &mut Ctx<'_>, entry: Entry, sender: Sender) {
+        for neighbour in ctx.neighbours().iter() {
+            if !matches!(sender, Sender::Neighbour { node, .. } if node == neighbour) {
+                ctx.send(neighbour, Message::Flood { entry, is_retry: false });
+                self.expect_ack(ctx, neighbour, entry.id, false);
+            }
+        }
+    }
+
+    fn expect_ack(&mut self, ctx: &mut Ctx<'_>, neighbour: NodeId, id: Update, is_due: bool) {
+        if self.unacknowledged.is_empty() && ctx.options().mistake != Some(Mistake::NoResend) {
+            ctx.set_timer(Resend, ctx.options().resend_interval);
+        }
+        self.unacknowledged.insert((neighbour, id), is_due);
+    }
+}
+
+impl Actor for Node {
+    type Options = Options;
+    type Message = Message;
+    type Timer = Resend;
+    type Record = Entry;
+    type Fact = ();
+    type Request = Request;
+    type Response = Response;
+    type Monitor = ();
+
+    fn new(_: NodeId, _: u32, _: &Options) -> Node {
+        Node {
+            delivered: BTreeMap::new(),
+            digest: 0,
+            logged: BTreeSet::new(),
+            own_entry_count: 0,
+            unacknowledged: BTreeMap::new(),
+            journal: Journal::recovered(0),
+            waiting: SyncQueue::default(),
+        }
+    }
+
+    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Entry]) {
+        self.journal = Journal::recovered(records.len());
+        for entry in records {
+            self.logged.insert(entry.id);
+            if entry.id.origin == ctx.node() {
+                self.own_entry_count = self.own_entry_count.max(entry.id.number);
+            }
+            self.deliver(ctx, *entry);
+            if ctx.options().mistake != Some(Mistake::NoResume) {
+                for neighbour in ctx.neighbours().iter() {
+                    self.expect_ack(ctx, neighbour, entry.id, true);
+                }
+            }
+        }
+        ctx.publish(self.digest);
+    }
+
+    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+        match request {
+            Request::Broadcast(payload) => {
+                self.own_entry_count += 1;
+                let id = Update { origin: ctx.node(), number: self.own_entry_count };
+                self.receive(ctx, Entry { id, operation, payload }, Sender::Client);
+            }
+            Request::Read => {
+                // A client that retries makes a second entry with the same payload.
+                let payloads: BTreeSet<u64> = self.delivered.values().map(|entry| entry.payload).collect();
+                ctx.reply(operation, Response::Delivered(payloads.into_iter().collect()));
+            }
+        }
+    }
+
+    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        match message {
+            Message::Flood { entry, is_retry } => self.receive(ctx, entry, Sender::Neighbour { node: from, is_retry }),
+            Message::Ack { id, .. } => {
+                if self.unacknowledged.remove(&(from, id)).is_some() && self.unacknowledged.is_empty() {
+                    ctx.cancel_timer(Resend);
+                }
+            }
+        }
+    }
+
+    fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
+        for ((neighbour, id), is_due) in &mut self.unacknowledged {
+            if std::mem::replace(is_due, true) {
+                ctx.send(*neighbour, Message::Flood { entry: self.delivered[id], is_retry: true });
+            }
+        }
+        ctx.set_timer(Resend, ctx.options().resend_interval);
+    }
+
+    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        self.journal.synced(upto);
+        self.journal.force(ctx);
+        self.handle_durable(ctx);
+    }
+
+    fn replica_digest(&self) -> Option<u64> {
+        Some(self.delivered.values().fold(0, |sum: u64, entry| sum.wrapping_add(entry.wire_digest())))
+    }
+}
