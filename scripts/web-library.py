@@ -126,6 +126,8 @@ def read_lesson(path, names):
     """Each `## Predict` begins a step. A heading may name its exercise: `## Predict: The group dinner`."""
     opening, *sections = re.split(r"^## ", path.read_text(encoding="utf-8"), flags=re.MULTILINE)
     title, introduction = opening.removeprefix("# ").split("\n", 1)
+    # The page needs no installation.
+    introduction = re.sub(r"You\sneed\sthe\scommand\s.*?\.\s", "", introduction, flags=re.DOTALL)
     steps = []
     for section in sections:
         heading, body = section.split("\n", 1)
@@ -133,7 +135,7 @@ def read_lesson(path, names):
         if phase == "Predict" or not steps:
             steps.append({"title": exercise or f"Exercise {len(steps) + 1}", "blocks": []})
         steps[-1]["blocks"] += [{"tag": "phase", "name": phase} if phase in PHASES else node("h3", [heading])] + blocks(body, names)
-    summary = re.match(r".*?[.?](?= |$)", " ".join(introduction.split()))[0]
+    summary = " · ".join(step["title"] for step in steps)
     return {"name": path.stem, "title": title, "summary": summary, "introduction": blocks(introduction, names), "steps": steps}
 
 

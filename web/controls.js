@@ -48,20 +48,14 @@ export class Controls {
       if (control.slider) input.setAttribute('aria-valuetext', step.label);
       node.classList.toggle('changed', index !== control.own);
     };
-    let pending;
     input.addEventListener('input', () => {
       showStep();
       const index = Number(input.value);
-      pending = control.steps[index].value;
-      this.#override(control.key, index === control.own ? undefined : pending);
+      this.#override(control.key, index === control.own ? undefined : control.steps[index].value);
     });
     const update = (latest) => {
-      // The answer to an earlier position must not pull back a slider that is still moving.
-      const isOutdated = pending !== undefined && input.matches(':active') && latest.steps[latest.chosen].value !== pending;
-      if (isOutdated) return;
-      const hasNewSteps = !input.dataset.ready || JSON.stringify(latest.steps) !== JSON.stringify(control.steps);
+      const hasNewSteps = !input.hasChildNodes() || JSON.stringify(latest.steps) !== JSON.stringify(control.steps);
       control = latest;
-      input.dataset.ready = 'yes';
       if (control.slider) input.max = control.steps.length - 1;
       else if (hasNewSteps) fill(input, control.steps.map((step, index) => element('option', { value: index }, step.label)));
       input.value = control.chosen;

@@ -30,6 +30,7 @@ library.scenarios = new Map(library.scenarios.map((scenario) => [scenario.name, 
 let state;
 /** The digest that the opened link promises, until the first result has been compared with it. */
 let promisedDigest;
+/** Set while a change waits for a pause in typing or sliding. The current result is then out of date. */
 let drawTimer;
 let addressTimer;
 
@@ -38,15 +39,16 @@ const hasScenario = ({ scenario, text }) => text !== undefined || library.scenar
 const currentReport = () => current.result?.run ?? current.result?.seeds;
 
 async function address() {
-  return `#${await writeAddress({ ...state, digest: currentReport()?.digest.slice(0, DIGEST_DIGITS) })}`;
+  const digest = drawTimer ? undefined : currentReport()?.digest.slice(0, DIGEST_DIGITS);
+  return `#${await writeAddress({ ...state, digest })}`;
 }
 
 function updateAddress() {
   clearTimeout(addressTimer);
-  const written = state;
+  const [written, shown] = [state, location.hash];
   addressTimer = setTimeout(async () => {
     const fragment = await address();
-    if (written === state) history.replaceState(null, '', fragment);
+    if (written === state && shown === location.hash) history.replaceState(null, '', fragment);
   }, ADDRESS_PAUSE_MS);
 }
 
@@ -55,7 +57,8 @@ function change(fields, delayMs = 0) {
   promisedDigest = undefined;
   showNotice('');
   clearTimeout(drawTimer);
-  drawTimer = delayMs ? setTimeout(draw, delayMs) : draw();
+  if (delayMs) drawTimer = setTimeout(draw, delayMs);
+  else draw();
 }
 
 /** Replaces the scenario, with an entry in the browser's history. */
@@ -110,6 +113,8 @@ document.adoptedStyleSheets = [figureStyle];
 
 const current = new Pane(byId('current'), module, library, {
   changed(message) {
+    // An answer to an earlier position must not pull back a slider that is still moving.
+    if (drawTimer) return;
     if (message.kind === 'scenario') {
       panel.showScenario(message);
       figureStyle.replaceSync(message.style);
@@ -148,6 +153,7 @@ function showStatus() {
 }
 
 function draw() {
+  drawTimer = undefined;
   const canRun = hasScenario(state);
   panel.show(state);
   showTabs(byId('view-tabs'), VIEWS, view(), (name) => change({ view: name }));
@@ -171,6 +177,7 @@ function draw() {
 async function openAddress() {
   clearTimeout(addressTimer);
   clearTimeout(drawTimer);
+  current.clear();
   let notice;
   const opened = await readAddress(location.hash).catch(() => {
     notice = 'The scenario in this link is damaged or too long. Was the link cut off?';

@@ -37,14 +37,13 @@ export class Pane {
     const request = { scenario, text, edited: state.text !== undefined, set, seed, ...selection };
     const key = JSON.stringify(request);
     this.#view = view;
-    if (key === this.#requestKey) return this.draw();
+    if (key === this.#requestKey) return this.#showKnown();
     this.#requestKey = key;
     const known = this.#finished.get(view === 'seeds');
     if (known?.key === key) {
       this.#simulator.cancel();
       this.result = known.result;
-      this.#events.changed(this.result.scenario ?? this.result.problems);
-      return this.draw();
+      return this.#showKnown();
     }
     const result = this.result = { isRunning: true, request, seedVerdicts: [] };
     this.#simulator.ask({ ...request, files: this.#library.files }, (message) => {
@@ -56,6 +55,11 @@ export class Pane {
       if (message.kind !== 'seed') this.#events.changed(message);
       this.#frame ??= requestAnimationFrame(() => this.draw());
     });
+    this.draw();
+  }
+
+  #showKnown() {
+    [this.result.scenario, this.result.problems].filter(Boolean).forEach(this.#events.changed);
     this.draw();
   }
 
