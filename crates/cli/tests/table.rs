@@ -60,12 +60,14 @@ fn every_table_runs_and_fits_eighty_columns() {
     assert!(!tables.is_empty());
     for (index, name) in tables.iter().enumerate() {
         let file = scenario(name);
-        let output = run(&["table", &file, "--seeds", "1"]);
+        // The largest column of `growth` keeps 16 million messages in flight.
+        let size = if name.ends_with("/growth.toml") { &["--quick"][..] } else { &[] };
+        let output = run(&[&["table", &file, "--seeds", "1"], size].concat());
         assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{name}");
         for line in output.stdout.lines() {
             assert!(line.chars().count() <= 80, "{name}: {line}");
         }
-        let document = json(&["table", &file, "--seeds", "2", "--format", "json"]);
+        let document = json(&[&["table", &file, "--seeds", "2", "--format", "json"], size].concat());
         let stem = Path::new(name).file_stem().unwrap().to_str().unwrap();
         assert_eq!(document["table"], stem, "a table is found by its name");
         let (rows, columns) = (document["rows"].as_array().unwrap(), document["columns"].as_array().unwrap());
@@ -96,7 +98,7 @@ fn the_json_document_has_all_keys() {
         &[],
     );
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>().join(" ");
-    assert_eq!(keys(&document), "quorate commit table summary source word note runs columns rows");
+    assert_eq!(keys(&document), "quorate commit table summary question answer source word note runs columns rows");
     assert_eq!(keys(&document["rows"][0]), "name measure note cells");
     let cell = &document["rows"][0]["cells"][0];
     assert_eq!(
@@ -143,6 +145,94 @@ fn output_does_not_depend_on_the_number_of_threads() {
             "{format}"
         );
     }
+}
+
+#[test]
+fn quick_limits_the_seeds_and_leaves_out_columns_and_rows() {
+    let table = small_table("claimed = [1, 2]\n\n[[rows]]\nname = \"bytes\"\nmeasure = \"bytes.total\"");
+    let table = table.replace("seeds = 3\n", "seeds = 3\nquick = { seeds = 2, without = [\"four\", \"bytes\"] }\n");
+    assert_eq!(cells(&run_table_as_json(&table, &[])).len(), 4);
+    let quick = run_table_as_json(&table, &["--quick"]);
+    assert_eq!((&quick["runs"], &quick["note"]), (&2.into(), &"--quick leaves out: four; bytes.".into()));
+    let two_seeds = run_table_as_json(&table, &["--seeds", "2"]);
+    assert_eq!(cells(&quick), [cells(&two_seeds)[1]], "the remaining cell keeps its claim and its runs");
+    assert_eq!(run_table_as_json(&table, &["--quick", "--seeds", "5"])["runs"], 5);
+}
+
+#[test]
+fn an_answer_has_measured_values_and_appears_only_for_the_runs_of_the_file() {
+    let keys = "seeds = 3\nset = { \"network.loss\" = 0 }\nquestion = \"How many?\"\nanswer = \"Six send {messages | six}.\"\n";
+    let table = small_table("").replace("seeds = 3\n", keys);
+    let document = run_table_as_json(&table, &[]);
+    let answer = format!("Six send {}.", cells(&document)[1]["measured"]);
+    assert_eq!(document["answer"], answer);
+    assert!(run_table(&table, &[]).stdout.contains(&format!("\nHow many?\nAnswer: {answer}\n")));
+    for flags in [["--seeds", "2"], ["--set", "nodes=5"]] {
+        assert_eq!(run_table_as_json(&table, &flags)["answer"], Value::Null, "{flags:?}");
+    }
+}
+
+#[test]
+fn references_to_unknown_rows_and_columns_are_errors() {
+    for (key, message) in [
+        ("answer = \"{mesages | six}\"", "there is no row \"mesages\"; did you mean \"messages\"?"),
+        ("answer = \"{messages | 6}\"", "there is no column \"6\""),
+        ("answer = \"{messages}\"", "names no column; write {ROW | COLUMN}"),
+        ("answer = \"{messages | six\"", "is not closed"),
+        ("answer = \"{messages | exponent}\"", "there is no column \"exponent\""),
+        ("quick = { without = [\"seven\"] }", "there is no column or row \"seven\""),
+        ("quick = { without = [\"four\", \"six\"] }", "this leaves out every column"),
+    ] {
+        let output = run_table(&small_table("").replace("seeds = 3\n", &format!("{key}\n")), &[]);
+        assert!(output.status == 2 && output.stderr.contains(message), "{key}: {}", output.stderr);
+    }
+}
+
+#[test]
+fn growth_is_fitted_to_the_columns_that_a_row_runs() {
+    let columns =
+        [4, 8, 16, 32, 64].map(|n| format!("[[columns]]\nname = \"{n}\"\nset = {{ \"parameters.n\" = {n} }}\n")).concat();
+    let row = |name: &str, keys: &str| format!("[[rows]]\nname = \"{name}\"\nmeasure = \"pattern.messages + 2\"\n{keys}\n");
+    let table = format!(
+        "schema = 1\nname = \"small\"\nsummary = \"S.\"\nsource = \"S.\"\nscenario = \"{}\"\n{columns}{}{}",
+        scenario("patterns/coordination.toml"),
+        row("linear", "growth = \"n\"\nwithout = [\"64\"]"),
+        row("square", "growth = \"n^2\"\nwithout = [\"64\"]"),
+    );
+    let document = run_table_as_json(&table, &[]);
+    assert_eq!((&document["runs"], &cells(&document)[4]["measured"]), (&4.into(), &Value::Null));
+    // A tree sends 2(n - 1) messages, so the measure is exactly 2n.
+    for (row, verdict) in [(0, "agrees"), (1, "differs")] {
+        let exponent = &document["rows"][row]["growth"]["exponent"];
+        assert_eq!((&exponent["measured"], &exponent["verdict"]), (&1.into(), &verdict.into()), "{exponent}");
+    }
+    assert!(run_table(&table, &["--format", "csv"]).stdout.contains("small,square,exponent,2,,1,1,1,,,differs,"));
+    let invalid = run_table(&table.replace("n^2", "O(n)"), &[]);
+    assert!(invalid.status == 2 && invalid.stderr.contains("invalid order of growth"), "{}", invalid.stderr);
+}
+
+/// Every built-in table is replaced by a small one of the same name, so that the test takes no time.
+#[test]
+fn all_prints_every_table_whatever_the_number_of_threads() {
+    let folder = TestFolder::with("scenarios/tables/small/scenario.toml", SCENARIO);
+    let listed = json(&["table", "--format", "json"]);
+    let names: Vec<&str> = listed.as_array().unwrap().iter().map(|table| table["name"].as_str().unwrap()).collect();
+    for name in &names {
+        let table = small_table("").replace("name = \"small\"", &format!("name = \"{name}\""));
+        folder.write(&format!("scenarios/tables/{name}.toml"), table);
+    }
+    let all = |format: &str, threads: &str| folder.run(&["table", "--all", "--quick", "--format", format, "--threads", threads]);
+    for format in ["text", "md", "csv", "json"] {
+        let (one, four) = (all(format, "1"), all(format, "4"));
+        assert_eq!((one.status, one.stdout), (0, four.stdout), "{format}: {}", one.stderr);
+    }
+    let documents = all("json", "1").json();
+    assert_eq!(
+        documents.as_array().unwrap().iter().map(|document| document["table"].as_str().unwrap()).collect::<Vec<_>>(),
+        names
+    );
+    assert_eq!(all("csv", "1").stdout.lines().count(), 1 + 2 * names.len(), "one header, and two cells for each table");
+    assert_eq!(folder.run(&["table", "--all", "rumors"]).status, 2);
 }
 
 #[test]
@@ -328,7 +418,7 @@ fn the_manual_is_correct_and_covers_every_key() {
 fn the_manual_of_the_museum_is_correct_and_covers_every_key() {
     let manual = fs::read_to_string(root().join("docs/museum.md")).unwrap();
     let block = manual.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
-    for key in MUSEUM.iter().chain(BUG).filter(|key| !["note", "set"].contains(&key.name)) {
+    for key in MUSEUM.iter().chain(BUG).filter(|key| !["note", "set", "question", "answer", "quick"].contains(&key.name)) {
         assert!(
             block.contains(&format!("\n{} = ", key.name)) || block.starts_with(key.name) || key.name == "bugs",
             "{}",

@@ -4,11 +4,13 @@
 mod byzantine;
 mod common;
 mod elections;
+mod leader_changes;
 mod lost_promises;
 mod registry;
 mod replication;
 mod reports;
 mod rounds;
 mod rumors;
+mod script;
 mod three_phase;
 mod two_phase;

@@ -6,6 +6,9 @@ use crate::table::TableReport;
 
 impl TableReport {
     pub fn to_html(&self) -> String {
+        if let Some(comparison) = &self.comparison {
+            return comparison.to_html(self);
+        }
         let mut text = format!(
             "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\"><thead><tr><th>measure</th><th></th><th>{}</th><th>closed form</th>\
              <th>measured</th><th>95 % interval</th><th>verdict</th></tr></thead>\n",
@@ -13,14 +16,18 @@ impl TableReport {
         );
         for row in &self.rows {
             text += "<tbody>";
-            for (index, (column, cell)) in self.columns.iter().zip(&row.cells).enumerate() {
+            for (index, (column, cell)) in self.named_cells(row).enumerate() {
                 let name = match index {
-                    0 => format!("<th scope=\"rowgroup\" rowspan=\"{}\">{}</th>", row.cells.len(), escape_markup(&row.name)),
+                    0 => format!(
+                        "<th scope=\"rowgroup\" rowspan=\"{}\">{}</th>",
+                        self.named_cells(row).count(),
+                        escape_markup(&row.name)
+                    ),
                     _ => String::new(),
                 };
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
                 let cells = [column, &claimed, &closed_form, &measured, &interval]
-                    .map(|text| format!("<td>{}</td>", escape_markup(text)));
+                    .map(|text: &str| format!("<td>{}</td>", escape_markup(text)));
                 let verdict = verdict_name(cell);
                 text += &format!("<tr class=\"{verdict}\">{name}{}<td>{verdict}</td></tr>\n", cells.concat());
             }

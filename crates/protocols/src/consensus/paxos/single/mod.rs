@@ -30,7 +30,7 @@ use options::Options;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Paxos>();
+pub const PROTOCOL: Protocol = Protocol::erased::<Paxos>();
 
 const ROUNDS: &str = "paxos.rounds";
 const PREEMPTED: &str = "paxos.preempted";
@@ -68,6 +68,8 @@ impl Declaration for Paxos {
         "museum/paxos-acceptor-amnesia.toml",
         "museum/paxos-ballot-reuse.toml",
         "museum/paxos-state-ttl.toml",
+        "course/number.toml",
+        "course/duel.toml",
     ];
 
     /// An update becomes a compare-and-set that succeeds only if the key is unset. Every update proposes a distinct value.

@@ -1,0 +1,113 @@
+//! A node's role in the election, and the facts that announce its changes.
+
+use super::clients::{Leader, Request};
+use quorate::prelude::*;
+use quorate_engine::trace::StateSummary;
+
+/// Role changes that a node reports. If several nodes claim to lead, a fault that targets `"leader"` hits the node with the
+/// highest `term`. Each protocol defines its own terms.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
+pub enum Fact {
+    /// A node started, without knowing a leader.
+    #[fact(unnamed)]
+    Started,
+    /// A node stopped by itself.
+    #[fact(unnamed)]
+    Stopped,
+    /// A node started an election.
+    Candidate,
+    /// A node became leader.
+    #[fact(leads = term)]
+    Elected { term: u64 },
+    /// A leader gave up its role.
+    #[fact(steps_down)]
+    SteppedDown,
+    /// A node accepted another as its leader.
+    Follows { leader: NodeId, term: u64 },
+    /// A follower no longer knows a leader.
+    #[fact(unnamed)]
+    LostLeader,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
+pub enum Role {
+    /// The node knows no leader and is not a candidate.
+    #[default]
+    Waiting,
+    Candidate,
+    Follower {
+        leader: NodeId,
+        term: u64,
+    },
+    Leader,
+}
+
+impl Role {
+    pub fn is_leader(self) -> bool {
+        self == Role::Leader
+    }
+
+    /// The leader, if it is another node.
+    pub fn followed_leader(self) -> Option<NodeId> {
+        match self {
+            Role::Follower { leader, .. } => Some(leader),
+            _ => None,
+        }
+    }
+
+    pub fn become_waiting<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>) {
+        match std::mem::take(self) {
+            Role::Leader => ctx.fact(Fact::SteppedDown),
+            Role::Follower { .. } => ctx.fact(Fact::LostLeader),
+            Role::Waiting | Role::Candidate => {}
+        }
+    }
+
+    pub fn become_candidate<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>) {
+        self.transition(ctx, Role::Candidate, Fact::Candidate);
+    }
+
+    pub fn become_leader<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>, term: u64) {
+        self.transition(ctx, Role::Leader, Fact::Elected { term });
+    }
+
+    pub fn become_follower<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>, leader: NodeId, term: u64) {
+        let follower = Role::Follower { leader, term };
+        if *self != follower {
+            self.transition(ctx, follower, Fact::Follows { leader, term });
+        }
+    }
+
+    /// Switches to `next_role` and reports `fact`. A leader first reports that it steps down.
+    fn transition<A: Actor<Fact = Fact>>(&mut self, ctx: &mut Context<'_, A>, next_role: Role, fact: Fact) {
+        if std::mem::replace(self, next_role).is_leader() {
+            ctx.fact(Fact::SteppedDown);
+        }
+        ctx.fact(fact);
+    }
+
+    /// Serves a client. Any node that knows the leader can name it, but only the leader does work.
+    pub fn handle_request<A: Actor<Response = Leader>>(self, ctx: &mut Context<'_, A>, operation: OpId, request: Request) {
+        match (self, request) {
+            (Role::Leader, _) => ctx.reply(operation, Leader(ctx.node())),
+            (Role::Follower { leader, .. }, Request::WhoLeads) => ctx.reply(operation, Leader(leader)),
+            (Role::Follower { leader, .. }, Request::Work) => ctx.redirect(operation, leader),
+            (Role::Waiting | Role::Candidate, _) => ctx.refuse(operation),
+        }
+    }
+
+    /// The state shown in diagrams, with up to two protocol-specific values.
+    pub fn summary(self, protocol_values: [(&'static str, u64); 2]) -> StateSummary {
+        let role = match self {
+            Role::Waiting => "waiting",
+            Role::Candidate => "candidate",
+            Role::Follower { .. } => "follower",
+            Role::Leader => "leader",
+        };
+        let leader = self.followed_leader().map_or(("", 0), |leader| ("leader", u64::from(leader.0)));
+        let mut values = [protocol_values[0], protocol_values[1], leader];
+        // Move unused slots to the end.
+        values.sort_by_key(|(name, _)| name.is_empty());
+        StateSummary { role, is_highlighted: self.is_leader(), values }
+    }
+}

@@ -1,0 +1,47 @@
+//! The receiver's deduplication window. It is rebuilt from the log after a restart.
+
+use std::collections::{BTreeMap, VecDeque};
+
+/// The sequence numbers recently delivered from one sender. Numbers at least a full window below the highest count as delivered,
+/// because the sender advances its window only past acknowledged messages.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(super) struct DedupWindow {
+    /// Delivery time of each sequence number, on the elapsed clock. Holds at most one window of numbers.
+    delivered_at: BTreeMap<u32, u64>,
+    /// Expiry queue of (delivery time, sequence number), oldest first. May contain numbers that have already left `delivered_at`.
+    expiry_queue: VecDeque<(u64, u32)>,
+    highest_number: u32,
+}
+
+impl DedupWindow {
+    pub(super) fn len(&self) -> usize {
+        self.delivered_at.len()
+    }
+
+    pub(super) fn is_duplicate(&self, number: u32, window_size: u32) -> bool {
+        self.delivered_at.contains_key(&number) || number.saturating_add(window_size) <= self.highest_number
+    }
+
+    /// Records a delivery, and drops the numbers that fall out of the window.
+    pub(super) fn insert(&mut self, number: u32, delivered_at: u64, window_size: u32) {
+        self.delivered_at.insert(number, delivered_at);
+        self.expiry_queue.push_back((delivered_at, number));
+        self.highest_number = self.highest_number.max(number);
+        let last_before_window = self.highest_number.saturating_sub(window_size);
+        self.delivered_at = self.delivered_at.split_off(&(last_before_window + 1));
+    }
+
+    /// Forgets deliveries that are more than `dedup_ttl` ns old.
+    pub(super) fn expire(&mut self, now: u64, dedup_ttl: u64) {
+        while let Some((delivered_at, number)) = self.expiry_queue.front().copied()
+            && (now.saturating_sub(delivered_at) > dedup_ttl || self.delivered_at.get(&number) != Some(&delivered_at))
+        {
+            self.expiry_queue.pop_front();
+            self.delivered_at.remove(&number);
+            // Reset the high-water mark too, or numbers below the window would still count as delivered.
+            if self.delivered_at.is_empty() {
+                self.highest_number = 0;
+            }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Options: the retry interval for proposals, and the timeouts of the embedded Raft server.
+
+use crate::consensus::raft::options as raft;
+use crate::options::{Field, OptionError, Value, Values};
+use crate::order::checks::ORDERED;
+use crate::registry::Job;
+use quorate::prelude::*;
+
+#[derive(Clone, Debug, Options)]
+pub struct Options {
+    /// How long a process waits for its message to be delivered before it proposes it again.
+    #[option(name = "retry", default = "200ms")]
+    pub retry_interval: Nanos,
+    #[option(group)]
+    pub raft: RaftOptions,
+    #[option(mistake)]
+    pub mistake: Option<Mistake>,
+}
+
+/// Options of the embedded Raft server. Scenarios can set only its timeouts.
+#[derive(Clone, Debug)]
+pub struct RaftOptions(pub raft::Options);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+pub enum Mistake {
+    /// The leader delivers a message as soon as it is in its own log, although a later leader may overwrite that entry.
+    #[variant("delivers-before-commit", caught_by = ORDERED)]
+    DeliversBeforeCommit,
+}
+
+impl crate::options::Options for RaftOptions {
+    const FIELDS: &'static [Field] = &[raft::ELECTION_MIN, raft::ELECTION_MAX, raft::HEARTBEAT];
+
+    fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
+        let mut values = Values::defaults(raft::FIELDS);
+        for field in Self::FIELDS {
+            values.set(field.name, Value::Duration(job.options.duration(field.name)));
+        }
+        // Each channel is a list in Raft's state machine.
+        values.set("object", Value::Choice("list-append"));
+        raft::options(&Job { options: &values, variant: "right", ..job.clone() }).map(RaftOptions)
+    }
+}
