@@ -16,10 +16,10 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 SCENARIOS = ROOT / "scenarios"
 FEATURED = [
+    "commit/coordinator-crash",
     "raft/wan-failover",
     "raft/majority-partition",
     "gossip/push-pull-100",
-    "commit/coordinator-crash",
     "crdt/alice-and-bob",
     "byzantine/equivocation",
 ]

@@ -10,11 +10,11 @@ export function showLesson(node, lessons, lesson, step, actions) {
     if (tag === 'command') {
       const label = tree.fields.view === 'diagram' ? 'Draw' : 'Run';
       const onclick = ({ currentTarget }) => {
-        node.querySelector('.run.last')?.classList.remove('last');
+        node.querySelector('.example.last')?.classList.remove('last');
         currentTarget.parentElement.classList.add('last');
         actions.run(tree.fields);
       };
-      return element('div.run', element('code', tree.text), element('button.primary', { onclick, 'aria-label': `${label}: ${tree.text}` }, label));
+      return element('div.example', element('code', tree.text), element('button.primary', { onclick, 'aria-label': `${label}: ${tree.text}` }, label));
     }
     if (tag === 'lesson') return element('button.link', { onclick: () => actions.open(tree.name, 1) }, children.map(draw));
     if (tag === 'phase') return element(`h3.phase.${tree.name.toLowerCase()}`, tree.name);

@@ -9,7 +9,7 @@ import { Panel, keyOf } from './panel.js';
 import { openPicker } from './picker.js';
 import { verdictSentence } from './result.js';
 
-const FIRST_SCENARIO = 'raft/wan-failover';
+const FIRST_SCENARIO = 'commit/coordinator-crash';
 const VIEWS = [['overview', 'Overview'], ['diagram', 'Diagram'], ['costs', 'Costs'], ['report', 'Report'], ['seeds', 'Many seeds']];
 const DIGEST_DIGITS = 8;
 const TYPING_PAUSE_MS = 350;
@@ -214,6 +214,7 @@ byId('pin').onclick = () => {
 };
 byId('share').onclick = async ({ target }) => copyText(target, new URL(await address(), location.href).href);
 byId('status').onclick = revealResult;
+byId('to-panel').onclick = () => byId('panel').scrollIntoView();
 byId('open-scenarios').onclick = () => {
   const choice = (name) => ({ ...library.scenarios.get(name), choose: () => navigate({ scenario: name }) });
   openPicker(`Search ${library.scenarios.size} scenarios`, library.groups.map(([heading, names]) => [heading, names.map(choice)]));

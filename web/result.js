@@ -28,7 +28,7 @@ export function verdictBanner(result) {
 export function resultParts(result, view, { openSeed, hint, baseline }) {
   const { run, seeds, scenario, diagram } = result;
   const views = {
-    overview: () => [evidence(run), diagramCard(result, false), tiles(run, baseline), figures(run), facts(run)],
+    overview: () => [evidence(run), tiles(run, baseline), diagramCard(result, false), facts(run), figures(run)],
     diagram: () => diagramCard(result, true),
     costs: () => run.sections.map(section),
     report: () => report(run),

@@ -158,7 +158,7 @@ await test('lessons', async () => {
   for (const { name, steps } of library.lessons) {
     for (let step = 1; step <= steps.length; step++) {
       await go(page, `lesson=${name}&step=${step}`);
-      for (const run of await page.locator('#lesson .run:visible').all()) {
+      for (const run of await page.locator('#lesson .example:visible').all()) {
         await run.locator('button').click();
         await settled(page, 100);
         const command = (await run.locator('code').textContent()).replace(' trace ', ' run ').replace(/ --(out|to|from|until|nodes) \S+| --past/g, '');
@@ -217,7 +217,7 @@ await test('looks', async () => {
     ['dark', '#scenario=commit/partition&set=variant=unilateral-abort', wide, 'dark'],
     ['seeds', '#scenario=gossip/clock-skew&set=variant=wall-clock&view=seeds', wide, 'dark'],
     ['compare', '#scenario=gossip/push-pull-100&set=protocol.gossip.fanout=1&pin=scenario=gossip/push-pull-100', wide, 'light'],
-    ['lesson', `#lesson=${library.lessons[0].name}`, wide, 'light', '.run:has-text("trace") button'],
+    ['lesson', `#lesson=${library.lessons[0].name}`, wide, 'light', '.example:has-text("trace") button'],
     ['scenarios', '#scenario=gossip/push&view=costs', wide, 'light', '#open-scenarios'],
     ['phone', '', phone, 'light'],
     ['phone-dark', '#scenario=gossip/push-pull-100&view=seeds&seeds=60', phone, 'dark'],
