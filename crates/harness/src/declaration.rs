@@ -81,8 +81,11 @@ pub trait Declaration: 'static {
 
 impl Protocol {
     /// Builds the registry entry of a declared protocol. The compiler builds a copy of the engine for the protocol, which gives
-    /// the fastest runs.
+    /// the fastest runs. WebAssembly builds share one engine instead, because a page has to download each copy.
     pub const fn of<D: Declaration>() -> Protocol {
+        if cfg!(target_family = "wasm") {
+            return Protocol::erased::<D>();
+        }
         Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::erased::<D>() }
     }
 
