@@ -67,11 +67,13 @@ export async function startSession(site) {
 /** Waits until no pane is running, and has not been for longer than the page's pauses after typing. */
 export function settled(page, quietMs = 500) {
   return page.evaluate(async (quietMs) => {
-    const isBusy = () => [...document.querySelectorAll('.pane:not([hidden])')].some(({ dataset }) => !['done', 'empty'].includes(dataset.state));
+    const isIdle = (pane) => pane.dataset.state === 'done' || pane.querySelector('.invitation');
     const began = performance.now();
-    for (let since = began; performance.now() - since < quietMs; await new Promise((later) => setTimeout(later, 25))) {
-      if (isBusy()) since = performance.now();
-      if (since - began > 240_000) throw new Error('the page is still running after four minutes');
+    for (let busyAt = began, now = began; now - busyAt < quietMs;) {
+      await new Promise((later) => setTimeout(later, 25));
+      now = performance.now();
+      if (![...document.querySelectorAll('.pane:not([hidden])')].every(isIdle)) busyAt = now;
+      if (busyAt - began > 240_000) throw new Error('the page is still running after four minutes');
     }
   }, quietMs);
 }
@@ -83,7 +85,11 @@ export async function act(page, action) {
 }
 
 export async function go(page, fragment) {
-  await page.evaluate((fragment) => { location.hash = fragment; }, fragment);
+  await page.evaluate((fragment) => new Promise((changed) => {
+    addEventListener('hashchange', () => changed(), { once: true });
+    location.hash = fragment;
+    setTimeout(changed, 2000);
+  }), fragment);
   await settled(page, 150);
 }
 

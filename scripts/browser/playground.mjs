@@ -67,15 +67,17 @@ await test('errors', async () => {
   const text = (await page.inputValue('#source')).replace('\nfanout', '\nfanuot');
   await act(page, page.fill('#source', text));
   writeFileSync(`${scratch}/wrong.toml`, text);
-  const expected = shell('quorate run wrong.toml 2>&1').replace('wrong.toml', 'gossip/push-pull-100.toml');
-  assert.equal(await page.textContent('.problems pre'), expected.trimEnd());
+  // Between the message and the help, the command quotes the line. The page marks it in the editor instead.
+  const lines = shell('quorate run wrong.toml 2>&1').trim().split('\n');
+  const expected = lines[0].replace('wrong.toml', 'gossip/push-pull-100.toml').replace(' error:', '');
+  assert.equal(await page.textContent('.problems pre'), `${expected}\n  ${lines.at(-1).replace(/^ *= /, '')}`);
   assert.deepEqual(await page.locator('#highlighted .wrong').allTextContents(), ['fanuot = 3']);
   await page.screenshot({ path: `${out}/playground-error.png` });
   for (const [fragment, message] of [['scenario=none', /no scenario/], ['text=AAAA', /damaged/], ['lesson=none', /no lesson/], ['scenario=gossip/push&digest=0', /not the run/]]) {
     await go(page, fragment);
     assert.match(await page.textContent('#notice'), message);
   }
-  return expected.split('\n')[0];
+  return expected;
 });
 
 await test('links', async () => {

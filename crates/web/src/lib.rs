@@ -4,7 +4,7 @@
 //!
 //! | `kind` of message | when | content |
 //! |---|---|---|
-//! | `problems` | instead of all further messages | errors as the command prints them, with their lines |
+//! | `problems` | instead of all further messages | the command's error messages, with their lines |
 //! | `scenario` | after parsing | name, summary, warnings and controls |
 //! | `run` | for one seed | verdict, metrics, figures, costs, full report and command |
 //! | `diagram` | after `run` | the space-time diagram |
