@@ -67,15 +67,17 @@ await test('errors', async () => {
   const text = (await page.inputValue('#source')).replace('\nfanout', '\nfanuot');
   await act(page, page.fill('#source', text));
   writeFileSync(`${scratch}/wrong.toml`, text);
-  const expected = shell('quorate run wrong.toml 2>&1').replace('wrong.toml', 'gossip/push-pull-100.toml');
-  assert.equal(await page.textContent('.problems pre'), expected.trimEnd());
+  // Between the message and the help, the command quotes the line. The page marks it in the editor instead.
+  const lines = shell('quorate run wrong.toml 2>&1').trim().split('\n');
+  const expected = lines[0].replace('wrong.toml', 'gossip/push-pull-100.toml').replace(' error:', '');
+  assert.equal(await page.textContent('.problems pre'), `${expected}\n  ${lines.at(-1).replace(/^ *= /, '')}`);
   assert.deepEqual(await page.locator('#highlighted .wrong').allTextContents(), ['fanuot = 3']);
   await page.screenshot({ path: `${out}/playground-error.png` });
   for (const [fragment, message] of [['scenario=none', /no scenario/], ['text=AAAA', /damaged/], ['lesson=none', /no lesson/], ['scenario=gossip/push&digest=0', /not the run/]]) {
     await go(page, fragment);
     assert.match(await page.textContent('#notice'), message);
   }
-  return expected.split('\n')[0];
+  return expected;
 });
 
 await test('links', async () => {
@@ -158,7 +160,7 @@ await test('lessons', async () => {
   for (const { name, steps } of library.lessons) {
     for (let step = 1; step <= steps.length; step++) {
       await go(page, `lesson=${name}&step=${step}`);
-      for (const run of await page.locator('#lesson .run:visible').all()) {
+      for (const run of await page.locator('#lesson .example:visible').all()) {
         await run.locator('button').click();
         await settled(page, 100);
         const command = (await run.locator('code').textContent()).replace(' trace ', ' run ').replace(/ --(out|to|from|until|nodes) \S+| --past/g, '');
@@ -217,7 +219,7 @@ await test('looks', async () => {
     ['dark', '#scenario=commit/partition&set=variant=unilateral-abort', wide, 'dark'],
     ['seeds', '#scenario=gossip/clock-skew&set=variant=wall-clock&view=seeds', wide, 'dark'],
     ['compare', '#scenario=gossip/push-pull-100&set=protocol.gossip.fanout=1&pin=scenario=gossip/push-pull-100', wide, 'light'],
-    ['lesson', `#lesson=${library.lessons[0].name}`, wide, 'light', '.run:has-text("trace") button'],
+    ['lesson', `#lesson=${library.lessons[0].name}`, wide, 'light', '.example:has-text("trace") button'],
     ['scenarios', '#scenario=gossip/push&view=costs', wide, 'light', '#open-scenarios'],
     ['phone', '', phone, 'light'],
     ['phone-dark', '#scenario=gossip/push-pull-100&view=seeds&seeds=60', phone, 'dark'],
