@@ -1,9 +1,9 @@
-//! Checks accounts between which money moves, like Jepsen's bank test. Transfers do not change the total, so every read of all
-//! accounts must show it, in whatever order they took effect. This needs no search, and finds most violations of snapshot
-//! isolation.
+//! Checks that transfers conserve the total balance, like Jepsen's bank test. Every read of all accounts must sum to the same
+//! total, whatever the order of the transfers. The check needs no search and finds most violations of snapshot isolation.
 //!
-//! The total is that of `init`, or else that of the first read. In histories of registers, the accounts are the keys of `init`,
-//! and each transaction that reads all of them before it writes is a read. A step of the budget is one balance.
+//! The expected total comes from the initial balances (`init`), or else from the first read. In a register history, the accounts
+//! are the keys of `init`, and a transaction counts as a full read if it reads every account before its first write. Each balance
+//! costs one budget step.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
@@ -11,18 +11,17 @@ use crate::checks::Judgement;
 use crate::history::{Act, Answer, Call, History, Init, Model, Operation, ReadResult, Scalar, Value, read_results};
 use crate::keys::check_each_key;
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::Bank, Model::MultiRegister, Model::RwRegister];
 
-/// Whether accounts may be overdrawn.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Overdraft {
     Allowed,
     Forbidden,
 }
 
-/// Holds if every read shows all accounts with the same total, and no negative balance if that is forbidden. Facts: `reads`, the
-/// number of reads of all accounts; `total`; for a violation `fault` and `operations`, the read.
+/// Checks that every read shows all accounts and the same total, and no negative balance if overdrafts are forbidden. Reports the
+/// facts `reads` (the number of full reads) and `total`, or else `fault` (the kind of anomaly) and `operations` (the offending
+/// read).
 pub fn judge(history: &History, overdraft: Overdraft, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("totals", history.model);
@@ -49,11 +48,11 @@ fn check_reads(history: &History, overdraft: Overdraft, budget: &mut Budget<'_>)
         let read_total: i128 = balances.iter().filter_map(|(_, balance)| *balance).map(i128::from).sum();
         let expected_accounts = accounts.get_or_insert_with(|| balances.iter().map(|(account, _)| *account).collect());
         let expected_total = *total.get_or_insert(read_total);
-        let fault = find_fault(history, &balances, expected_accounts, overdraft).or_else(|| {
+        let anomaly = find_anomaly(history, &balances, expected_accounts, overdraft).or_else(|| {
             let text = || format!("the total is {read_total}, but it must be {expected_total}");
             (read_total != expected_total).then(|| ("wrong total", text()))
         });
-        if let Some((name, text)) = fault {
+        if let Some((name, text)) = anomaly {
             let text = format!("{name}: in the read of operation {} (process {}) {text}", operation.id, operation.process);
             return Ok(Judgement::violation(text, &[operation.id]).with_fact("fault", name));
         }
@@ -66,7 +65,8 @@ fn check_reads(history: &History, overdraft: Overdraft, budget: &mut Budget<'_>)
     Ok(Judgement::from(verdict).with_fact("reads", read_count).with_fact("total", total))
 }
 
-/// The balances of `init`, sorted by account. `None` if it has none. `Err` if a register holds something else.
+/// Returns the initial balances sorted by account, or `None` if a bank history has none. Fails if a register history has none, or
+/// if a balance is not an integer.
 fn initial_balances(history: &History) -> Result<Option<Vec<(Value, i64)>>, String> {
     let Init::Keyed(pairs) = &history.init else {
         return match history.model {
@@ -91,7 +91,7 @@ fn balances_of(history: &History, operation: &Operation, accounts: Option<&[Valu
         (Call::Transaction(accesses), _) => accesses,
         _ => return None,
     };
-    // Later reads may contain the transaction's own writes.
+    // Use only the reads before the first write, because later reads may see the transaction's own writes.
     let reads = accesses.iter().take_while(|access| access.act == Act::Read).zip(read_results(operation.answer()));
     let mut balances: Vec<(Value, Option<i64>)> = reads
         .filter_map(|(access, result)| match result {
@@ -108,8 +108,8 @@ fn balances_of(history: &History, operation: &Operation, accounts: Option<&[Valu
     accounts.is_some_and(|accounts| accounts.len() == balances.len()).then_some(balances)
 }
 
-/// The first fault of a read besides its total, with its name.
-fn find_fault(
+/// Returns the kind and description of the first anomaly in a read, other than a wrong total.
+fn find_anomaly(
     history: &History,
     balances: &[(Value, Option<i64>)],
     accounts: &[Value],
@@ -192,7 +192,7 @@ mod tests {
         }
     }
 
-    /// Transfers money between three accounts one after the other. Some reads mix two states, as without isolation.
+    /// Runs transfers between three accounts serially. Some reads mix two states, as they would without isolation.
     #[test]
     fn verdicts_agree_with_the_balances() {
         let (mut violation_count, mut overdraft_count) = (0, 0);

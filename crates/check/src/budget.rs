@@ -1,5 +1,5 @@
-//! Limits for a checker: steps, which are the same on every machine, memory, and optionally time. A checker that exceeds a limit
-//! returns *unknown*; it never guesses.
+//! Limits a checker's steps, memory and (optionally) wall-clock time. Step counts are the same on every machine. A checker that
+//! exceeds a limit returns *unknown*; it never guesses.
 
 use std::fmt;
 
@@ -29,8 +29,8 @@ impl<'a> Budget<'a> {
         Budget { steps_max, steps: 0, bytes_max, other_bytes: 0, is_late: &|| false, next_clock_check: STEPS_PER_CLOCK_CHECK }
     }
 
-    /// Also stops when `is_late` returns true. Then the machine's speed may turn a verdict into *unknown*, but never into a wrong
-    /// one.
+    /// Adds a deadline: the budget is exhausted once `is_late` returns true. A slow machine may then turn a verdict into
+    /// *unknown*, but never into a wrong verdict.
     pub fn with_deadline(self, is_late: &'a dyn Fn() -> bool) -> Budget<'a> {
         Budget { is_late, ..self }
     }
@@ -40,14 +40,14 @@ impl<'a> Budget<'a> {
         Budget { other_bytes: bytes, ..self }
     }
 
-    /// Creates a budget of at most `steps` of the remaining steps, for an attempt that may fail. The caller must charge its steps
-    /// to this budget as well.
+    /// Creates a budget of at most `steps` of the remaining steps, for an attempt that may fail. Steps spent there are not
+    /// charged to `self`; the caller must do that.
     pub(crate) fn sub_budget(&self, steps: u64) -> Budget<'a> {
         let steps_max = steps.min(self.steps_left());
         Budget { steps_max, steps: 0, next_clock_check: self.next_clock_check.saturating_sub(self.steps), ..*self }
     }
 
-    /// Uses steps. `Err` if none are left or the deadline has passed.
+    /// Charges `steps` to the budget. Fails if the step limit is exceeded or the deadline has passed.
     pub fn spend(&mut self, steps: u64) -> Result<(), Exhausted> {
         self.steps = self.steps.saturating_add(steps);
         if self.steps > self.steps_max {
@@ -62,12 +62,11 @@ impl<'a> Budget<'a> {
         Ok(())
     }
 
-    /// Checks the deadline, before work that takes long but has no steps.
+    /// Checks the deadline. Call this before slow work that is not charged in steps.
     pub fn check_time(&self) -> Result<(), Exhausted> {
         if (self.is_late)() { Err(Exhausted::Time { steps: self.steps }) } else { Ok(()) }
     }
 
-    /// Checks that `bytes` bytes fit into the memory limit.
     pub fn check_memory(&self, bytes: u64) -> Result<(), Exhausted> {
         if bytes.saturating_add(self.other_bytes) > self.bytes_max { Err(Exhausted::Memory(self.bytes_max)) } else { Ok(()) }
     }
@@ -81,7 +80,8 @@ impl<'a> Budget<'a> {
     }
 }
 
-/// The limit that a checker exceeded: the steps or bytes allowed, or the deadline after this number of steps.
+/// The limit that a checker exceeded. `Steps` and `Memory` (in bytes) hold the limit; `Time` holds the steps used by the
+/// deadline.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Exhausted {
     Steps(u64),

@@ -1,4 +1,4 @@
-//! The checks of client histories, by name. To add one, write its checker and add an entry to [`CHECKS`].
+//! The registry of checks on client histories. To add a check, write its checker and add an entry to [`CHECKS`].
 
 use crate::Verdict;
 use crate::bank::Overdraft;
@@ -14,11 +14,11 @@ use serde_json::{Map, Value as Json};
 
 /// A check that users can select by name.
 pub struct Check {
-    /// The name in files and flags.
+    /// The name used in scenario files and on the command line.
     pub name: &'static str,
-    /// The property, in one line.
+    /// A one-line description of the property.
     pub summary: &'static str,
-    /// The models of the histories that it can check.
+    /// The history models that the check supports.
     pub models: &'static [Model],
     /// Checks a history of one of these models.
     pub judge: Judge,
@@ -29,9 +29,9 @@ type Judge = fn(&History, &mut Budget<'_>) -> Judgement;
 /// The result of a check.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Judgement {
-    /// The verdict, with evidence for people.
+    /// The verdict, with human-readable evidence.
     pub verdict: Verdict,
-    /// Evidence for programs. Each check defines its own facts.
+    /// Machine-readable evidence. Each check defines its own facts.
     pub facts: Map<String, Json>,
 }
 
@@ -53,7 +53,8 @@ impl Judgement {
         Judgement::from(Verdict::Violation(evidence)).with_fact("operations", operations)
     }
 
-    /// The judgement of a history whose model the check does not support. `subject` names what the check concerns, in the plural.
+    /// Returns an *unknown* verdict for a model that the check does not support. `subject` names what is checked, such as
+    /// "totals".
     pub(crate) fn unsupported_model(subject: &str, model: Model) -> Judgement {
         Verdict::Unknown(format!("{subject} cannot be checked for model {}", model.name())).into()
     }
@@ -69,7 +70,7 @@ const fn check(name: &'static str, summary: &'static str, models: &'static [Mode
     Check { name, summary, models, judge }
 }
 
-/// The check of an isolation level. A macro, because the function pointer in `judge` cannot capture the level.
+/// Builds the check of an isolation level. This is a macro because the function pointer `judge` cannot capture the level.
 macro_rules! isolation_check {
     ($level:ident, $summary:literal) => {
         check(Level::$level.name(), $summary, isolation::MODELS, |history, budget| {
@@ -214,7 +215,7 @@ pub fn find_check(name: &str) -> Option<&'static Check> {
     CHECKS.iter().find(|check| check.name == name)
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::find_check as named;
 
@@ -243,8 +244,7 @@ mod tests {
         }
     }
 
-    /// Checks histories from other sources: those in the folder that `QUORATE_HISTORIES` names, with their verdicts in
-    /// `EXPECTED.jsonl`.
+    /// Checks the external histories in the folder `$QUORATE_HISTORIES` against the verdicts in its `EXPECTED.jsonl`.
     #[test]
     #[expect(clippy::disallowed_methods, reason = "the caller chooses the histories")]
     fn external_histories_get_the_expected_verdicts() {

@@ -9,7 +9,7 @@
 //!
 //! AC1 to AC3 are checked at each decision, so a commit before the last vote violates AC3. AC4 is checked if a process decided.
 //! AC5 is checked only if the run is `settled`, and only for processes that are up at the end. Votes must not change either,
-//! because AC3 relies on them. Durations and durability are not checked. The time is linear up to logarithmic factors.
+//! because AC3 relies on them. Latency and durability are not checked. The check runs in O(n log n) time.
 
 use crate::Verdict;
 use std::collections::BTreeMap;
@@ -19,18 +19,16 @@ use std::collections::BTreeMap;
 pub struct Event {
     pub process: u32,
     pub incarnation: u32,
-    /// When it happened, in ns.
     pub time_ns: u64,
     pub action: Action,
 }
 
-/// What a process did.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Action {
     Vote {
         yes: bool,
     },
-    /// Decided, or acted on a decision.
+    /// The process decided, or acted on a decision.
     Decide {
         /// Whether the decision was commit (otherwise abort).
         commit: bool,
@@ -40,12 +38,12 @@ pub enum Action {
 /// The observations of one transaction.
 #[derive(Clone, Copy, Debug)]
 pub struct Transaction<'a> {
-    /// The name in evidence.
+    /// Identifies the transaction in violation messages.
     pub name: &'a str,
     pub participants: &'a [u32],
-    /// The processes that must decide in the end: participants and coordinators that are up.
+    /// The processes that must eventually decide: the participants and coordinators that are up at the end.
     pub live: &'a [u32],
-    /// Sorted by time.
+    /// The votes and decisions, sorted by time.
     pub events: &'a [Event],
     /// Whether there was any failure: a crash, a lost or late message, a timeout.
     pub had_failures: bool,
@@ -53,10 +51,10 @@ pub struct Transaction<'a> {
     pub settled: bool,
 }
 
-/// Holds if AC1 to AC5 hold.
+/// Checks the conditions AC1 to AC5 for one transaction.
 pub fn judge(transaction: &Transaction<'_>) -> Verdict {
     let name = transaction.name;
-    // The first vote and the first decision of each process, and the first decision of all.
+    // Track each process's first vote and first decision, and the earliest decision overall. The flag means "yes" or "commit".
     let mut votes: BTreeMap<u32, (bool, &Event)> = BTreeMap::new();
     let mut decisions: BTreeMap<u32, (bool, &Event)> = BTreeMap::new();
     let mut first_decision: Option<(bool, &Event)> = None;
@@ -160,7 +158,7 @@ fn describe_decision(commit: bool) -> &'static str {
     if commit { "commit" } else { "abort" }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::Action as What;
 
@@ -169,8 +167,8 @@ mod tests {
     use super::*;
     use crate::testing::{Random, assert_verdict, test_many_seeds};
 
-    /// Parses events, such as those of process 1: `1y` and `1n` are votes, `1c` and `1a` decisions to commit and to abort, `1r`
-    /// is a restart.
+    /// Parses a list of events. For process 1, `1y` and `1n` are votes, `1c` and `1a` are commit and abort decisions, and `1r` is
+    /// a restart.
     fn events(text: &str) -> Vec<Event> {
         let mut incarnations = [0; 10];
         let mut events = Vec::new();
@@ -191,7 +189,8 @@ mod tests {
         events
     }
 
-    /// Participants are 1 and 2, the coordinator is 0, and all are up. The run had failures or has settled if `circumstances` says so.
+    /// Asserts the verdict for coordinator 0 and participants 1 and 2, all of which are up. The words "failures" and "settled" in
+    /// `circumstances` set the corresponding flags.
     fn check(text: &str, circumstances: &str, expected: &str) {
         let transaction = Transaction {
             name: "t7",

@@ -6,9 +6,9 @@ use crate::Verdict;
 /// An addition to the counter, as its client saw it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Addition {
-    /// May be negative.
+    /// The amount may be negative.
     pub amount: i64,
-    /// Whether the client learned that it took effect. Otherwise it may have.
+    /// Whether the client learned that the addition took effect. If not, it may still have taken effect.
     pub acknowledged: bool,
 }
 
@@ -22,13 +22,13 @@ pub struct FinalValue {
 /// The maximum number of distinct sums of unacknowledged additions. Beyond that only the least and the greatest sum are checked.
 const SUMS_MAX: usize = 1 << 16;
 
-/// Holds if every final value is the sum of all acknowledged additions and some of the others. Replicas that have not `settled`
-/// may lack additions, so then only values that no set of additions explains are violations.
+/// Checks that every final value is the sum of all acknowledged additions and a subset of the unacknowledged ones. If the
+/// replicas have not `settled`, they may lack additions, so only a value outside the range of all subset sums is a violation.
 pub fn judge(additions: &[Addition], final_values: &[FinalValue], settled: bool) -> Verdict {
     if final_values.is_empty() {
         return Verdict::Unknown("no replica was up at the end".to_string());
     }
-    // Replicas use 64-bit counters, which could overflow beyond this.
+    // Replicas use 64-bit counters, which may overflow if the absolute amounts sum to more than `i64::MAX`.
     let total_amount: u128 = additions.iter().map(|addition| u128::from(addition.amount.unsigned_abs())).sum();
     if total_amount > i64::MAX as u128 {
         return Verdict::Unknown(format!("the additions add up to {total_amount}, which a 64-bit counter cannot hold"));
@@ -73,7 +73,7 @@ fn sum_bounds(amounts: &[i128]) -> (i128, i128) {
 
 /// The sums of all subsets of some amounts.
 pub(crate) struct SubsetSums {
-    /// Sorted. `None` if there are more than [`SUMS_MAX`].
+    /// The distinct sums in ascending order, or `None` if there are more than [`SUMS_MAX`].
     sums: Option<Vec<i128>>,
     least: i128,
     greatest: i128,
@@ -84,7 +84,7 @@ impl SubsetSums {
         SubsetSums { sums: Some(vec![0]), least: 0, greatest: 0 }
     }
 
-    /// Takes time in proportion to [`SubsetSums::count`].
+    /// Adds an amount to the set. The cost is linear in [`SubsetSums::count`].
     pub(crate) fn add(&mut self, amount: i128) {
         *(if amount < 0 { &mut self.least } else { &mut self.greatest }) += amount;
         let Some(sums) = &mut self.sums else { return };
@@ -99,7 +99,8 @@ impl SubsetSums {
         }
     }
 
-    /// `None` if there are too many; then [`SubsetSums::may_contain`] tests only the least and the greatest.
+    /// Returns the number of distinct sums, or `None` if there are too many. [`SubsetSums::may_contain`] then tests only the
+    /// bounds.
     pub(crate) fn count(&self) -> Option<usize> {
         self.sums.as_ref().map(Vec::len)
     }
@@ -112,7 +113,7 @@ impl SubsetSums {
     }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::FinalValue as Final;
 
@@ -152,7 +153,7 @@ mod tests {
 
     #[test]
     fn small_cases_agree_with_enumeration() {
-        // All triples of unacknowledged amounts from -2..=2, with every value nearby.
+        // Try all triples of unacknowledged amounts in -2..=2 against every final value in -8..=8.
         for amounts in (0..125).map(|code| [code % 5 - 2, code / 5 % 5 - 2, code / 25 - 2]) {
             for value in -8..=8 {
                 let is_explained = (0..8).any(|subset| {

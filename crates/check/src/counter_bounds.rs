@@ -2,10 +2,10 @@
 //! read must include the additions acknowledged before it began, cannot include those requested after it ended, and may include
 //! any of the others, also those with unknown outcomes.
 //!
-//! Only the bounds are checked: the least and the greatest possible sum. Every linearizable counter stays within them, also with
-//! negative amounts. The converse is false: a value between the bounds may be the sum of no additions, and reads may contradict
-//! each other. The check `linearizable` finds these too, but is more expensive. A step of the budget is one operation, including
-//! sorting.
+//! Only the bounds are checked: the least and the greatest possible sum. Every linearizable counter stays within them, even with
+//! negative amounts. The converse is false: a value within the bounds may not be the sum of any additions, and reads may
+//! contradict each other. The check `linearizable` finds those errors too, but is more expensive. The budget is charged for
+//! sorting the operations.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
@@ -13,15 +13,16 @@ use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Init, Model, Operation};
 use crate::keys::check_each_key;
 
-/// Running sums of additions over time, separately for positive and negative amounts.
+/// Prefix sums of additions over time, kept separately for positive and negative amounts.
 #[derive(Default)]
-struct Sums {
-    /// Sorted by time: (time, sum of positive amounts, sum of negative amounts) up to and including that time.
+struct PrefixSums {
+    /// Entries are (time, sum of positive amounts, sum of negative amounts), sorted by time. The sums include the entry's
+    /// addition.
     by_time: Vec<(i64, i128, i128)>,
 }
 
-impl Sums {
-    fn new(mut additions: Vec<(i64, i64)>) -> Sums {
+impl PrefixSums {
+    fn new(mut additions: Vec<(i64, i64)>) -> PrefixSums {
         additions.sort_unstable();
         let (mut positive, mut negative) = (0, 0);
         let accumulate = |(time, amount): (i64, i64)| {
@@ -29,18 +30,18 @@ impl Sums {
             negative += i128::from(amount.min(0));
             (time, positive, negative)
         };
-        Sums { by_time: additions.into_iter().map(accumulate).collect() }
+        PrefixSums { by_time: additions.into_iter().map(accumulate).collect() }
     }
 
-    /// The sums of all additions for which `is_before` holds. It must hold up to some time and not afterwards.
+    /// Returns the (positive, negative) sums of the additions whose time satisfies `is_before`, which must select a prefix.
     fn sums_while(&self, is_before: impl Fn(i64) -> bool) -> (i128, i128) {
         let count = self.by_time.partition_point(|(time, _, _)| is_before(*time));
         count.checked_sub(1).map_or((0, 0), |last| (self.by_time[last].1, self.by_time[last].2))
     }
 }
 
-/// Holds if every read lies between the least and the greatest possible sum. Facts: `reads`, the number checked; for a violation
-/// `operations`, the read, `value`, `least` and `most`.
+/// Checks that every read lies between the least and the greatest possible sum. Reports the fact `reads` (the number checked), or
+/// for a violation `operations` (the read), `value`, `least` and `most`.
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     if history.model != Model::Counter {
         return Judgement::unsupported_model("counter bounds", history.model);
@@ -62,10 +63,10 @@ fn check_bounds(history: &History, budget: &mut Budget<'_>) -> Result<Judgement,
             _ => None,
         })
         .collect();
-    let requested_sums = Sums::new(additions.iter().map(|(addition, amount)| (addition.invoke, *amount)).collect());
+    let requested_sums = PrefixSums::new(additions.iter().map(|(addition, amount)| (addition.invoke, *amount)).collect());
     let acknowledged_additions = additions.iter().filter(|(addition, _)| addition.is_ok());
     let acknowledged_sums =
-        Sums::new(acknowledged_additions.filter_map(|(addition, amount)| Some((addition.response?, *amount))).collect());
+        PrefixSums::new(acknowledged_additions.filter_map(|(addition, amount)| Some((addition.response?, *amount))).collect());
     let mut read_count = 0;
     for read in &history.operations {
         let (Some(Answer::Number(value)), Some(response)) = (read.answer(), read.response) else { continue };
@@ -117,7 +118,7 @@ mod tests {
         check(0, &["1-4 add 5", "2-3 read 0", "4-5 read 5"], "ok");
         check(0, &["1-? add 5", "2-3 read 0", "4-5 read 5"], "ok");
         check(0, &["1-? add -5", "1-2 add 3", "8-9 read -2", "8-9 read 3"], "ok");
-        // A value within the bounds that is no sum of additions is accepted.
+        // A value within the bounds is accepted even if no subset of the additions sums to it.
         check(0, &["1-? add 5", "2-3 read 3"], "ok");
         check(0, &["1-2 add 9223372036854775807", "1-? add 9223372036854775807", "3-4 read 9223372036854775807"], "ok");
     }

@@ -1,4 +1,4 @@
-//! Describes operations and times for people.
+//! Formats operations and times for violation messages and reports.
 
 use crate::history::{Access, Act, Answer, Call, History, Model, Operation, ReadResult, TimeUnit, Value, read_results, write};
 
@@ -23,7 +23,7 @@ pub(crate) fn describe_pending(history: &History, operation: &Operation, with_ke
     }
 }
 
-/// The request with its answer, if there is one: `read 5`.
+/// Describes the request and its answer, if any: `read 5`.
 pub fn operation_label(history: &History, operation: &Operation, with_key: bool) -> String {
     let (name, answer) = (write::name(history.model, &operation.call), operation.answer());
     let describe = |value: &Value| describe_value(history, *value);
@@ -86,7 +86,7 @@ pub fn access_labels(history: &History, operation: &Operation) -> Vec<String> {
     accesses.iter().map(describe_access).collect()
 }
 
-/// Introduces evidence about a key: `key x: `; empty if the history has no keys.
+/// Returns the prefix `key x: ` for evidence about a key, or an empty string if the history has no keys.
 pub(crate) fn key_prefix(history: &History, key: Value) -> String {
     if key == Value::NULL { String::new() } else { format!("key {}: ", history.names.describe(key)) }
 }
@@ -102,7 +102,7 @@ fn describe_list(history: &History, values: &[Value]) -> String {
     format!("[{}{}]", if skipped_count > 0 { "… " } else { "" }, described_values.join(" "))
 }
 
-/// Describes a time: in seconds with up to six decimals if the history states its unit, otherwise as it is.
+/// Formats a time in seconds with up to six decimals if the history states its unit, and as a plain number otherwise.
 pub fn describe_time(history: &History, time: i64) -> String {
     let units_per_microsecond = match history.time {
         TimeUnit::Unspecified => return time.to_string(),
@@ -115,14 +115,14 @@ pub fn describe_time(history: &History, time: i64) -> String {
     format!("{sign}{}s", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
-/// Shortens a long text in the middle.
+/// Shortens a long string by replacing its middle with an ellipsis.
 pub(crate) fn shorten(text: &str) -> String {
-    const LETTERS_KEPT: usize = 12;
+    const CHARS_KEPT_PER_SIDE: usize = 12;
     let length = text.chars().count();
-    if length <= 2 * LETTERS_KEPT + 1 {
+    if length <= 2 * CHARS_KEPT_PER_SIDE + 1 {
         return text.to_string();
     }
-    let beginning: String = text.chars().take(LETTERS_KEPT).collect();
-    let end: String = text.chars().skip(length - LETTERS_KEPT).collect();
+    let beginning: String = text.chars().take(CHARS_KEPT_PER_SIDE).collect();
+    let end: String = text.chars().skip(length - CHARS_KEPT_PER_SIDE).collect();
     format!("{beginning}…{end}")
 }

@@ -1,6 +1,6 @@
-//! Checks writes against the log that survived: the log contains every acknowledged write once, no write that was never
-//! requested, and respects the real-time order of the writes. This is much cheaper than a linearizability check and names the
-//! lost writes. But it trusts the log, so it complements that check.
+//! Checks client writes against the final log. The log must contain every acknowledged write exactly once, contain no write that
+//! was never requested, and respect the real-time order of the writes. This is much cheaper than a linearizability check and
+//! names the lost writes. It trusts the log, however, so it does not replace that check.
 
 use crate::{Verdict, list_first};
 use std::collections::BTreeMap;
@@ -10,20 +10,21 @@ use std::collections::BTreeMap;
 pub struct Write {
     /// Identifies the write in the log.
     pub number: u32,
-    /// The name in evidence.
+    /// Identifies the write in violation messages.
     pub name: String,
-    /// When it was sent, in ns.
+    /// When the client sent the write, in ns.
     pub invoke: u64,
-    /// When the client learned that it took effect, in ns. `None` if it may or may not have.
+    /// When the client received the acknowledgement, in ns. `None` if the outcome is unknown.
     pub acknowledged: Option<u64>,
 }
 
 /// Checks a log, given as the numbers of its writes.
 pub fn judge(writes: &[Write], log: &[u32]) -> Verdict {
     let by_number: BTreeMap<u32, &Write> = writes.iter().map(|write| (write.number, write)).collect();
-    // The position of each write in the log, from 1.
-    let mut entries: BTreeMap<u32, usize> = BTreeMap::new();
-    // The write requested last among the log entries so far. Comparing with it is enough to find a write that is out of order.
+    // Maps each write to its 1-based position in the log.
+    let mut positions: BTreeMap<u32, usize> = BTreeMap::new();
+    // The most recently requested write among the entries so far. Comparing with this write alone finds every real-time
+    // inversion.
     let mut latest_requested: Option<&Write> = None;
     for (number, entry) in log.iter().zip(1..) {
         let Some(write) = by_number.get(number) else {
@@ -31,7 +32,7 @@ pub fn judge(writes: &[Write], log: &[u32]) -> Verdict {
                 "entry {entry} of the log is write {number}, which was never requested, or was refused"
             ));
         };
-        if let Some(first_entry) = entries.insert(*number, entry) {
+        if let Some(first_entry) = positions.insert(*number, entry) {
             let name = &write.name;
             return Verdict::Violation(format!("{name} took effect twice: entries {first_entry} and {entry}"));
         }
@@ -60,7 +61,7 @@ pub fn lost_writes<'a>(writes: &'a [Write], log: &[u32]) -> Vec<&'a Write> {
     writes.iter().filter(|write| write.acknowledged.is_some() && sorted_log.binary_search(&write.number).is_err()).collect()
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::lost_writes as lost;
 

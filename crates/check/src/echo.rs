@@ -1,13 +1,13 @@
-//! Checks that a service returns each request. Operations that failed or have an unknown outcome are ignored. A step of the budget is
-//! one operation.
+//! Checks that an echo service returns each request unchanged. Operations that failed or have an unknown outcome are ignored.
+//! Each operation costs one budget step.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
 use crate::checks::Judgement;
 use crate::history::{Answer, Call, History};
 
-/// Holds if every answer is the value that the client sent. Facts: `acknowledged`, the number of answers; for a violation
-/// `operations`, the first with a wrong answer.
+/// Checks that every answer equals the value that the client sent. Reports the fact `acknowledged` (the number of answers), or
+/// for a violation `operations` (the first operation with a wrong answer).
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     check_answers(history, budget).unwrap_or_else(Judgement::from)
 }

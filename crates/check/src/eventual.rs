@@ -15,15 +15,15 @@ pub struct Replica {
 /// An acknowledged update that no later update replaced.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AcknowledgedUpdate {
-    /// The name in evidence.
+    /// Identifies the update in violation messages.
     pub name: String,
-    /// The number of live replicas that contain it.
+    /// The number of live replicas that contain the update.
     pub holders: u32,
-    /// Whether a replica replaced it by an older state.
+    /// Whether a replica overwrote the update with an older state.
     pub lost: bool,
 }
 
-/// Holds if all live replicas have the same state, and it contains every acknowledged update.
+/// Checks that all live replicas have the same state, and that the state contains every acknowledged update.
 pub fn judge(replicas: &[Replica], updates: &[AcknowledgedUpdate]) -> Verdict {
     if replicas.is_empty() {
         return Verdict::Unknown("no replica was up at the end".to_string());
@@ -68,7 +68,7 @@ fn list_names(updates: &[&AcknowledgedUpdate]) -> String {
     list_first(updates, |update| update.name.clone())
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::AcknowledgedUpdate as Acknowledged;
 

@@ -1,4 +1,4 @@
-//! Checks mutual exclusion, from the answers of a lock and from the accesses to the resource that it protects.
+//! Checks mutual exclusion, using either the responses of a lock service or the accesses to the protected resource.
 //!
 //! **At the lock** ([`judge_history`], `mutual-exclusion`): a client certainly holds the lock from the response of its acquire to
 //! the invocation of its release. Two clients that certainly hold it at the same time are a violation. A release with an unknown
@@ -6,10 +6,10 @@
 //! lock of another client, which then no longer certainly holds it. Acquires with unknown outcomes are ignored. Whether stray
 //! releases should succeed, and whether all answers fit into one sequence, is checked by `linearizable`.
 //!
-//! **At the resource** ([`judge_sections`], [`judge_fencing`]), where even a correct lock does not help if its holder is delayed:
-//! critical sections that overlap, and an access with a fencing token older than one already accepted (Kleppmann, "How to do
-//! distributed locking", 2016; Burrows, "The Chubby lock service", 2006, §2.4, where it is called a sequencer). The time is
-//! linear except for sorting.
+//! **At the resource** ([`judge_sections`], [`judge_fencing`]): even a correct lock does not protect a resource from a delayed
+//! holder. These checks find overlapping critical sections, and accesses with a fencing token older than one already accepted
+//! (Kleppmann, "How to do distributed locking", 2016; Burrows, "The Chubby lock service", 2006, §2.4, which calls the token a
+//! sequencer). All checks run in O(n log n) time.
 
 #[cfg(test)]
 mod tests;
@@ -21,13 +21,13 @@ use crate::history::{Call, History, Init, Model};
 use crate::keys::check_each_key;
 use std::collections::BTreeMap;
 
-/// A stay in the critical section, as observed by the resource.
+/// One execution of the critical section, as observed by the resource.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Section {
     pub holder: u64,
-    /// When it began, in ns.
+    /// When the holder entered, in ns.
     pub enter: u64,
-    /// When it ended, in ns, or `None` if it has not ended. A crash of the holder ends it.
+    /// When the holder left or crashed, in ns. `None` if it is still inside.
     pub leave: Option<u64>,
 }
 
@@ -37,12 +37,12 @@ pub struct Access {
     pub holder: u64,
     /// The fencing token. Later grants of the lock have larger tokens.
     pub token: u64,
-    /// When the resource received it, in ns.
+    /// When the resource received the access, in ns.
     pub time_ns: u64,
     pub accepted: bool,
 }
 
-/// Holds if no two sections overlap. A section may begin at the instant at which another ends.
+/// Checks that no two sections overlap. A section may begin at the instant at which another ends.
 pub fn judge_sections(sections: &[Section]) -> Verdict {
     let intervals = sections.iter().map(|section| HoldInterval {
         holder: i128::from(section.holder),
@@ -63,8 +63,8 @@ pub fn judge_sections(sections: &[Section]) -> Verdict {
     }
 }
 
-/// Holds if the resource accepts no token older than one it accepted before, and no two holders have the same token. Accesses
-/// must be in the order in which the resource received them.
+/// Checks that the resource never accepts a token older than one that it has already accepted, and that no two holders share a
+/// token. `accesses` must be in the order in which the resource received them.
 pub fn judge_fencing(accesses: &[Access]) -> Verdict {
     let mut holder_by_token: BTreeMap<u64, u64> = BTreeMap::new();
     let mut latest_accepted: Option<&Access> = None;
@@ -87,8 +87,8 @@ pub fn judge_fencing(accesses: &[Access]) -> Verdict {
     Verdict::Ok
 }
 
-/// Holds if no two clients certainly held the lock at the same time. Facts: `holds`, the number of intervals checked; for a
-/// violation `operations`, the acquires of both clients (only one if the lock was held initially).
+/// Checks that no two clients certainly held the lock at the same time. Reports the fact `holds` (the number of intervals
+/// checked), or for a violation `operations` (both acquires, or only one if the lock was held initially).
 pub fn judge_history(history: &History, budget: &mut Budget<'_>) -> Judgement {
     if !matches!(history.model, Model::Mutex | Model::OwnedMutex) {
         return Judgement::unsupported_model("mutual exclusion", history.model);
@@ -132,25 +132,24 @@ pub(crate) struct HoldInterval {
 
 /// Finds the first two intervals that overlap, the earlier one first. Intervals that only touch do not overlap.
 pub(crate) fn find_overlap(mut intervals: Vec<HoldInterval>) -> Option<(HoldInterval, HoldInterval)> {
-    // Of intervals that begin together the shorter comes first, because an empty one may precede the other.
+    // Break ties by end time, because an empty interval may precede a longer interval with the same start.
     intervals.sort_by_key(|interval| (interval.from, interval.to));
-    let mut last_to_end: Option<HoldInterval> = None;
+    let mut latest_ending: Option<HoldInterval> = None;
     for interval in intervals {
-        match last_to_end {
+        match latest_ending {
             Some(earlier) if interval.from < earlier.to => return Some((earlier, interval)),
             Some(earlier) if earlier.to > interval.to => {}
-            _ => last_to_end = Some(interval),
+            _ => latest_ending = Some(interval),
         }
     }
     None
 }
 
-/// An acquired lock.
+/// A successful acquire and its matching release, if any.
 struct Hold {
     interval: HoldInterval,
     /// When the acquire was requested.
     requested: i128,
-    /// The release by the holder.
     release: Option<Release>,
 }
 
@@ -201,11 +200,11 @@ fn hold_intervals(history: &History, budget: &mut Budget<'_>) -> Result<Vec<Hold
         }
         strays = StrayReleases::new(&stray_releases);
     }
-    let shorten = |Hold { interval, requested, .. }: Hold| {
+    let truncate_at_stray_release = |Hold { interval, requested, .. }: Hold| {
         let to = strays.earliest_after(requested).map_or(interval.to, |freed| freed.min(interval.to));
         (interval.from <= to).then_some(HoldInterval { to, ..interval })
     };
-    Ok(holds.into_iter().filter_map(shorten).collect())
+    Ok(holds.into_iter().filter_map(truncate_at_stray_release).collect())
 }
 
 /// A release of the lock. The response is `i128::MAX` if it is unknown.
@@ -217,7 +216,7 @@ struct Release {
 
 /// Releases by clients that may not have held the lock.
 struct StrayReleases {
-    /// Sorted by response. Each entry has the earliest invocation of its own release and those after it in this list.
+    /// The releases sorted by response time. Each `invoke` is replaced by the minimum over this entry and all later entries.
     by_response: Vec<Release>,
 }
 

@@ -1,9 +1,9 @@
-//! Checks sets, broadcasts and counters by their final reads, for systems that promise only that replicas agree in the end. This
-//! is how Jepsen's set checker and Maelstrom's counter workloads judge.
+//! Checks eventually consistent sets, broadcasts and counters by their final reads, like Jepsen's set checker and Maelstrom's
+//! counter workloads.
 //!
-//! A final read is the last read of its process, if it began after every acknowledged change had ended. It must return what the
-//! changes add up to. Changes with an unknown outcome may or may not be included, and replicas may differ in that. Of an addition
-//! and a removal that overlap in time, either may win. Earlier reads are not checked.
+//! A read is final if it is the last read of its process and began after every acknowledged change had returned. It must reflect
+//! all of those changes. A change with an unknown outcome may or may not be included, and replicas may disagree about it. If an
+//! addition and a removal are concurrent, either may win. Earlier reads are not checked.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
@@ -13,11 +13,10 @@ use crate::history::{Answer, Call, History, Init, Model, Operation, Value};
 use crate::keys::check_each_key;
 use std::collections::BTreeMap;
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::Set, Model::Broadcast, Model::Counter];
 
-/// Holds if every final read returns what the changes add up to. Facts: `final_reads`, their number; for a violation
-/// `operations`, the read and, for an element, an operation that shows the fault.
+/// Checks that every final read reflects all acknowledged changes. Reports the fact `final_reads` (their number). A violation
+/// also reports `operations`: the read and, for a set, the change that it contradicts.
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("final reads", history.model);
@@ -56,7 +55,7 @@ fn find_final_reads(history: &History) -> Vec<&Operation> {
 fn check_sums(history: &History, reads: &[&Operation], budget: &mut Budget<'_>) -> Result<Judgement, Exhausted> {
     const SUMS_PER_STEP: usize = 16;
     let initial = if let Init::Number(number) = history.init { i128::from(number) } else { 0 };
-    // The amounts with an unknown outcome, in the order of their requests.
+    // Sum the acknowledged amounts, and collect the amounts with an unknown outcome in invocation order.
     let (mut sum, mut uncertain_amounts, mut uncertain_invokes) = (initial, Vec::new(), Vec::new());
     for operation in &history.operations {
         match operation.call {
@@ -68,7 +67,7 @@ fn check_sums(history: &History, reads: &[&Operation], budget: &mut Budget<'_>) 
             _ => {}
         }
     }
-    // In this order the amounts that a read may include only grow.
+    // Process the reads in response order, so that the set of amounts that a read may include only grows.
     let mut reads = reads.to_vec();
     reads.sort_by_key(|read| read.response);
     let (mut sums, mut requested_count) = (SubsetSums::new(), 0);
@@ -97,25 +96,26 @@ fn check_sums(history: &History, reads: &[&Operation], budget: &mut Budget<'_>) 
     })
 }
 
-/// The changes of one element, as far as they decide whether it is present in the end.
+/// The additions and removals of one element, which determine whether a final read may contain it.
 struct ElementChanges<'a> {
     additions: ChangeTimes<'a>,
     removals: ChangeTimes<'a>,
 }
 
-/// Changes of one kind.
+/// Summarises either the additions or the removals of one element.
 #[derive(Default)]
 struct ChangeTimes<'a> {
-    /// The latest response of a successful change; `i64::MIN` if the state is initial. `None` if there is neither.
+    /// The latest response time of a successful change. `i64::MIN` stands for the initial state; `None` means that there is
+    /// neither.
     last_end: Option<i64>,
     /// The successful change that was requested last.
     last_certain: Option<&'a Operation>,
-    /// When a change with an unknown outcome was first requested.
+    /// The earliest invocation time of a change with an unknown outcome.
     first_uncertain: Option<i64>,
 }
 
 impl<'a> ChangeTimes<'a> {
-    /// The change that led to the initial state.
+    /// Models the initial state as a change that preceded all operations.
     fn initial() -> ChangeTimes<'a> {
         ChangeTimes { last_end: Some(i64::MIN), ..ChangeTimes::default() }
     }
@@ -129,7 +129,7 @@ impl<'a> ChangeTimes<'a> {
         }
     }
 
-    /// Whether one of these changes can come after all certain changes of the other kind and before the end of `read`.
+    /// Whether one of these changes can take effect after all successful changes in `others`, and before `read` returns.
     fn can_be_last(&self, others: &ChangeTimes<'_>, read: &Operation) -> bool {
         let is_possible = |end| others.last_certain.is_none_or(|other| other.invoke <= end);
         self.last_end.is_some_and(is_possible) || self.first_uncertain.is_some_and(|invoke| Some(invoke) <= read.response)
@@ -193,7 +193,7 @@ mod tests {
     use crate::history::Outcome;
     use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_timed, random_slots, unlimited_budget};
 
-    /// Parses `add 3`, `remove 3`, `read 1,2` and, for counters, `read 5`.
+    /// Asserts the verdict of a history with the actions `add 3`, `remove 3`, `read 1,2` and, for counters, `read 5`.
     fn check(model: Model, lines: &[&str], expected: &str) {
         let history = parse_timed(model, lines, |builder, action| {
             let (name, argument) = action.split_once(' ').unwrap_or((action, ""));
@@ -252,9 +252,9 @@ mod tests {
     }
 
     /// Whether some order of the changes explains the read, by trying all orders and all subsets of the uncertain changes.
-    fn has_order(changes: &[&Operation], applied: u32, contents: &[Value], goal: &[Value]) -> bool {
+    fn has_order(changes: &[&Operation], applied: u32, contents: &[Value], read_contents: &[Value]) -> bool {
         let is_applied = |index: usize| applied >> index & 1 == 1;
-        if (0..changes.len()).all(|index| is_applied(index) || !changes[index].is_ok()) && contents == goal {
+        if (0..changes.len()).all(|index| is_applied(index) || !changes[index].is_ok()) && contents == read_contents {
             return true;
         }
         (0..changes.len()).filter(|index| !is_applied(*index)).any(|index| {
@@ -270,7 +270,7 @@ mod tests {
                 _ => {}
             }
             contents.sort_unstable();
-            has_order(changes, applied | 1 << index, &contents, goal)
+            has_order(changes, applied | 1 << index, &contents, read_contents)
         })
     }
 

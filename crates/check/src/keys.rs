@@ -6,8 +6,8 @@ use crate::checks::Judgement;
 use crate::history::{History, Operation, Value};
 use std::collections::BTreeMap;
 
-/// Checks each key separately. The result is that of the first key with a violation, or else of the first key without a clear
-/// verdict. Its evidence names the key.
+/// Checks each key separately. Returns the judgement of the first key with a violation, or else of the first key with an unknown
+/// verdict. The evidence names the key.
 pub(crate) fn check_each_key(
     history: &History,
     budget: &mut Budget<'_>,
@@ -45,10 +45,10 @@ mod tests {
     use crate::history::{Answer, Call, Model, Outcome, Value};
     use crate::testing::{HistoryBuilder, assert_verdict, unlimited_budget};
 
-    /// The first value that a history interns.
+    /// The first value interned in a history gets the number 1.
     const ELEMENT: Value = Value(1);
 
-    /// Checks a sequence of operations, each by its own process and given with its key.
+    /// Runs a check on sequential operations, each given as (key, call, answer) and issued by its own process.
     fn check(check_name: &str, model: Model, operations: &[(&str, Call, Answer)], expected: &str) {
         let mut builder = HistoryBuilder::new(model);
         assert_eq!(builder.int(7), ELEMENT);

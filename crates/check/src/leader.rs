@@ -6,13 +6,13 @@ use crate::Verdict;
 use crate::exclusion::{HoldInterval, find_overlap};
 use std::collections::BTreeMap;
 
-/// A node became leader, or stated that it was.
+/// An observation that a node became leader, or claimed to be the leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Election {
     /// The term, ballot or view.
     pub term: u64,
     pub leader: u32,
-    /// When it became leader, in ns.
+    /// When the node became leader, in ns.
     pub time_ns: u64,
 }
 
@@ -26,7 +26,7 @@ pub struct LeadershipBelief {
     pub until: Option<u64>,
 }
 
-/// Holds if no term has two leaders. A node may become leader of its term repeatedly.
+/// Checks that no term has two leaders. The same node may be reported repeatedly for its term.
 pub fn judge_terms(elections: &[Election]) -> Verdict {
     let mut leaders: BTreeMap<u64, &Election> = BTreeMap::new();
     for election in elections {
@@ -41,11 +41,12 @@ pub fn judge_terms(elections: &[Election]) -> Verdict {
     Verdict::Ok
 }
 
-/// Holds if no two nodes believed at the same time that they were the leader. A lease may begin when another ends.
+/// Checks that no two nodes believed that they were the leader at the same time. A lease may begin at the instant when another
+/// ends.
 pub fn judge_leases(beliefs: &[LeadershipBelief]) -> Verdict {
     let mut sorted_beliefs: Vec<&LeadershipBelief> = beliefs.iter().collect();
     sorted_beliefs.sort_by_key(|belief| (belief.leader, belief.from));
-    // Merge overlapping leases of a node, which it renewed early.
+    // Merge the overlapping leases of each node, which result from early renewal.
     let mut intervals: Vec<HoldInterval> = Vec::new();
     for belief in sorted_beliefs {
         let (holder, from) = (i128::from(belief.leader), i128::from(belief.from));
@@ -68,7 +69,7 @@ pub fn judge_leases(beliefs: &[LeadershipBelief]) -> Verdict {
     }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::{Election as Elected, LeadershipBelief as Belief};
 

@@ -1,5 +1,5 @@
-//! Checkers for distributed systems: each takes a plain history or plain observations, and returns a verdict with evidence. This
-//! crate depends on neither the engine nor any protocol, so a mistake there cannot hide a violation.
+//! Checkers for distributed systems. Each checker takes a history or plain observations and returns a verdict with evidence. This
+//! crate depends on neither the engine nor any protocol, so a bug there cannot hide a violation.
 //!
 //! | input | checkers |
 //! |---|---|
@@ -52,11 +52,11 @@ pub mod visible;
 pub enum Verdict {
     /// The property holds.
     Ok,
-    /// The property is violated, with the evidence.
+    /// The property is violated. Holds the evidence.
     Violation(String),
-    /// The budget ran out, or there was nothing to check, with the reason.
+    /// The budget ran out, or there was nothing to check. Holds the reason.
     Unknown(String),
-    /// The property was not promised under the circumstances, with the reason. Does not count against a run.
+    /// The protocol does not promise the property under the faults of this run, so the run does not fail. Holds the reason.
     NotJudged(String),
 }
 
@@ -80,7 +80,7 @@ impl Verdict {
     }
 }
 
-/// The maximum number of items that evidence lists.
+/// The maximum number of items listed in a violation message.
 const LISTED_MAX: usize = 5;
 
 /// Lists the first few items for evidence: `a, b, c, d, e and 2 more`.

@@ -5,9 +5,9 @@
 //! - **intention**: right after its own edit, a replica has the new elements at the requested position;
 //! - **one order**: there is a total order of all elements, including deleted ones, that every list respects.
 //!
-//! It follows that replicas with the same edits have the same list. Delivery and equal states are checked in
-//! [`crate::strong_eventual`]. [`ListMonitor::count_interleaving`] also counts what the specification allows but users dislike:
-//! text that two users typed concurrently at the same position and that was mixed (Kleppmann et al. 2019).
+//! These properties imply that replicas with the same edits have the same list. [`crate::strong_eventual`] checks delivery and
+//! equal states. [`ListMonitor::count_interleaving`] also counts interleaving anomalies, which the specification allows but users
+//! dislike: text that two users typed concurrently at the same position ends up mixed (Kleppmann et al. 2019).
 
 #[cfg(test)]
 mod tests;
@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use typing::Interleaving;
 use typing::TypingRuns;
 
-/// A change of a list at one position, as seen by its author.
+/// An insertion or deletion at one position of a list, as seen by its author.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Change {
     /// The index at which the change begins.
@@ -35,7 +35,7 @@ pub struct Change {
     pub inserted: Vec<u64>,
 }
 
-/// Monitors replicas that edit lists, deliver edits and show lists. Elements, edits and replicas are identified by numbers.
+/// Checks the edits, deliveries and list contents that replicas report. Elements, edits and replicas are identified by numbers.
 #[derive(Clone, Debug, Default)]
 pub struct ListMonitor {
     edits: BTreeMap<u64, EditEffect>,
@@ -54,28 +54,28 @@ struct EditEffect {
     deleted: Vec<u64>,
 }
 
-/// What is known about a replica.
+/// The edits that a replica has delivered, and the elements that they inserted and deleted.
 #[derive(Clone, Debug, Default)]
 struct Replica {
     delivered: BTreeSet<u64>,
     inserted: BTreeSet<u64>,
     deleted: BTreeSet<u64>,
-    /// The last list that it showed, if it has delivered nothing since.
+    /// The replica's last recorded list, unless it has delivered an edit since.
     list: Option<Vec<u64>>,
-    /// The expected result of its own edit, to be compared with the next list.
+    /// The expected result of the replica's own edit, to be compared with its next list.
     expected: Option<ExpectedList>,
 }
 
 /// The list that a replica must have right after its own edit.
 #[derive(Clone, Debug)]
 enum ExpectedList {
-    /// All its elements.
+    /// The complete list, known because the list before the edit was recorded.
     Whole(Vec<u64>),
-    /// These elements, starting at an index.
+    /// Only the inserted elements, as (start index, elements).
     Part(u32, Vec<u64>),
 }
 
-/// A list that a replica showed, by its number.
+/// Identifies a recorded list by its replica and its sequence number.
 #[derive(Clone, Copy, Debug)]
 struct ListReference {
     replica: u32,
@@ -108,12 +108,12 @@ impl ListMonitor {
         self.replicas.entry(replica).or_default().expected = expected;
     }
 
-    /// Forgets the last lists of all replicas, because some lists will not be recorded.
+    /// Forgets the last list of every replica. Call this when some lists will not be recorded.
     pub fn forget_lists(&mut self) {
         self.replicas.values_mut().for_each(|replica| (replica.list, replica.expected) = (None, None));
     }
 
-    /// Records that a replica delivered an edit. Repetitions have no effect.
+    /// Records that a replica delivered an edit. This is idempotent.
     pub fn record_delivery(&mut self, replica: u32, edit: u64) {
         let replica = self.replicas.entry(replica).or_default();
         let Some(effect) = self.edits.get(&edit) else { return };
@@ -124,15 +124,15 @@ impl ListMonitor {
         }
     }
 
-    /// Records that a replica restarted with these edits.
+    /// Records that a replica restarted and recovered only `edits`.
     pub fn record_restart(&mut self, replica: u32, edits: impl IntoIterator<Item = u64>) {
         self.replicas.insert(replica, Replica::default());
         self.typing_runs.end_run(replica);
         edits.into_iter().for_each(|edit| self.record_delivery(replica, edit));
     }
 
-    /// Records a replica's list and checks content and intention. Returns `false` at the first violation; later ones are ignored.
-    /// Takes time linear in the list, so large lists should be recorded rarely.
+    /// Records a replica's list and checks content and intention. Returns `false` only for the first violation; later violations
+    /// are ignored. The cost is linear in the length of the list, so large lists should be recorded rarely.
     pub fn record_list(&mut self, replica: u32, list: &[u64]) -> bool {
         self.list_count += 1;
         if self.violation.is_some() {
@@ -153,12 +153,11 @@ impl ListMonitor {
         true
     }
 
-    /// The number of lists recorded.
     pub fn list_count(&self) -> u64 {
         self.list_count
     }
 
-    /// Holds if no list violated content or intention, and one order explains them all.
+    /// Checks that no list violated content or intention, and that a single total order explains all lists.
     pub fn judge(&self) -> Verdict {
         if let Some(text) = &self.violation {
             return Verdict::Violation(text.clone());
@@ -172,18 +171,18 @@ impl ListMonitor {
         }
     }
 
-    /// Counts interleaved runs in a list, usually the final one.
+    /// Counts the interleaved typing runs in a list, usually the final list.
     pub fn count_interleaving(&self, list: &[u64]) -> Interleaving {
         self.typing_runs.count_interleaving(list)
     }
 
-    /// Describes a cycle. Merges successive steps from the same list.
+    /// Describes a cycle of elements. Consecutive edges from the same list are merged into one statement.
     fn describe_cycle(&self, cycle: &[u64]) -> String {
         let mut statements: Vec<(u64, u64, ListReference)> = Vec::new();
         for (&before, &after) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
             let reference = self.adjacent_pairs[&(before, after)];
             match statements.last_mut() {
-                // Keep at least two statements.
+                // Never merge the whole cycle into a single statement.
                 Some((first, last, merged)) if merged.list == reference.list && *first != after => *last = after,
                 _ => statements.push((before, after, reference)),
             }
@@ -196,7 +195,7 @@ impl ListMonitor {
 }
 
 impl Replica {
-    /// Finds an element that the list contains wrongly, contains twice, or lacks.
+    /// Finds an element that the list should not contain, contains twice, or lacks.
     fn find_wrong_content(&self, list: &[u64]) -> Option<String> {
         let mut seen_elements = BTreeSet::new();
         for element in list {
@@ -231,7 +230,7 @@ impl Replica {
     }
 }
 
-/// Applies the changes to a list. `None` if it does not have the positions.
+/// Applies the changes to a list. Returns `None` if a position is out of range or the deleted elements do not match.
 fn apply_changes(mut list: Vec<u64>, changes: &[Change]) -> Option<Vec<u64>> {
     for change in changes {
         let index = change.index as usize;
@@ -244,10 +243,10 @@ fn apply_changes(mut list: Vec<u64>, changes: &[Change]) -> Option<Vec<u64>> {
     Some(list)
 }
 
-/// The maximum number of elements for which the shortest cycle is searched.
+/// The maximum number of start elements tried in the search for the shortest cycle.
 const CYCLES_SEARCHED_MAX: usize = 200;
 
-/// Finds a short cycle in the relation "stands before".
+/// Finds a short cycle in the graph whose edges are the pairs of adjacent elements.
 fn find_cycle(pairs: &BTreeMap<(u64, u64), ListReference>) -> Option<Vec<u64>> {
     let elements: BTreeSet<u64> = pairs.keys().flat_map(|(before, after)| [*before, *after]).collect();
     let elements: Vec<u64> = elements.into_iter().collect();
@@ -258,13 +257,13 @@ fn find_cycle(pairs: &BTreeMap<(u64, u64), ListReference>) -> Option<Vec<u64>> {
         successors[number_of(before)].push(number_of(after) as u32);
         predecessor_counts[number_of(after)] += 1;
     }
-    // Remove the elements that can be ordered. The others lie on cycles or follow one.
-    let mut first_elements: Vec<usize> = (0..elements.len()).filter(|element| predecessor_counts[*element] == 0).collect();
-    while let Some(element) = first_elements.pop() {
+    // Remove elements in topological order (Kahn's algorithm). The remaining elements lie on a cycle or are reachable from one.
+    let mut ready: Vec<usize> = (0..elements.len()).filter(|element| predecessor_counts[*element] == 0).collect();
+    while let Some(element) = ready.pop() {
         for next in successors[element].iter().map(|next| *next as usize) {
             predecessor_counts[next] -= 1;
             if predecessor_counts[next] == 0 {
-                first_elements.push(next);
+                ready.push(next);
             }
         }
     }
@@ -278,11 +277,11 @@ fn find_cycle(pairs: &BTreeMap<(u64, u64), ListReference>) -> Option<Vec<u64>> {
         .filter_map(shortest_cycle)
         .min_by_key(Vec::len)
         .or_else(|| remaining().skip(CYCLES_SEARCHED_MAX).find_map(shortest_cycle))?;
-    // The path ends with its first element.
+    // The path repeats its first element at the end.
     cycle.pop();
     Some(cycle.into_iter().map(|element| elements[element]).collect())
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::ListMonitor as Watch;

@@ -1,9 +1,9 @@
-//! Checks registers whose values only grow, such as versions and sequence numbers. Then the values themselves show the order of
-//! the operations, like Elle's graph of monotonic keys: an operation that saw 2 comes before one that saw 3. A history without
-//! such an order is not serializable. The order also respects the order of each process, so no process may see a value decrease.
+//! Checks registers whose values only increase, such as versions and sequence numbers. The values then reveal the order of the
+//! operations, as in Elle's monotonic key graph: an operation that saw 2 precedes an operation that saw 3. A history without such
+//! an order is not serializable. The order must also respect program order, so no process may see a value decrease.
 //!
-//! An operation that saw several values of a register lies between the least and the greatest. A register without a value comes
-//! before all numbers. Operations with an unknown outcome are ignored.
+//! An operation that saw several values of one register spans the range from the least to the greatest. An unwritten register
+//! sorts before all numbers. Operations with an unknown outcome are ignored.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
@@ -12,11 +12,10 @@ use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, S
 use crate::traces::bits::{Graph, shortest_path};
 use std::collections::BTreeMap;
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::RwRegister];
 
-/// Holds if one order of the operations explains all values, and respects the order of each process. Facts of a violation:
-/// `operations`, those on a cycle.
+/// Checks that one order of the operations explains all values and respects program order. A violation reports the fact
+/// `operations` (the operations on a cycle).
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("growing values", history.model);
@@ -26,31 +25,31 @@ pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
 
 fn check_order(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, Exhausted> {
     budget.spend(sorting_steps(history.operations.len()))?;
-    let (mut sights, mut other_value) = (Vec::new(), None);
+    let (mut observations, mut non_numeric_value) = (Vec::new(), None);
     for (operation, index) in history.operations.iter().zip(0u32..) {
         for (key, value) in values_seen(operation) {
             match history.names.scalar(value) {
-                Scalar::Int(number) => sights.push((key, index, Some(*number))),
-                Scalar::Null => sights.push((key, index, None)),
-                _ => other_value = other_value.or(Some(value)),
+                Scalar::Int(number) => observations.push((key, index, Some(*number))),
+                Scalar::Null => observations.push((key, index, None)),
+                _ => non_numeric_value = non_numeric_value.or(Some(value)),
             }
         }
     }
-    if let Some(value) = other_value {
+    if let Some(value) = non_numeric_value {
         let text = format!("{} is not a number, so the values do not show an order", history.names.describe(value));
         return Ok(Verdict::Unknown(text).into());
     }
-    let spans = merge_sights(sights);
-    if let Some((first, second)) = find_overlap(&spans) {
+    let ranges = merge_into_ranges(observations);
+    if let Some((first, second)) = find_overlap(&ranges) {
         return Ok(describe_overlap(history, first, second));
     }
-    let graph = order_graph(history, &spans);
+    let graph = order_graph(history, &ranges);
     budget.spend(graph.iter().map(|successors| successors.len() as u64).sum())?;
     match find_cycle(&graph, budget)? {
         None => Ok(Verdict::Ok.into()),
         Some(cycle) => {
             let cycle: Vec<u32> = cycle.into_iter().filter(|node| (*node as usize) < history.operations.len()).collect();
-            Ok(describe_cycle(history, &spans, &cycle))
+            Ok(describe_cycle(history, &ranges, &cycle))
         }
     }
 }
@@ -79,43 +78,43 @@ fn values_seen(operation: &Operation) -> Vec<(Value, Value)> {
 
 /// The least and the greatest value of a key that an operation saw; `None` comes before all numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Span {
+struct ValueRange {
     key: Value,
     low: Option<i64>,
     high: Option<i64>,
     operation: u32,
 }
 
-/// Merges the values that an operation saw of a key. The result is sorted by key and by least value.
-fn merge_sights(mut sights: Vec<(Value, u32, Option<i64>)>) -> Vec<Span> {
-    sights.sort_unstable();
-    let mut spans: Vec<Span> = Vec::new();
-    for (key, operation, value) in sights {
-        match spans.last_mut().filter(|span| (span.key, span.operation) == (key, operation)) {
-            Some(span) => span.high = value,
-            None => spans.push(Span { key, low: value, high: value, operation }),
+/// Merges (key, operation, value) observations into one range per key and operation, sorted by key and least value.
+fn merge_into_ranges(mut observations: Vec<(Value, u32, Option<i64>)>) -> Vec<ValueRange> {
+    observations.sort_unstable();
+    let mut ranges: Vec<ValueRange> = Vec::new();
+    for (key, operation, value) in observations {
+        match ranges.last_mut().filter(|range| (range.key, range.operation) == (key, operation)) {
+            Some(range) => range.high = value,
+            None => ranges.push(ValueRange { key, low: value, high: value, operation }),
         }
     }
-    spans.sort_unstable_by_key(|span| (span.key, span.low, span.high, span.operation));
-    spans
+    ranges.sort_unstable_by_key(|range| (range.key, range.low, range.high, range.operation));
+    ranges
 }
 
-/// Finds two operations of which each saw a greater value of a key than the other's least one.
-fn find_overlap(spans: &[Span]) -> Option<(Span, Span)> {
-    let mut widest: Option<Span> = None;
-    for span in spans {
-        match widest.filter(|widest| widest.key == span.key) {
-            Some(earlier) if span.low < earlier.high && earlier.low < span.high => return Some((earlier, *span)),
-            Some(earlier) if earlier.high >= span.high => {}
-            _ => widest = Some(*span),
+/// Finds two operations whose value ranges on one key overlap, so that neither can precede the other.
+fn find_overlap(ranges: &[ValueRange]) -> Option<(ValueRange, ValueRange)> {
+    let mut widest: Option<ValueRange> = None;
+    for range in ranges {
+        match widest.filter(|widest| widest.key == range.key) {
+            Some(earlier) if range.low < earlier.high && earlier.low < range.high => return Some((earlier, *range)),
+            Some(earlier) if earlier.high >= range.high => {}
+            _ => widest = Some(*range),
         }
     }
     None
 }
 
-/// The successors of each operation, and of two auxiliary nodes for each value: one before the operations that saw only this
-/// value, and one after them.
-fn order_graph(history: &History, spans: &[Span]) -> Vec<Vec<u32>> {
+/// Builds the precedence graph as adjacency lists. The nodes are the operations, followed by two auxiliary nodes per value: one
+/// before and one after the operations that saw only that value.
+fn order_graph(history: &History, ranges: &[ValueRange]) -> Vec<Vec<u32>> {
     let mut graph: Vec<Vec<u32>> = vec![Vec::new(); history.operations.len()];
     let mut latest: BTreeMap<i64, u32> = BTreeMap::new();
     for (operation, index) in history.operations.iter().zip(0..).filter(|(operation, _)| operation.is_ok()) {
@@ -123,28 +122,28 @@ fn order_graph(history: &History, spans: &[Span]) -> Vec<Vec<u32>> {
             graph[previous as usize].push(index);
         }
     }
-    for spans in spans.chunk_by(|span, next| span.key == next.key) {
-        let mut values: Vec<Option<i64>> = spans.iter().flat_map(|span| [span.low, span.high]).collect();
+    for ranges in ranges.chunk_by(|range, next| range.key == next.key) {
+        let mut values: Vec<Option<i64>> = ranges.iter().flat_map(|range| [range.low, range.high]).collect();
         values.sort_unstable();
         values.dedup();
         let first_node = graph.len() as u32;
-        // A chain through the nodes of all values.
+        // Chain the auxiliary nodes in ascending order of value.
         graph.extend((1..=2 * values.len() as u32).map(|next| vec![first_node + next]));
         graph.last_mut().expect("a key has a value").clear();
         let before = |value| first_node + 2 * values.binary_search(&value).expect("all values were collected") as u32;
-        for span in spans {
-            let (entry, exit) = match span.low == span.high {
-                true => (before(span.low), before(span.low) + 1),
-                false => (before(span.low) + 1, before(span.high)),
+        for range in ranges {
+            let (entry, exit) = match range.low == range.high {
+                true => (before(range.low), before(range.low) + 1),
+                false => (before(range.low) + 1, before(range.high)),
             };
-            graph[entry as usize].push(span.operation);
-            graph[span.operation as usize].push(exit);
+            graph[entry as usize].push(range.operation);
+            graph[range.operation as usize].push(exit);
         }
     }
     graph
 }
 
-/// Finds the shortest cycle through some node.
+/// Finds a node on a cycle, and returns the shortest cycle through that node.
 fn find_cycle(graph: &Vec<Vec<u32>>, budget: &mut Budget<'_>) -> Result<Option<Vec<u32>>, Exhausted> {
     let mut in_degrees = vec![0u32; graph.len()];
     graph.iter().flatten().for_each(|target| in_degrees[*target as usize] += 1);
@@ -157,7 +156,7 @@ fn find_cycle(graph: &Vec<Vec<u32>>, budget: &mut Budget<'_>) -> Result<Option<V
             }
         }
     }
-    // Each remaining node has a remaining predecessor, so going backwards leads to a cycle.
+    // Kahn's algorithm left only nodes that have a remaining predecessor, so walking backwards must reach a cycle.
     let mut predecessor = vec![None; graph.len()];
     for node in (0..graph.len()).filter(|node| in_degrees[*node] > 0) {
         graph[node].iter().for_each(|target| predecessor[*target as usize] = Some(node));
@@ -187,32 +186,32 @@ fn describe_operation(history: &History, index: u32) -> String {
     format!("operation {} (process {})", operation.id, operation.process)
 }
 
-fn describe_overlap(history: &History, first: Span, second: Span) -> Judgement {
+fn describe_overlap(history: &History, first: ValueRange, second: ValueRange) -> Judgement {
     let key = if first.key == Value::NULL { String::new() } else { format!(" of {}", history.names.describe(first.key)) };
-    let describe = |span: Span| {
-        let values = if span.low == span.high {
-            describe_value(span.low)
+    let describe = |range: ValueRange| {
+        let values = if range.low == range.high {
+            describe_value(range.low)
         } else {
-            format!("{} and {}", describe_value(span.low), describe_value(span.high))
+            format!("{} and {}", describe_value(range.low), describe_value(range.high))
         };
-        format!("{} saw {values}", describe_operation(history, span.operation))
+        format!("{} saw {values}", describe_operation(history, range.operation))
     };
     let text = format!("the values{key} have no order: {}, {}", describe(first), describe(second));
     Judgement::violation(text, &[first.operation, second.operation].map(|index| history.operations[index as usize].id))
 }
 
-fn describe_cycle(history: &History, spans: &[Span], cycle: &[u32]) -> Judgement {
-    let mut by_operation: BTreeMap<u32, Vec<Span>> = BTreeMap::new();
-    for span in spans.iter().filter(|span| cycle.contains(&span.operation)) {
-        by_operation.entry(span.operation).or_default().push(*span);
+fn describe_cycle(history: &History, ranges: &[ValueRange], cycle: &[u32]) -> Judgement {
+    let mut by_operation: BTreeMap<u32, Vec<ValueRange>> = BTreeMap::new();
+    for range in ranges.iter().filter(|range| cycle.contains(&range.operation)) {
+        by_operation.entry(range.operation).or_default().push(*range);
     }
-    let spans_of = |index: u32| by_operation.get(&index).map_or(&[][..], Vec::as_slice);
+    let ranges_of = |index: u32| by_operation.get(&index).map_or(&[][..], Vec::as_slice);
     let mut sentences = Vec::new();
     for (&earlier, &later) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
-        let pairs = spans_of(earlier).iter().flat_map(|first| spans_of(later).iter().map(move |second| (first, second)));
-        let growing = pairs.into_iter().find(|(first, second)| first.key == second.key && first.low < second.high);
+        let pairs = ranges_of(earlier).iter().flat_map(|first| ranges_of(later).iter().map(move |second| (first, second)));
+        let increase = pairs.into_iter().find(|(first, second)| first.key == second.key && first.low < second.high);
         let (first, second) = (describe_operation(history, earlier), describe_operation(history, later));
-        sentences.push(match growing {
+        sentences.push(match increase {
             Some((low, high)) => {
                 let key = if low.key == Value::NULL { String::new() } else { format!(" of {}", history.names.describe(low.key)) };
                 format!("{second} saw {}{key} after {first} saw {}", describe_value(high.high), describe_value(low.low))
@@ -254,7 +253,7 @@ mod tests {
         );
     }
 
-    /// Whether some order of the steps respects the sessions and lets no value decrease, by trying all orders.
+    /// Whether the steps outside the bitmask `done` have an order that respects the sessions and lets no value decrease.
     fn has_order(steps: &[crate::testing::Step], done: u32, values: [u32; 4]) -> bool {
         let is_done = |index: usize| done >> index & 1 == 1;
         (0..steps.len()).all(is_done)

@@ -1,10 +1,10 @@
-//! Checks queues that promise no order, by counting how often each element went in and came out. This is how Jepsen's queue and
-//! total-queue checkers judge.
+//! Checks queues that promise no order, by counting how often each element was enqueued and dequeued, like Jepsen's queue and
+//! total-queue checkers.
 //!
-//! - `unordered-queue`: each element comes out at most as often as it went in, and not before. Operations with an unknown outcome
-//!   may have put an element in. Answers of an empty queue are not checked.
-//! - `total-queue`: each acknowledged element comes out, and nothing else does. Elements may come out twice, as with delivery at
-//!   least once. A run must empty the queue at its end. A removal with an unknown outcome may have taken any element.
+//! - `unordered-queue`: each dequeue matches a distinct enqueue that began before the dequeue returned. An enqueue with an
+//!   unknown outcome may have taken effect. Dequeues that found the queue empty are not checked.
+//! - `total-queue`: every acknowledged element is dequeued, and only enqueued elements are. Duplicates are allowed (at-least-once
+//!   delivery). A run must drain the queue at its end. A dequeue with an unknown outcome may have taken any element.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
@@ -13,17 +13,15 @@ use crate::history::{Answer, Call, History, Model, Operation, Value};
 use crate::keys::check_each_key;
 use std::collections::BTreeMap;
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::Queue, Model::Stack];
 
-/// Holds if no element comes out more often than it went in, or before. Facts as for [`judge_total`].
+/// Checks `unordered-queue`. Reports the same facts as [`judge_total`].
 pub fn judge_unordered(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge(history, budget, find_excess)
 }
 
-/// Holds if all acknowledged elements come out, and nothing else. Facts: `inserted`, the number of acknowledged insertions;
-/// `taken`; `lost`, the number of acknowledged elements that did not come out; `duplicated`, the number of removals beyond one
-/// for each insertion; for a violation `operations`.
+/// Checks `total-queue`. Reports the facts `inserted` (acknowledged insertions), `taken` (removals), `lost` (acknowledged
+/// elements that were never removed) and `duplicated` (removals in excess of the insertions). A violation adds `operations`.
 pub fn judge_total(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge(history, budget, find_lost_or_unexpected)
 }
@@ -48,10 +46,10 @@ fn judge(
     })
 }
 
-/// What happened to the elements of one value.
+/// The insertions and removals of one value.
 #[derive(Default)]
 struct Element<'a> {
-    /// How often it was in the queue initially.
+    /// The number of copies in the initial queue.
     initial_count: usize,
     certain_insertions: Vec<&'a Operation>,
     uncertain_insertions: Vec<&'a Operation>,
@@ -63,7 +61,7 @@ impl Element<'_> {
         self.initial_count + self.certain_insertions.len() + self.uncertain_insertions.len()
     }
 
-    /// How many elements that were certainly inserted did not come out.
+    /// The number of copies that were certainly inserted but never removed.
     fn lost_count(&self) -> usize {
         (self.initial_count + self.certain_insertions.len()).saturating_sub(self.removals.len())
     }
@@ -71,7 +69,7 @@ impl Element<'_> {
 
 struct Elements<'a> {
     by_value: BTreeMap<Value, Element<'a>>,
-    /// Removals with an unknown outcome.
+    /// The number of removals with an unknown outcome.
     uncertain_removals: usize,
 }
 
@@ -108,13 +106,13 @@ fn describe_removal(history: &History, removal: &Operation, value: Value) -> Str
     format!("operation {} (process {}) took out {}", removal.id, removal.process, history.names.describe(value))
 }
 
-/// Finds a removal without an insertion of its own that began before the removal ended.
+/// Finds a removal that cannot be matched with a distinct insertion invoked before the removal returned.
 fn find_excess(history: &History, elements: &Elements<'_>) -> Option<Judgement> {
     elements.by_value.iter().find_map(|(value, element)| {
         let mut insertions: Vec<&Operation> =
             element.certain_insertions.iter().chain(&element.uncertain_insertions).copied().collect();
         insertions.sort_by_key(|insertion| insertion.invoke);
-        // The removals that end first get the insertions that began first.
+        // Match greedily: the removal that returned first gets the insertion that was invoked first.
         let (removal, index) = element.removals.iter().zip(0..).skip(element.initial_count).find(|(removal, index)| {
             insertions.get(index - element.initial_count).is_none_or(|insertion| Some(insertion.invoke) > removal.response)
         })?;
@@ -130,7 +128,7 @@ fn find_excess(history: &History, elements: &Elements<'_>) -> Option<Judgement> 
     })
 }
 
-/// Finds an element that nobody put in, or one that never came out.
+/// Finds an element that was removed but never inserted, or inserted but never removed.
 fn find_lost_or_unexpected(history: &History, elements: &Elements<'_>) -> Option<Judgement> {
     for (value, element) in &elements.by_value {
         let insertions = element.certain_insertions.iter().chain(&element.uncertain_insertions);
@@ -172,7 +170,8 @@ mod tests {
     use crate::history::Outcome;
     use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_timed, random_slots, unlimited_budget};
 
-    /// Parses `in 3`, `out 3` and `out`, and checks an unordered and a total queue.
+    /// Asserts the verdicts of `unordered-queue` and `total-queue`. The actions are `in 3`, `out 3`, and `out` for an empty
+    /// queue.
     fn check(lines: &[&str], unordered: &str, total: &str) {
         let history = parse_timed(Model::Queue, lines, |builder, action| {
             let value = action.split_once(' ').map_or(Value::NULL, |(_, number)| builder.int(number.parse().expect("a number")));
@@ -209,7 +208,8 @@ mod tests {
         })
     }
 
-    /// Whether all acknowledged insertions come out, if removals with an unknown outcome take what is missing.
+    /// The oracle of `total-queue`: every removed element was inserted, and removals with an unknown outcome cover all missing
+    /// ones.
     fn is_complete(history: &History, removals: &[(&Operation, Value)]) -> bool {
         let is_possible = |(removal, value): &(&Operation, Value)| {
             let puts_in = |other: &Operation| other.is_possible() && other.call == Call::Insert(*value);

@@ -1,17 +1,17 @@
-//! Checks the final values of registers: each value must have been written to that key, and must not have been overwritten by an
-//! acknowledged write whose author had seen it. Concurrent writes may win in any order. Earlier reads are not checked.
+//! Checks the final values of registers. Each value must have been written to its key, and must not have been overwritten by an
+//! acknowledged write whose author had seen it. Any of several concurrent writes may win. Earlier reads are not checked.
 
 use crate::Verdict;
 use std::collections::BTreeMap;
 
-/// A write. No two writes have the same value.
+/// A write to a register. No two writes may have the same value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Write {
     pub key: u32,
     pub value: u64,
     /// The value that the replica held before the write, if known.
     pub previous: Option<u64>,
-    /// Whether the client learned that the write took effect. Otherwise it may have.
+    /// Whether the client learned that the write took effect. If not, it may still have taken effect.
     pub acknowledged: bool,
 }
 
@@ -23,8 +23,8 @@ pub struct FinalValue {
     pub value: u64,
 }
 
-/// Holds if every final value was written, and none was overwritten, directly or indirectly, by an acknowledged write. Replicas
-/// that have not `settled` may still hold overwritten values, so then only values that were never written are violations.
+/// Checks that every final value was written, and not overwritten (directly or transitively) by an acknowledged write. Replicas
+/// that have not `settled` may still hold overwritten values, so then only a value that was never written is a violation.
 pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Verdict {
     let by_value: BTreeMap<(u32, u64), &Write> = writes.iter().map(|write| ((write.key, write.value), write)).collect();
     for final_value in final_values {
@@ -38,7 +38,7 @@ pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Ve
     if !settled {
         return Verdict::Unknown("the replicas had not settled at the end".to_string());
     }
-    // For each overwritten value, the first acknowledged write that follows it.
+    // Maps each overwritten (key, value) to the value of an acknowledged write that superseded it.
     let mut overwritten: BTreeMap<(u32, u64), u64> = BTreeMap::new();
     for write in writes.iter().filter(|write| write.acknowledged) {
         let mut older_value = write.previous;
@@ -60,7 +60,7 @@ pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Ve
     Verdict::Ok
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::FinalValue as Final;
 
@@ -97,7 +97,7 @@ mod tests {
     fn violations_are_found() {
         check(&[(1, None, ACKED)], &[9], SETTLED, "violation: n0 reads 9 under key 1, which was never written there");
         check(&[(1, None, ACKED), (2, Some(1), ACKED)], &[1, 1], SETTLED, "violation: n0 reads 1");
-        // Overwritten through an unacknowledged write.
+        // Write 3 overwrites write 1 transitively, through the unacknowledged write 2.
         check(&[(1, None, ACKED), (2, Some(1), UNACKED), (3, Some(2), ACKED)], &[1], SETTLED, "violation");
         check(&[(1, None, ACKED), (2, Some(1), UNACKED), (3, Some(2), ACKED)], &[3, 2], SETTLED, "violation: n1 reads 2");
         check(&[(1, None, ACKED)], &[9], UNSETTLED, "violation");

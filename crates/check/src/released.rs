@@ -1,5 +1,5 @@
-//! Functions and methods of version 0.1 that have other names now. Renamed types have an alias beside their definition.
-//! `tests/released.rs` uses all of them.
+//! Compatibility wrappers for the functions and methods of version 0.1 that have been renamed. A renamed type has its alias next
+//! to its definition. `tests/released.rs` uses all of them.
 
 use crate::budget::{Budget, Exhausted};
 use crate::causal::{self, CausalModel};

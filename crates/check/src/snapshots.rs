@@ -1,13 +1,15 @@
-//! Checks which writes reads saw together, for elements that are added and keys that are written for good.
+//! Checks that reads observe writes in a consistent order. Applies to set elements that are never removed, and to keys that never
+//! return to their initial value.
 //!
-//! - `long-fork`: two reads disagree on the order of two writes: one saw only the first, the other only the second. Snapshot
-//!   isolation forbids this, parallel snapshot isolation does not (Sovran et al., "Transactional storage for geo-replicated
-//!   systems", SOSP 2011).
-//! - `causal-reverse`: a read saw a write, but not another one that had ended before the former began. Strict serializability
-//!   forbids this; some serializable databases do not.
+//! - `long-fork`: two reads disagree on the order of two writes: one read saw only the first write, and the other only the
+//!   second. Snapshot isolation forbids this, but parallel snapshot isolation allows it (Sovran et al., "Transactional storage
+//!   for geo-replicated systems", SOSP 2011).
+//! - `causal-reverse`: a read saw a write `b`, but missed a write `a` that had returned before `b` was invoked. Strict
+//!   serializability forbids this, but some serializable databases allow it.
 //!
-//! Jepsen has tests of these names. A key counts as written if it does not hold its initial value. Keys whose initial value is
-//! written, and elements that are removed, are not checked. Reads after a transaction's own write to the key do not count.
+//! Jepsen has tests with the same names. A key counts as written if it does not hold its initial value. Keys that are reset to
+//! their initial value and elements that are removed are not checked. A read after the transaction's own write to the key is
+//! ignored.
 
 #[cfg(test)]
 mod tests;
@@ -19,17 +21,15 @@ use crate::history::{Act, Answer, Call, History, Model, Operation, ReadResult, V
 use crate::keys::check_each_key;
 use std::collections::BTreeMap;
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::Set, Model::MultiRegister, Model::RwRegister, Model::ListAppend];
 
-/// Holds if of any two reads one saw everything that the other saw, as far as both read it. Facts of a violation: `operations`,
-/// the two reads.
+/// Checks that no two reads each saw a write that the other missed. A violation reports the fact `operations` (the two reads).
 pub fn judge_long_fork(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge(history, budget, find_fork)
 }
 
-/// Holds if reads that saw a write also saw all writes that ended before it began. Facts of a violation: `operations`, the read
-/// and the two writes.
+/// Checks that a read that saw a write also saw every write that returned before that write was invoked. A violation reports the
+/// fact `operations` (the two writes and the read).
 pub fn judge_causal_reverse(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge(history, budget, find_causal_reverse)
 }
@@ -57,20 +57,20 @@ fn judge(history: &History, budget: &mut Budget<'_>, find_violation: FindViolati
     }
 }
 
-/// The first write of a key, or the addition of an element.
+/// The writes of one key, or the additions of one set element.
 struct Write<'a> {
-    /// The operation that may have been the first.
+    /// The earliest invoked operation that may have taken effect.
     first: &'a Operation,
-    /// The operation that is first known to have ended.
-    certain: Option<&'a Operation>,
+    /// The successful operation that returned first.
+    first_acknowledged: Option<&'a Operation>,
 }
 
-/// What a read saw, by the names of keys or elements.
+/// The keys or set elements that one read saw as written, and those that it missed.
 struct Snapshot<'a> {
     read: &'a Operation,
-    /// Sorted.
+    /// Sorted for binary search.
     seen: Vec<Value>,
-    /// Sorted. `None` if the read covers everything, so that it missed all that it did not see.
+    /// Sorted for binary search. `None` if the read covers the whole set, so it missed every element that is not in `seen`.
     missed: Option<Vec<Value>>,
 }
 
@@ -78,7 +78,7 @@ struct Observations<'a> {
     history: &'a History,
     writes: BTreeMap<Value, Write<'a>>,
     snapshots: Vec<Snapshot<'a>>,
-    /// A key or element that is not checked.
+    /// One of the keys or elements that had to be skipped, if any. It makes the verdict unknown.
     unchecked: Option<Value>,
 }
 
@@ -90,9 +90,11 @@ impl<'a> Observations<'a> {
         let mut unchecked: Vec<Value> = history.initial_elements().to_vec();
         for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
             let mut add_write = |name: Value| {
-                let write = writes.entry(name).or_insert(Write { first: operation, certain: None });
-                if operation.is_ok() && write.certain.is_none_or(|certain| operation.response < certain.response) {
-                    write.certain = Some(operation);
+                let write = writes.entry(name).or_insert(Write { first: operation, first_acknowledged: None });
+                if operation.is_ok()
+                    && write.first_acknowledged.is_none_or(|first_acknowledged| operation.response < first_acknowledged.response)
+                {
+                    write.first_acknowledged = Some(operation);
                 }
             };
             match &operation.call {
@@ -139,14 +141,14 @@ impl<'a> Observations<'a> {
     }
 }
 
-/// What a transaction saw of other transactions.
+/// Collects the keys that a transaction saw as written or unwritten, excluding keys that it had already written itself.
 fn transaction_snapshot<'a>(history: &History, read: &'a Operation) -> Snapshot<'a> {
-    let (mut seen, mut missed, mut own) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut seen, mut missed, mut own_writes) = (Vec::new(), Vec::new(), Vec::new());
     let Call::Transaction(accesses) = &read.call else { return Snapshot { read, seen, missed: Some(missed) } };
     let mut results = read_results(read.answer()).iter();
     for access in accesses {
         if access.act != Act::Read {
-            own.push(access.key);
+            own_writes.push(access.key);
             continue;
         }
         let is_written = match results.next() {
@@ -154,7 +156,7 @@ fn transaction_snapshot<'a>(history: &History, read: &'a Operation) -> Snapshot<
             Some(ReadResult::List(list)) => !list.is_empty(),
             None => continue,
         };
-        if !own.contains(&access.key) {
+        if !own_writes.contains(&access.key) {
             if is_written { &mut seen } else { &mut missed }.push(access.key);
         }
     }
@@ -163,10 +165,10 @@ fn transaction_snapshot<'a>(history: &History, read: &'a Operation) -> Snapshot<
 
 /// Finds two reads of which each saw something that the other missed.
 fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result<Option<Judgement>, Exhausted> {
-    // Reads of everything must form a chain: sorted by size, each contains the one before.
-    let mut complete: Vec<&Snapshot<'_>> = observations.snapshots.iter().filter(|snapshot| snapshot.missed.is_none()).collect();
-    complete.sort_by_key(|snapshot| snapshot.seen.len());
-    for pair in complete.windows(2) {
+    // Reads of the whole set must form a chain: sorted by size, each is a superset of the previous read.
+    let mut full_reads: Vec<&Snapshot<'_>> = observations.snapshots.iter().filter(|snapshot| snapshot.missed.is_none()).collect();
+    full_reads.sort_by_key(|snapshot| snapshot.seen.len());
+    for pair in full_reads.windows(2) {
         budget.spend(pair[1].seen.len() as u64)?;
         let only_in = |one: &Snapshot<'_>, other: &Snapshot<'_>| {
             one.seen.iter().copied().find(|name| other.seen.binary_search(name).is_err())
@@ -175,7 +177,7 @@ fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result
             return Ok(Some(describe_fork(observations, (pair[0].read, first), (pair[1].read, second))));
         }
     }
-    // Other reads are compared by pairs of keys, of which they saw the first and missed the second.
+    // Index the other reads by (key seen, key missed). A fork exists if the reversed pair occurs too.
     const BYTES_PER_PAIR: u64 = 64;
     let mut reads: BTreeMap<(Value, Value), &Operation> = BTreeMap::new();
     for snapshot in &observations.snapshots {
@@ -193,7 +195,7 @@ fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result
     Ok(None)
 }
 
-/// Describes two reads, each with what only it saw.
+/// Describes a fork. Each argument is a read with the key or element that only this read saw.
 fn describe_fork(observations: &Observations<'_>, first: (&Operation, Value), second: (&Operation, Value)) -> Judgement {
     let describe = |(read, seen): (&Operation, Value), missed: Value| {
         let (seen, missed) = (observations.describe(seen), observations.describe(missed));
@@ -206,7 +208,7 @@ fn describe_fork(observations: &Observations<'_>, first: (&Operation, Value), se
 /// Finds a read that missed a write although it saw a later one.
 fn find_causal_reverse(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result<Option<Judgement>, Exhausted> {
     let mut by_response: Vec<(i64, Value)> =
-        observations.writes.iter().filter_map(|(name, write)| Some((write.certain?.response?, *name))).collect();
+        observations.writes.iter().filter_map(|(name, write)| Some((write.first_acknowledged?.response?, *name))).collect();
     by_response.sort_unstable();
     for snapshot in &observations.snapshots {
         budget.spend(1 + snapshot.seen.len() as u64)?;
@@ -214,17 +216,19 @@ fn find_causal_reverse(observations: &Observations<'_>, budget: &mut Budget<'_>)
         let latest_write = observations.writes[latest].first;
         let ended_before = &by_response[..by_response.partition_point(|(response, _)| *response < latest_write.invoke)];
         let has_ended_before = |name: &Value| {
-            let certain = observations.writes[name].certain;
-            certain.is_some_and(|certain| certain.response.is_some_and(|response| response < latest_write.invoke))
+            let first_acknowledged = observations.writes[name].first_acknowledged;
+            first_acknowledged.is_some_and(|first_acknowledged| {
+                first_acknowledged.response.is_some_and(|response| response < latest_write.invoke)
+            })
         };
         let missed = match &snapshot.missed {
             Some(missed) => missed.iter().copied().find(has_ended_before),
-            // The search through all writes is needed only if one is missing.
+            // Compare counts first, and scan all earlier writes only if one is missing.
             None if snapshot.seen.iter().filter(|name| has_ended_before(name)).count() == ended_before.len() => None,
             None => ended_before.iter().map(|(_, name)| *name).find(|name| snapshot.seen.binary_search(name).is_err()),
         };
         if let Some(missed) = missed {
-            let missed_write = observations.writes[&missed].certain.expect("the write has ended");
+            let missed_write = observations.writes[&missed].first_acknowledged.expect("the write has ended");
             let text = format!(
                 "operation {} (process {}) saw {}, but not {}, although operation {} had written it before operation {} wrote {}",
                 snapshot.read.id,

@@ -3,12 +3,12 @@
 //! DISC 2005). Requires registers under keys, with each value written only once to its key. The accesses of transactions count
 //! separately.
 //!
-//! The result is a **lower bound**: what the clients' observations prove. A write is known to have taken effect from the earliest
-//! response that acknowledged it or returned its value. A write to the same key that was sent after that is *newer*, and every
-//! write is newer than the initial value. A read is stale if newer writes than the one it saw were known to have taken effect
-//! when it began. Its staleness is the time since the first of these newer writes was known, and their number. Concurrent writes
-//! never count as newer than one another, even if reads or compare-and-sets show their order, so a read may have been staler than
-//! reported. Versions are assumed to follow the real-time order of writes.
+//! The result is a **lower bound**, because it counts only what the clients' observations prove. A write is *known* from the
+//! earliest response that acknowledged it or returned its value. A write to the same key that was invoked after that time is
+//! *newer*, and every write is newer than the initial value. A read is stale if a write newer than its source was known when the
+//! read began. Its staleness has two measures: the time since the first newer write became known, and the number of newer writes.
+//! Concurrent writes never count as newer than one another, even if reads or compare-and-sets reveal their order, so a read may
+//! have been staler than reported. Versions are assumed to follow the real-time order of the writes.
 
 use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
@@ -30,19 +30,19 @@ pub struct Staleness {
     pub by_versions: Option<StaleRead>,
 }
 
-/// A read that returned a replaced value.
+/// A read that returned an overwritten value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StaleRead {
-    /// The id of its operation.
+    /// The id of the reading operation.
     pub read: i64,
-    /// How long its value had been replaced when it began, in the history's unit of time.
+    /// How long the value had been overwritten when the read began, in the history's unit of time.
     pub time: u64,
-    /// The number of newer writes that had certainly taken effect when it began.
+    /// The number of newer writes that had certainly taken effect when the read began.
     pub versions: u64,
     pub description: String,
 }
 
-/// The permitted staleness; `None` is unlimited.
+/// The maximum permitted staleness. A field of `None` sets no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Bound {
     /// The longest time, in the history's unit.
@@ -51,8 +51,8 @@ pub struct Bound {
     pub versions_max: Option<u64>,
 }
 
-/// Holds if no read certainly exceeded the bound. Facts: `reads`, `stale`, `time_max` and `versions_max`; for a violation
-/// `operations`, the read.
+/// Checks that no read provably exceeded the bound. Reports the facts `reads`, `stale`, `time_max` and `versions_max`. A
+/// violation adds `operations` (the read).
 pub fn judge(history: &History, bound: &Bound, budget: &mut Budget<'_>) -> Judgement {
     let trace = AccessTrace::new(history);
     if let Some((event, text)) = trace.find_thin_air_read() {
@@ -83,7 +83,7 @@ pub fn judge(history: &History, bound: &Bound, budget: &mut Budget<'_>) -> Judge
         .with_fact("versions_max", by_versions.map_or(0, |stale| stale.versions))
 }
 
-/// Measures the staleness of all reads. A step of the budget is one access, including sorting.
+/// Measures the staleness of all reads. The budget is charged for sorting the accesses.
 pub fn measure(history: &History, budget: &mut Budget<'_>) -> Result<Staleness, Exhausted> {
     if !MODELS.contains(&history.model) {
         return Ok(Staleness::default());
@@ -119,7 +119,7 @@ pub fn measure(history: &History, budget: &mut Budget<'_>) -> Result<Staleness, 
     Ok(staleness)
 }
 
-/// A read with the time at which its value was known to be written, and its invocation.
+/// A read event. `known_since` is the time from which its source write was known.
 #[derive(Clone, Copy)]
 struct TimedRead {
     event: usize,
@@ -128,7 +128,6 @@ struct TimedRead {
 }
 
 impl Staleness {
-    /// Adds the result of one read.
     fn record(&mut self, trace: &AccessTrace<'_>, read: TimedRead, time: u64, versions: u64) {
         self.reads += 1;
         if versions == 0 {
@@ -145,7 +144,7 @@ impl Staleness {
     }
 }
 
-/// When each write is first known to have taken effect, if ever.
+/// Returns, for each write event, the earliest time at which it was known to have taken effect, if any.
 fn effect_times(trace: &AccessTrace<'_>) -> Vec<Option<i64>> {
     let mut effect_times: Vec<Option<i64>> = (0..trace.events.len()).map(|event| trace.operation(event).response).collect();
     for event in 0..trace.events.len() {
@@ -156,11 +155,11 @@ fn effect_times(trace: &AccessTrace<'_>) -> Vec<Option<i64>> {
     effect_times
 }
 
-/// For each read, the time since a newer write was known, and the number of newer writes. `writes` are (invocation, first known
-/// effect). `reads` must be sorted by invocation.
+/// Returns (read, staleness in time, staleness in versions) for the reads of one key, which must be sorted by invocation. Each of
+/// `writes` is (invocation time, time at which it became known).
 fn measure_reads(mut writes: Vec<(i64, i64)>, reads: &[TimedRead]) -> Vec<(TimedRead, u64, u64)> {
     writes.sort_unstable();
-    // For each write, the earliest time at which it or a later one was known.
+    // Suffix minima: for each write, the earliest time at which it or a later-invoked write became known.
     let mut first_known = vec![i64::MAX; writes.len() + 1];
     for (index, (_, known)) in writes.iter().enumerate().rev() {
         first_known[index] = first_known[index + 1].min(*known);
@@ -168,11 +167,10 @@ fn measure_reads(mut writes: Vec<(i64, i64)>, reads: &[TimedRead]) -> Vec<(Timed
     let mut by_effect: Vec<usize> = (0..writes.len()).collect();
     by_effect.sort_by_key(|index| writes[*index].1);
     let mut known_writes = FenwickTree::new(writes.len());
-    // The writes not yet known at the time of the current read.
-    let mut unknown_writes = by_effect.into_iter().peekable();
+    let mut not_yet_known = by_effect.into_iter().peekable();
     let mut staleness_of_reads = Vec::with_capacity(reads.len());
     for read in reads {
-        while let Some(index) = unknown_writes.next_if(|index| writes[*index].1 < read.invoke) {
+        while let Some(index) = not_yet_known.next_if(|index| writes[*index].1 < read.invoke) {
             known_writes.mark(index);
         }
         let first_newer = writes.partition_point(|(invoke, _)| *invoke <= read.known_since);
@@ -183,7 +181,8 @@ fn measure_reads(mut writes: Vec<(i64, i64)>, reads: &[TimedRead]) -> Vec<(Timed
     staleness_of_reads
 }
 
-/// Counts marked positions from a given one to the end (Fenwick, "A new data structure for cumulative frequency tables", 1994).
+/// Counts the marked positions in a suffix in logarithmic time (Fenwick, "A new data structure for cumulative frequency tables",
+/// 1994).
 struct FenwickTree(Vec<u64>);
 
 impl FenwickTree {
@@ -192,7 +191,7 @@ impl FenwickTree {
     }
 
     fn mark(&mut self, position: usize) {
-        // Indices are reversed, because sums run to the end.
+        // Reverse the index, so that the tree's prefix sums count suffixes.
         let mut node = self.0.len() - 1 - position;
         while node < self.0.len() {
             self.0[node] += 1;
@@ -200,7 +199,7 @@ impl FenwickTree {
         }
     }
 
-    /// The number of marked positions from this one on.
+    /// The number of marked positions at or after `position`.
     fn count_from(&self, position: usize) -> u64 {
         let mut node = self.0.len() - 1 - position;
         let mut sum = 0;
@@ -212,7 +211,7 @@ impl FenwickTree {
     }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::StaleRead as Stale;
 
@@ -233,7 +232,7 @@ mod tests {
         })
     }
 
-    /// Checks the longest time, the most versions, and the verdict for a bound of 5 and 1.
+    /// Asserts the maximum staleness in time and in versions, and the verdict for a bound of 5 time units and 1 version.
     fn check(lines: &[&str], time: u64, versions: u64, expected: &str) {
         let judgement = judge(&history(lines), &Bound { time_max: Some(5), versions_max: Some(1) }, &mut unlimited_budget());
         assert_verdict(&judgement.verdict, expected);
@@ -271,8 +270,8 @@ mod tests {
         check_unbounded(&["1-2 w7"], Budget::new(2, 0), "unknown: the 2 steps");
     }
 
-    /// Generates a register whose reads return older values. Also returns for each operation how long its value had really been
-    /// replaced, and by how many writes.
+    /// Generates a register history whose reads lag behind. Also returns the true staleness of each operation as (time,
+    /// versions).
     fn lagging_history(random: &mut Random, slots: &[Slot]) -> (History, Vec<(i64, u64)>) {
         let is_write: Vec<bool> = slots.iter().map(|_| random.one_in(2)).collect();
         let order = effect_order(slots);

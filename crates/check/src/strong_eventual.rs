@@ -3,9 +3,9 @@
 //!
 //! - **strong convergence**: replicas that have delivered the same updates have the same state immediately
 //!   ([`ConvergenceMonitor::record_state`]);
-//! - **eventual delivery**: every update that a correct replica delivered, and every acknowledged one, is delivered by all in the
-//!   end ([`ConvergenceMonitor::judge`]);
-//! - the final state is allowed by the data type ([`judge_outcome`]), because replicas can agree on a wrong one.
+//! - **eventual delivery**: all live replicas eventually deliver every acknowledged update, and every update that a correct
+//!   replica delivered ([`ConvergenceMonitor::judge`]);
+//! - **valid outcome**: the data type allows the final state ([`judge_outcome`]), since replicas can agree on a wrong state.
 //!
 //! A set of delivered updates is identified by the sum of their 128-bit hashes, so a delivery takes logarithmic time and a
 //! comparison is one lookup. Two different sets with the same sum would count as equal, which is expected once in about 2^64
@@ -16,12 +16,12 @@ use crate::{Verdict, list_first};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-/// Monitors replicas that deliver updates. Stores the deliveries of each replica, and a few words for each distinct set of
-/// updates.
+/// Checks the deliveries and states that replicas report. Stores each replica's delivered updates, and a few words for each
+/// distinct set of updates.
 #[derive(Clone, Debug, Default)]
 pub struct ConvergenceMonitor {
     delivered: BTreeMap<u32, DeliveredSet>,
-    /// The first state seen for each set of updates.
+    /// The first state observed for each set of updates, keyed by [`DeliveredSet::sum`].
     states: BTreeMap<u128, ObservedState>,
     steps: u64,
     violation: Option<String>,
@@ -34,7 +34,7 @@ struct DeliveredSet {
     sum: u128,
 }
 
-/// A state of a replica at some step.
+/// The digest of a replica's state. `step` is the 1-based number of the observation.
 #[derive(Clone, Copy, Debug)]
 struct ObservedState {
     digest: u128,
@@ -43,7 +43,7 @@ struct ObservedState {
 }
 
 impl ConvergenceMonitor {
-    /// Records that a replica delivered an update. Repetitions have no effect.
+    /// Records that a replica delivered an update. This is idempotent.
     pub fn record_delivery(&mut self, replica: u32, update: u64) {
         let delivered = self.delivered.entry(replica).or_default();
         if delivered.updates.insert(update) {
@@ -51,14 +51,14 @@ impl ConvergenceMonitor {
         }
     }
 
-    /// Records that a replica restarted with these updates, for example from its disk.
+    /// Records that a replica restarted and recovered only `updates`, for example from its disk.
     pub fn record_restart(&mut self, replica: u32, updates: impl IntoIterator<Item = u64>) {
         self.delivered.remove(&replica);
         self.delivered.entry(replica).or_default();
         updates.into_iter().for_each(|update| self.record_delivery(replica, update));
     }
 
-    /// Records the state of a replica, as a digest. Returns `false` at the first violation; later ones are ignored.
+    /// Records the digest of a replica's state. Returns `false` only for the first violation; later violations are ignored.
     pub fn record_state(&mut self, replica: u32, digest: u128) -> bool {
         self.steps += 1;
         if self.violation.is_some() {
@@ -90,8 +90,8 @@ impl ConvergenceMonitor {
         self.steps
     }
 
-    /// Holds if all states agreed and, once the replicas are `settled`, each of the `live` ones has delivered every acknowledged
-    /// update and every update that any of them delivered.
+    /// Checks that replicas with equal updates always had equal states. If the run has `settled`, also checks that each `live`
+    /// replica delivered every acknowledged update, and every update that another live replica delivered.
     pub fn judge(&self, live: &[u32], acknowledged: &[u64], settled: bool) -> Verdict {
         if let Some(text) = &self.violation {
             return Verdict::Violation(text.clone());
@@ -129,8 +129,8 @@ pub struct FinalValue<V> {
     pub value: V,
 }
 
-/// Holds if all replicas have the same final value and `allowed` accepts it. Which values are allowed depends on the type, such
-/// as the results of all orders of the updates that respect causality.
+/// Checks that all replicas have the same final value and that `allowed` accepts it. The allowed values depend on the data type;
+/// they may be, for example, the results of all causal orders of the updates.
 pub fn judge_outcome<V: Eq + Display>(outcomes: &[FinalValue<V>], allowed: impl Fn(&V) -> bool, settled: bool) -> Verdict {
     let Some(first_outcome) = outcomes.first() else {
         return Verdict::Unknown("no replica was up at the end".to_string());
@@ -166,7 +166,7 @@ fn hash(update: u64) -> u128 {
     u128::from(mix(0x6a09_e667_f3bc_c908)) << 64 | u128::from(mix(0xbb67_ae85_84ca_a73b))
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::{ConvergenceMonitor as Watch, FinalValue as Outcome};
 

@@ -1,6 +1,6 @@
 //! Random numbers for generated histories.
 
-/// The generator splitmix64 (Steele, Lea and Flood, 2014).
+/// The splitmix64 generator (Steele, Lea and Flood, 2014).
 pub struct TestRandom(u64);
 
 impl TestRandom {
@@ -8,7 +8,7 @@ impl TestRandom {
         TestRandom(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15))
     }
 
-    /// A number below `bound`. The bias of the remainder does not matter here.
+    /// Returns a number in `0..bound`. The modulo bias does not matter for tests.
     pub fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut word = self.0;

@@ -1,4 +1,4 @@
-//! Shared by the tests of the checkers: random numbers, short notations for histories, and assertions on verdicts.
+//! Helpers for the checkers' tests: random numbers, short notations for histories, and assertions on verdicts.
 
 use crate::Verdict;
 use crate::budget::Budget;
@@ -7,12 +7,12 @@ use crate::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
 
-/// Whether the replicas of a run have settled, as an argument of checkers.
+/// Readable values for the `settled` argument of checkers.
 pub(crate) const SETTLED: bool = true;
 pub(crate) const UNSETTLED: bool = false;
 
-/// Declares two tests of a function that takes a range of seeds and returns counts. The first uses 2,000 seeds and requires every count to
-/// exceed a minimum. The second uses 100,000 seeds and prints the counts; it is ignored by default.
+/// Declares two tests for a function that takes a range of seeds and returns counts of outcomes. The first test uses 2,000 seeds
+/// and requires every count to exceed a minimum. The second, ignored by default, uses 100,000 seeds and prints the counts.
 macro_rules! test_many_seeds {
     ($compare:ident, each_count_above $count_min:literal) => {
         mod $compare {
@@ -118,7 +118,7 @@ impl HistoryBuilder {
     }
 }
 
-/// Reads a history in the format of files.
+/// Parses a history in the file format `quorate/1`.
 pub(crate) fn read_history(text: &str) -> History {
     let mut reader = Reader::new(None, 1 << 30);
     for line in text.split_inclusive('\n') {
@@ -127,9 +127,9 @@ pub(crate) fn read_history(text: &str) -> History {
     reader.finish().expect("a complete history")
 }
 
-/// Parses a history with one operation in each line. In `0 1-2 add 5`, process 0 runs `add 5` from time 1 to 2. Without a number of its
-/// process, each operation has its own process. The response `?` stands for an unknown outcome; `!` after the response marks a
-/// failure. `parse_action` returns the request, and the answer if the operation succeeds.
+/// Parses a history with one operation per line. In `0 1-2 add 5`, process 0 runs `add 5` from time 1 to 2. A line that omits the
+/// process gets its own. A response time of `?` marks an unknown outcome, and a trailing `!` marks a failure. `parse_action`
+/// returns the request, and the answer to use if the operation succeeds.
 pub(crate) fn parse_timed(
     model: Model,
     lines: &[&str],
@@ -155,10 +155,10 @@ pub(crate) fn parse_timed(
     builder.finish()
 }
 
-/// Parses a history of concurrent sessions. `/` separates sessions, blanks separate operations: `wx1` writes 1 to x, `rx1` reads
-/// 1, `rx` reads nothing, `cx12` replaces 1 by 2, `cx02` replaces nothing by 2, and `fx12` is a failed compare-and-set. After an
-/// operation, `?` means an unknown outcome and `!` a failure. Keys are letters, values are digits. `(wx1,ry)` is a transaction.
-/// For lists `rx12` reads [1, 2].
+/// Parses a history of concurrent sessions. `/` separates sessions and spaces separate operations. Keys are letters and values
+/// are digits. `wx1` writes 1 to x, `rx1` reads 1, `rx` reads null, and `rx12` reads the list [1, 2]. `cx12` is a compare-and-set
+/// from 1 to 2 (0 stands for null), and `fx12` is one whose comparison fails. `(wx1,ry)` is a transaction. A trailing `?` marks
+/// an unknown outcome, and `!` a failure.
 pub(crate) fn parse_sessions(model: Model, text: &str) -> History {
     let mut builder = HistoryBuilder::new(model);
     for (process, session) in text.split('/').enumerate() {
@@ -210,13 +210,13 @@ fn parse_operation(builder: &mut HistoryBuilder, word: &str) -> (Value, Call, An
     }
 }
 
-/// A read or write in a small history for the oracles of sessions and causality. A read of 0 returns nothing.
+/// A read or write in a small history for the session and causality oracles. The value 0 stands for null.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Step {
     pub(crate) session: usize,
     pub(crate) is_write: bool,
     pub(crate) key: u8,
-    /// A digit. For a read of a list, its elements as digits.
+    /// A single digit, or for a read of a list one decimal digit per element.
     pub(crate) value: u32,
 }
 
@@ -236,8 +236,8 @@ pub(crate) fn format_steps(steps: &[Step]) -> String {
     text
 }
 
-/// Generates a small history: writes of distinct values, and reads of any written value or nothing. Half of the histories come
-/// from a single store, and half of these have one read changed.
+/// Generates a small history with sessions of the given `lengths`. Writes have distinct values, and reads return any written
+/// value or null. Half of the histories come from a sequential store, and half of those have one read corrupted.
 pub(crate) fn random_steps(random: &mut Random, lengths: &[usize], keys: u64) -> Vec<Step> {
     let mut steps = Vec::new();
     for (session, length) in lengths.iter().enumerate() {
@@ -284,7 +284,7 @@ pub(crate) fn random_steps(random: &mut Random, lengths: &[usize], keys: u64) ->
             }
         }
     };
-    // Reads of nothing are easy to refute, so half of the histories have few of them.
+    // Reads of null cause violations too easily, so half of the histories avoid them.
     let avoid_empty_reads = random.one_in(2);
     for read in reads_to_change {
         let greatest_value = u64::from(write_counts[steps[read].key as usize]);
@@ -294,7 +294,7 @@ pub(crate) fn random_steps(random: &mut Random, lengths: &[usize], keys: u64) ->
     steps
 }
 
-/// A random operation without its request: its process and times. Each process runs one operation at a time.
+/// The process and times of a random operation, for which a test chooses the request. Each process runs one operation at a time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Slot {
     pub(crate) process: i64,
@@ -302,7 +302,7 @@ pub(crate) struct Slot {
     pub(crate) response: i64,
     /// Whether the client never learns the outcome. The process ends with this operation.
     pub(crate) is_unknown: bool,
-    /// When it takes effect; `None` if never, which only operations with an unknown outcome may do.
+    /// When the operation takes effect. `None` means never, which is possible only with an unknown outcome.
     pub(crate) effect_time: Option<i64>,
 }
 
@@ -327,7 +327,7 @@ pub(crate) fn random_slots(random: &mut Random, count: u64, processes: u64, unkn
     slots
 }
 
-/// The indices of the slots that take effect, in the order in which they do.
+/// Returns the indices of the slots that take effect, sorted by effect time.
 pub(crate) fn effect_order(slots: &[Slot]) -> Vec<usize> {
     let mut order: Vec<usize> = (0..slots.len()).filter(|index| slots[*index].effect_time.is_some()).collect();
     order.sort_by_key(|index| slots[*index].effect_time);

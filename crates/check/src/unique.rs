@@ -1,5 +1,5 @@
-//! Checks that generated ids are unique. Operations that failed or have an unknown outcome are ignored. A step of the budget is
-//! one operation.
+//! Checks that generated ids are unique. Operations that failed or have an unknown outcome are ignored. Each operation costs one
+//! budget step.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
@@ -8,8 +8,8 @@ use crate::history::{Answer, Call, History, Operation, Value};
 use crate::keys::check_each_key;
 use std::collections::BTreeMap;
 
-/// Holds if all acknowledged ids differ. Facts: `acknowledged`, their number; for a violation `operations`, the first two with
-/// the same id.
+/// Checks that all acknowledged ids differ. Reports the fact `acknowledged` (their number), or for a violation `operations` (the
+/// first two operations that got the same id).
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     check_each_key(history, budget, check_ids)
 }

@@ -1,7 +1,7 @@
-//! Computes the value that a replicated data type must have. It depends on the visible operations, and on which of them had seen
-//! which others. The specifications are those of Burckhardt, Gotsman, Yang and Zawirski, "Replicated data types: specification,
-//! verification, optimality" (POPL 2014, §3), implemented directly and without optimisation. The check finds even replicas that
-//! agree on a wrong value.
+//! Computes the value that a replicated data type must have, as a function of the visible operations and the visibility relation
+//! between them. The specifications are those of Burckhardt, Gotsman, Yang and Zawirski, "Replicated data types: specification,
+//! verification, optimality" (POPL 2014, §3), implemented directly and without optimisation. Unlike a convergence check, this
+//! also catches replicas that agree on a wrong value.
 
 #[cfg(test)]
 mod tests;
@@ -15,27 +15,26 @@ use std::fmt;
 pub struct Event {
     /// The replica that performed the operation.
     pub origin: u64,
-    /// The operation's number at its origin, from 1.
+    /// The operation's 1-based sequence number at its origin.
     pub number: u32,
-    /// For each origin, how many of its first operations were visible to this one. Sorted by origin.
+    /// The version vector of the operations visible to this one, as (origin, count) pairs sorted by origin.
     pub past: Vec<(u64, u32)>,
     pub kind: EventKind,
 }
 
-/// What an operation did.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EventKind {
     /// Added an amount to a number, or an element to a set.
     Add {
-        /// The number or element.
+        /// The counter's key, or the set element.
         key: u32,
-        /// Ignored for elements.
+        /// Ignored for sets.
         amount: i64,
     },
     Remove {
         key: u32,
     },
-    /// Reset a number to 0, as far as the operation had seen additions.
+    /// Reset a counter by cancelling the additions that this operation had seen.
     Clear {
         key: u32,
     },
@@ -43,8 +42,8 @@ pub enum EventKind {
         key: u32,
         value: u64,
         stamp: i64,
-        /// The values that the client had read, if it stated them. The write replaces only these, not all values that it had
-        /// seen.
+        /// The values that the client had read, if it supplied them. The write then replaces only these values, instead of all
+        /// values that its replica had seen.
         replaced: Option<Vec<u64>>,
     },
     /// Moved a node of a tree below another.
@@ -58,7 +57,7 @@ pub enum EventKind {
     Nothing,
 }
 
-/// The value that a data type must have, given the visible operations.
+/// Defines the value of a data type as a function of the visible operations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Specification {
     /// The sum of all additions, for all keys together.
@@ -75,13 +74,13 @@ pub enum Specification {
     TwoPhase,
     /// The elements with an addition that no removal had seen.
     AddWins,
-    /// The elements that were added, and for which every removal had been seen by an addition.
+    /// The elements that were added, and whose every removal was seen by some addition.
     RemoveWins,
     /// The value of each key with the greatest (timestamp, origin, number).
     LastWriter,
     /// The value of each key with the smallest (timestamp, origin, number).
     FirstWriter,
-    /// The value with the greatest (timestamp, origin, number) as a number; 0 before the first write.
+    /// The last-writer-wins value over all keys, read as a signed number; 0 before the first write.
     LastSum,
     /// The values of each key that no other write had seen.
     MultiValue,
@@ -138,7 +137,7 @@ impl Event {
 }
 
 impl Specification {
-    /// The value that these visible operations must result in.
+    /// Computes the value that a replica must have if exactly these operations are visible.
     pub fn expected_value(self, visible: &[&Event]) -> TypeValue {
         match self {
             Self::Sum => TypeValue::Number(added_amounts(visible).sum()),
@@ -206,7 +205,7 @@ fn additions_not_cleared<'a>(events: &[&'a Event]) -> Vec<&'a Event> {
     events.iter().copied().filter(|event| event.is_addition() && !is_cleared(event)).collect()
 }
 
-/// ((timestamp, (origin, number)), value) of a write. Writes are compared in this order.
+/// A write as ((timestamp, (origin, number)), value), so that tuple order is last-writer-wins order.
 type StampedWrite = ((i64, (u64, u32)), u64);
 
 fn stamped_writes(events: &[&Event]) -> impl Iterator<Item = StampedWrite> {
@@ -255,7 +254,7 @@ fn move_nodes(visible: &[&Event]) -> BTreeMap<u32, u32> {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Observation {
     pub replica: u32,
-    /// For each origin, how many of its first operations were visible at the replica. Sorted by origin.
+    /// The replica's version vector, as (origin, count) pairs sorted by origin.
     pub visible: Vec<(u64, u32)>,
     /// The key whose value was read; `None` for the whole value.
     pub key: Option<u32>,
@@ -263,10 +262,10 @@ pub struct Observation {
     pub value: TypeValue,
 }
 
-/// The maximum total number of operations evaluated for all observations.
+/// Limits the total work: each distinct version vector costs one evaluation per operation.
 const OPERATIONS_EVALUATED_MAX: usize = 20_000_000;
 
-/// Holds if each replica had exactly the value that its visible operations result in.
+/// Checks that each observed value equals the value that the specification gives for the replica's visible operations.
 pub fn judge(specification: Specification, events: &[Event], observations: &[Observation]) -> Verdict {
     let mut operations_left = OPERATIONS_EVALUATED_MAX;
     let mut expected_values: BTreeMap<&[(u64, u32)], TypeValue> = BTreeMap::new();
@@ -296,7 +295,7 @@ pub fn judge(specification: Specification, events: &[Event], observations: &[Obs
     Verdict::Ok
 }
 
-/// Whether the event is among the first operations of its origin that `visible` counts.
+/// Whether the version vector `visible` covers the event.
 fn is_visible(event: &Event, visible: &[(u64, u32)]) -> bool {
     visible.binary_search_by_key(&event.origin, |(origin, _)| *origin).is_ok_and(|index| event.number <= visible[index].1)
 }
@@ -319,7 +318,7 @@ impl TypeValue {
     }
 }
 
-/// The maximum number of entries of a value in evidence.
+/// The maximum number of entries shown when a value is displayed.
 const ENTRIES_MAX: usize = 20;
 
 impl fmt::Display for TypeValue {
@@ -339,6 +338,6 @@ impl fmt::Display for TypeValue {
     }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::{EventKind as Did, TypeValue as Shown};

@@ -1,10 +1,10 @@
-//! Makes text from users safe to display: afterwards no character is invisible, moves the cursor, or changes the appearance of
-//! its neighbours.
+//! Escapes untrusted text for display, so that no character is invisible, moves the cursor, or changes the appearance of its
+//! neighbours.
 
 use std::borrow::Cow;
 
-/// Whether a terminal obeys or hides the character: control characters (which start escape sequences), zero-width characters,
-/// marks that change the direction of text, and noncharacters. All are below U+10000.
+/// Whether a terminal would interpret or hide the character: control characters (which start escape sequences), zero-width
+/// characters, bidirectional marks, and noncharacters. All of these are below U+10000.
 pub fn is_hidden(character: char) -> bool {
     let is_mark = matches!(character, '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{2069}');
     is_mark || character.is_control() || matches!(character, '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{fffe}' | '\u{ffff}')
@@ -24,7 +24,7 @@ pub fn one_line(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Like [`one_line`], and escaped for HTML, SVG and other XML, in text and in attributes.
+/// Like [`one_line`], but also escapes the text for HTML and XML content and attributes.
 pub fn escape_markup(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len() + 8);
     for character in one_line(text).chars() {

@@ -1,4 +1,5 @@
-//! Damaged history files are either read and checked within the budget, or rejected with a valid position. Nothing panics.
+//! Property test: a randomly mutated history file is either read and checked within the budget, or rejected with a valid
+//! position. The reader and the checkers must never panic.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -8,7 +9,7 @@ use quorate_check::history::model::MODELS;
 use quorate_check::history::read::{ReadError, Reader};
 use quorate_check::history::{History, Model};
 
-/// A valid history of each model, small enough to be damaged often.
+/// Small valid histories of various models, which the test mutates.
 const VALID_FILES: &[&str] = &[
     r#"{"history":"quorate/1","model":"cas-register","init":0,"source":"s","ops":4}
 {"id":0,"process":0,"op":"write","value":1,"result":null,"status":"ok","invoke":0,"return":5}
@@ -65,12 +66,12 @@ const VALID_FILES: &[&str] = &[
 const FRAGMENTS: &str = "\n|\"|{|}|[|]|,|:|null|true|-1|9223372036854775808|1e400|\"ok\"|\"unknown\"|\"fail\"|\"return\":|\u{0}|é|\u{feff}|[[[[|\
                          {\"id\":0}|\\u0000| ";
 
-/// A change of a file. Positions beyond the end of the file wrap around.
+/// A mutation of a file. Positions beyond the end of the file wrap around.
 #[derive(Clone, Debug)]
 enum Damage {
-    /// Drops everything from a position on.
+    /// Truncates the file at a position.
     Cut(usize),
-    /// Removes a number of bytes at a position.
+    /// Removes bytes, given as (position, count).
     Remove(usize, usize),
     Insert(usize, &'static str),
     ReplaceByte(usize, u8),
@@ -124,7 +125,7 @@ fn apply_damage(mut file: Vec<u8>, damage: &Damage) -> Vec<u8> {
     file
 }
 
-/// Reads a history, and checks the position of an error.
+/// Reads a history. If the file is rejected, asserts that the error's position is valid and returns `None`.
 fn read(file: &[u8], model: Option<Model>) -> Option<History> {
     let mut reader = Reader::new(model, 1 << 20);
     for (line, line_number) in file.split_inclusive(|byte| *byte == b'\n').zip(1..) {

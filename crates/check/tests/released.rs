@@ -1,4 +1,5 @@
-//! A program written against version 0.1. It compiles with that version too, so it must not be adapted to later names.
+//! Tests compatibility with the API of version 0.1. This file also compiles with that version, so do not update it to newer
+//! names.
 
 use quorate_check::budget::{Budget, Exhausted};
 use quorate_check::checks::{self, CHECKS, Check, Judgement};
@@ -20,7 +21,7 @@ fn budget() -> Budget<'static> {
     Budget::new(10_000_000, 1 << 30)
 }
 
-/// Process 0 performs the operations one after the other.
+/// Builds a history in which process 0 performs the operations sequentially.
 fn history(model: Model, names: Names, operations: Vec<(Call, Answer)>) -> History {
     let operation = |((call, answer), id): ((Call, Answer), i64)| Operation {
         id,

@@ -15,7 +15,7 @@ pub(crate) struct ScaledAxis {
     pub(crate) label: String,
 }
 
-/// A position with its label. Minor ticks have an empty label.
+/// A tick mark on an axis. Minor ticks have an empty label.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Tick {
     pub(crate) position: f64,
@@ -93,7 +93,7 @@ impl ScaledAxis {
         let step = number::scale_digits(digit, exponent);
         let tick_value = |index: i64| number::scale_digits(index * digit, exponent) * unit_size;
         let (mut scaled_axis, first, last) = if axis.is_tight {
-            // A tight axis ends at its values, and only has the ticks between them.
+            // A tight axis ends at the extreme values, and has only the ticks between them.
             let (first, last) = (libm::ceil(low / step - 1e-6) as i64, libm::floor(high / step + 1e-6) as i64);
             (ScaledAxis::without_ticks(axis, low * unit_size, high * unit_size), first, last)
         } else {
@@ -155,7 +155,7 @@ impl ScaledAxis {
     }
 }
 
-/// The number of nines in a share: 0.99 has two.
+/// The number of nines in a fraction: 0.99 has two.
 fn count_nines(share: f64) -> f64 {
     if share >= 1.0 { f64::INFINITY } else { -libm::log10(1.0 - share) }
 }

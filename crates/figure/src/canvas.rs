@@ -1,7 +1,7 @@
 //! Draws shapes with the SVG backend of plotters. The backend supports neither dashes nor groups, so shapes that share attributes
 //! are drawn as a separate document and then copied into a group.
 
-use crate::look::{self, Colour, Marker, PAGE};
+use crate::look::{self, BACKGROUND_COLOUR, Colour, Marker};
 use crate::styles::{Font, Stroke, opaque};
 use crate::text;
 use plotters_backend::DrawingBackend;
@@ -19,7 +19,7 @@ pub(crate) struct Canvas {
     shapes: String,
 }
 
-/// Which part of a text its position refers to.
+/// The point of a text that its position refers to (SVG's `text-anchor`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Anchor {
     Start,
@@ -96,7 +96,7 @@ impl Canvas {
         // Hollow markers are larger, so that they are visible around a filled marker at the same position.
         let scale = |length: i32| if is_hollow { length * 8 / 5 } else { length };
         let corners: Vec<Position> = corners.iter().map(|(right, down)| (x + scale(*right), y + scale(*down))).collect();
-        let layers: &[(Colour, bool)] = if is_hollow { &[(PAGE, true), (colour, false)] } else { &[(colour, true)] };
+        let layers: &[(Colour, bool)] = if is_hollow { &[(BACKGROUND_COLOUR, true), (colour, false)] } else { &[(colour, true)] };
         self.group("", |backend| {
             for (colour, is_filled) in layers {
                 let style = Stroke { colour: *colour, width: 16 };
@@ -125,14 +125,14 @@ impl Canvas {
         self.shapes += &shape.replace(">\n", ">").replace("\n</text>", "</text>\n");
     }
 
-    /// The complete document with a white background.
+    /// Returns a standalone SVG document with a white background.
     pub(crate) fn document(mut self, height: i32, title: &str) -> String {
         let background = format!("<rect width=\"{}\" height=\"{height}\" fill=\"#FFFFFF\"/>\n", self.width);
         self.shapes.insert_str(0, &background);
         self.element(height, title, &format!("<style>{}</style>\n", look::dark_page_css("")))
     }
 
-    /// The shapes as an SVG element, with a title for screen readers.
+    /// Returns the shapes as an SVG element, with a title for screen readers.
     pub(crate) fn element(self, height: i32, title: &str, style: &str) -> String {
         let Canvas { width, shapes } = self;
         let format_points = |length: i32| format!("{}.{:02}pt", length / POINT, length % POINT * 100 / POINT);

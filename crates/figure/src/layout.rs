@@ -2,17 +2,17 @@
 //! data.
 
 use crate::canvas::{Anchor, Canvas, POINT, Position, TextStyle};
-use crate::look::{self, FAINT, INK};
+use crate::look::{self, MUTED_COLOUR, TEXT_COLOUR};
 use crate::panel;
 use crate::{Figure, Mark, Width, text};
 
 pub(crate) const MARGIN: i32 = 4 * POINT;
 /// The style of ordinary text. (The backend writes font sizes without a fraction only if they are multiples of 25.)
-pub(crate) const TEXT_STYLE: TextStyle = TextStyle { size: 15 * POINT / 2, colour: INK, is_bold: false };
+pub(crate) const TEXT_STYLE: TextStyle = TextStyle { size: 15 * POINT / 2, colour: TEXT_COLOUR, is_bold: false };
 /// The distance between lines of ordinary text.
 pub(crate) const LINE_HEIGHT: i32 = 19 * POINT / 2;
-const TITLE_STYLE: TextStyle = TextStyle { size: 35 * POINT / 4, colour: INK, is_bold: true };
-const NOTE_STYLE: TextStyle = TextStyle { size: 25 * POINT / 4, colour: FAINT, is_bold: false };
+const TITLE_STYLE: TextStyle = TextStyle { size: 35 * POINT / 4, colour: TEXT_COLOUR, is_bold: true };
+const NOTE_STYLE: TextStyle = TextStyle { size: 25 * POINT / 4, colour: MUTED_COLOUR, is_bold: false };
 /// The width of a sample line in the legend.
 const SAMPLE_WIDTH: i32 = 19 * POINT;
 

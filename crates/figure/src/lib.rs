@@ -1,6 +1,7 @@
-//! Figures for papers, as SVG and as data. A [`Figure`] has panels with axes and series. [`Figure::to_svg`] draws it for one or
-//! two columns of a page, and [`Figure::to_csv`] writes its numbers. The crate does no I/O and uses no fonts: it measures text
-//! with a table of character widths, and coordinates are integers. Equal figures therefore have the same bytes on every machine.
+//! Draws figures for papers as SVG, and exports their data. A [`Figure`] has panels with axes and series. [`Figure::to_svg`]
+//! draws it one or two columns wide, and [`Figure::to_csv`] writes its numbers. The crate does no I/O and loads no fonts: it
+//! measures text with a table of character widths, and uses integer coordinates. The output is therefore byte-identical on every
+//! machine.
 
 mod axis;
 mod canvas;
@@ -15,14 +16,14 @@ mod text;
 pub use look::NEUTRAL;
 pub use number::{Unit, format_value};
 
-/// A title, a legend, and panels below each other.
+/// A title, a legend, and vertically stacked panels.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Figure {
     /// One or two lines that state what the figure shows.
     pub title: String,
     /// What readers must know to interpret the figure, such as the number of runs. Printed small below the panels.
     pub note: String,
-    /// Must not be empty.
+    /// The panels from top to bottom. Must not be empty.
     pub panels: Vec<Panel>,
     /// Printed in the lower right corner, such as a digest of the results.
     pub corner_text: Option<String>,
@@ -44,7 +45,7 @@ pub enum Width {
 pub struct Panel {
     pub x: Axis,
     pub y: Axis,
-    /// Drawn in this order.
+    /// The series in drawing order.
     pub series: Vec<Series>,
     /// Shaded periods. Each lane also has its own row of bars above the axes.
     pub lanes: Vec<Lane>,
@@ -61,7 +62,7 @@ pub struct Axis {
     pub included_values: Vec<f64>,
     /// Whether the axis ends at its outermost values instead of at ticks.
     pub is_tight: bool,
-    /// Ticks with labels. If empty, ticks are placed at round numbers.
+    /// Explicit ticks as (value, label). If empty, ticks are placed at round numbers.
     pub ticks: Vec<(f64, String)>,
 }
 
@@ -72,7 +73,7 @@ pub enum Scale {
     Linear,
     /// Equal distances for equal ratios. Values must be positive.
     Log,
-    /// For shares below 1: 90 %, 99 % and 99.9 % are equally far apart.
+    /// A scale for fractions close to 1, on which 90 %, 99 % and 99.9 % are equally far apart.
     Nines,
     /// A categorical axis with evenly spaced names. A value is an index into the list.
     Names(Vec<String>),
@@ -85,10 +86,10 @@ pub struct Series {
     pub name: String,
     /// Whether the legend lists the series. Markers of one kind need only one entry for all series.
     pub in_legend: bool,
-    /// Selects the colour, dashes and marker: 0, 1, ...
+    /// An index that selects the colour, dash pattern and marker.
     pub style: usize,
     pub mark: Mark,
-    /// In the order of the line.
+    /// The points in the order in which the line connects them.
     pub points: Vec<Point>,
 }
 

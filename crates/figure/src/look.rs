@@ -1,7 +1,7 @@
 //! Colours, dash patterns and markers. The colours are the colour-blind-safe palette of Okabe and Ito. Dashes and markers keep
 //! series distinguishable in greyscale. In dark mode, CSS swaps each colour for a dark-mode equivalent.
 
-/// Red, green and blue.
+/// An sRGB colour as (red, green, blue).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Colour(pub(crate) u8, pub(crate) u8, pub(crate) u8);
 
@@ -34,18 +34,16 @@ const OTHER_COLOURS: [ThemedColour; 6] = [
     themed(0x8c, 0x8c, 0x8c, "#808A96"),
 ];
 
-/// The background.
-pub(crate) const PAGE: Colour = OTHER_COLOURS[0].light;
-/// Text and axes.
-pub(crate) const INK: Colour = OTHER_COLOURS[1].light;
-/// Secondary text.
-pub(crate) const FAINT: Colour = OTHER_COLOURS[2].light;
-/// Grid lines behind the data.
-pub(crate) const GRID: Colour = OTHER_COLOURS[3].light;
-/// Shaded periods.
-pub(crate) const SHADE: Colour = OTHER_COLOURS[4].light;
-/// The bars of lanes above the axes.
-pub(crate) const LANE: Colour = OTHER_COLOURS[5].light;
+pub(crate) const BACKGROUND_COLOUR: Colour = OTHER_COLOURS[0].light;
+/// The colour of text and axes.
+pub(crate) const TEXT_COLOUR: Colour = OTHER_COLOURS[1].light;
+/// The colour of secondary text.
+pub(crate) const MUTED_COLOUR: Colour = OTHER_COLOURS[2].light;
+pub(crate) const GRID_COLOUR: Colour = OTHER_COLOURS[3].light;
+/// The fill of shaded periods within the plot area.
+pub(crate) const SHADE_COLOUR: Colour = OTHER_COLOURS[4].light;
+/// The fill of the bars that mark the same periods above the plot area.
+pub(crate) const LANE_COLOUR: Colour = OTHER_COLOURS[5].light;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Marker {
@@ -65,7 +63,7 @@ pub const NEUTRAL: usize = usize::MAX;
 
 pub(crate) fn colour(series_style: usize) -> Colour {
     if series_style == NEUTRAL {
-        return INK;
+        return TEXT_COLOUR;
     }
     SERIES_COLOURS[series_style % SERIES_COLOURS.len()].light
 }

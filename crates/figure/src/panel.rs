@@ -3,7 +3,7 @@
 use crate::axis::{ScaledAxis, Tick};
 use crate::canvas::{Anchor, Canvas, POINT, Position, TextStyle};
 use crate::layout::{LINE_HEIGHT, MARGIN, TEXT_STYLE};
-use crate::look::{self, Colour, FAINT, GRID, INK, LANE, SHADE};
+use crate::look::{self, Colour, GRID_COLOUR, LANE_COLOUR, MUTED_COLOUR, SHADE_COLOUR, TEXT_COLOUR};
 use crate::{Mark, Panel, Point, Scale, Series, text};
 
 const LANE_HEIGHT: i32 = 8 * POINT;
@@ -66,7 +66,7 @@ impl PlotArea {
     }
 }
 
-/// The ends of an interval, each with whether it is finite.
+/// The lower and upper end of an interval, each as (position, whether the end is finite).
 type IntervalEnds = [(Position, bool); 2];
 
 /// Draws a panel below `top`, and returns the y coordinate of its bottom edge.
@@ -136,11 +136,11 @@ fn draw_lanes(canvas: &mut Canvas, panel: &Panel, area: &PlotArea, lanes_top: i3
             // Give short periods a minimum width, so that they stay visible.
             let (from, to) = (area.x_of(*from), area.x_of(*to));
             let to = to.max(from + POINT / 2);
-            canvas.rectangle((from, area.top), (to, area.bottom), SHADE);
-            canvas.rectangle((from, middle - 2 * POINT), (to, middle + 2 * POINT), LANE);
+            canvas.rectangle((from, area.top), (to, area.bottom), SHADE_COLOUR);
+            canvas.rectangle((from, middle - 2 * POINT), (to, middle + 2 * POINT), LANE_COLOUR);
         }
         let name_end = (area.left - 4 * POINT, middle + 5 * POINT / 2);
-        canvas.text(&lane.name, name_end, Anchor::End, TextStyle { colour: FAINT, ..TEXT_STYLE });
+        canvas.text(&lane.name, name_end, Anchor::End, TextStyle { colour: MUTED_COLOUR, ..TEXT_STYLE });
     }
 }
 
@@ -157,22 +157,22 @@ fn draw_axes(canvas: &mut Canvas, area: &PlotArea, row_lines: &[Vec<String>]) {
             }
             if index > 0 {
                 let border = top + (bottom - top) * index as i32 / row_lines.len() as i32;
-                canvas.line(&[(MARGIN, border), (right, border)], GRID, POINT / 2, "");
+                canvas.line(&[(MARGIN, border), (right, border)], GRID_COLOUR, POINT / 2, "");
             }
         } else if tick.label.is_empty() {
-            canvas.line(&[(left, y), (left + 2 * POINT, y)], INK, POINT / 2, "");
+            canvas.line(&[(left, y), (left + 2 * POINT, y)], TEXT_COLOUR, POINT / 2, "");
         } else {
-            canvas.line(&[(left, y), (right, y)], GRID, POINT / 2, "");
+            canvas.line(&[(left, y), (right, y)], GRID_COLOUR, POINT / 2, "");
             canvas.text(&tick.label, (left - 3 * POINT, y + 5 * POINT / 2), Anchor::End, TEXT_STYLE);
         }
     }
     if area.is_sideways {
         for tick in area.x.ticks.iter().filter(|tick| !tick.label.is_empty()) {
             let x = area.x_at(tick.position);
-            canvas.line(&[(x, top), (x, bottom)], GRID, POINT / 2, "");
+            canvas.line(&[(x, top), (x, bottom)], GRID_COLOUR, POINT / 2, "");
         }
     }
-    canvas.line(&[(left, bottom), (right, bottom)], INK, 3 * POINT / 4, "");
+    canvas.line(&[(left, bottom), (right, bottom)], TEXT_COLOUR, 3 * POINT / 4, "");
 }
 
 /// Returns the tick labels of the horizontal axis as (x, label). If they would overlap, keeps only every n-th label.
@@ -193,7 +193,7 @@ fn draw_horizontal_axis(canvas: &mut Canvas, area: &PlotArea) -> i32 {
     let PlotArea { left, right, bottom, .. } = *area;
     for tick in &area.x.ticks {
         let x = area.x_at(tick.position);
-        canvas.line(&[(x, bottom), (x, bottom + 2 * POINT)], INK, POINT / 2, "");
+        canvas.line(&[(x, bottom), (x, bottom + 2 * POINT)], TEXT_COLOUR, POINT / 2, "");
     }
     let mut baseline = bottom + 10 * POINT;
     if let Scale::Names(names) = area.x.scale() {

@@ -31,7 +31,7 @@ pub(crate) struct Font {
     pub(crate) anchor: Anchor,
 }
 
-/// Only backends that draw pixels call `layout_box` and `draw`. Both fail, because this crate has no glyphs.
+/// Only backends that rasterise call `layout_box` and `draw`. Both return an error, because this crate has no glyphs.
 impl BackendTextStyle for Font {
     type FontError = fmt::Error;
 
@@ -39,7 +39,7 @@ impl BackendTextStyle for Font {
         opaque(self.text_style.colour)
     }
 
-    /// The backend divides font sizes by 1.24.
+    /// The backend divides font sizes by 1.24, so compensate for that.
     fn size(&self) -> f64 {
         (f64::from(self.text_style.size) * 1.24).trunc()
     }

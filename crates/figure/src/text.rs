@@ -3,10 +3,10 @@
 
 use quorate_check::visible::is_hidden;
 
-/// The fonts for which the widths are exact, then any sans-serif font.
+/// The fonts for which the widths are exact, followed by a generic fallback.
 pub(crate) const FONT_FAMILY: &str = "Helvetica, Arial, Liberation Sans, sans-serif";
 
-/// Widths from space to tilde, in thousandths of the font size.
+/// The widths of the ASCII characters from space to tilde, in thousandths of the font size.
 #[rustfmt::skip]
 const CHARACTER_WIDTHS: [u16; 95] = [
     278, 278, 355, 556, 556, 889, 667, 191, 333, 333, 389, 584, 278, 333, 278, 278,

@@ -1,6 +1,6 @@
-//! The write-ahead log of a node (Gray, "Notes on data base operating systems", 1978): tracks which records are durable, and
-//! combines forced writes. With group commit (DeWitt et al., "Implementation techniques for main memory database systems", SIGMOD
-//! 1984) there is one forced write at a time, and the next one covers all records appended in the meantime.
+//! Tracks which records of a node's write-ahead log are durable (Gray, "Notes on data base operating systems", 1978), and batches
+//! forced writes (fsyncs). With group commit (DeWitt et al., "Implementation techniques for main memory database systems", SIGMOD
+//! 1984), only one forced write is in flight at a time, and the next one covers all records appended in the meantime.
 
 use quorate_engine::{Actor, Context};
 use std::collections::VecDeque;
@@ -72,7 +72,6 @@ impl Journal {
         self.forcing == self.durable
     }
 
-    /// Number of appended records.
     pub fn appended(&self) -> u64 {
         self.appended
     }
@@ -82,7 +81,6 @@ impl Journal {
         self.durable == self.appended
     }
 
-    /// Number of durable records.
     pub fn durable(&self) -> u64 {
         self.durable
     }

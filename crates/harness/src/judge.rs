@@ -57,7 +57,7 @@ pub trait ServesObject: Actor<Request = Request, Response = Response> {}
 
 impl<A: Actor<Request = Request, Response = Response>> ServesObject for A {}
 
-/// The history of all client operations.
+/// Builds the history of all client operations.
 pub fn history<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &Report) -> History {
     history::history(&history_adapter(object), run, &report.outcome.operations)
 }
@@ -135,7 +135,7 @@ pub fn truncate_history(history: &History, end: Time) -> History {
     history
 }
 
-/// Checks that all responses are consistent with one order of the operations.
+/// Checks that the history is linearizable.
 pub fn check_linearizable(history: &History) -> Check {
     let mut budget = Budget::new(STEPS_MAX, BYTES_MAX);
     Check { name: LINEARIZABLE.name, verdict: linearizable::judge(history, &mut budget).verdict }

@@ -1,8 +1,8 @@
 //! Reliable FIFO links over a network that loses, duplicates and reorders messages (Bertsekas and Gallager, "Data Networks",
 //! 1992, §2.4; Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Distributed Programming", 2011, §2.4,
 //! "perfect links"; Hadzilacos and Toueg 1994, §2). The sender numbers its messages to each peer from 1. The receiver delivers
-//! them once and in order, and acknowledges the highest number without a gap. One timer repeats unacknowledged messages, at
-//! increasing intervals.
+//! them exactly once and in order, and sends cumulative acknowledgements. A single timer retransmits unacknowledged messages with
+//! exponential backoff.
 //!
 //! An actor sends its messages in [`Packet`]s and keeps a [`Links`]:
 //!
@@ -265,7 +265,7 @@ impl<B: Message> Message for Packet<B> {
         }
     }
 
-    /// Forges the body of a message, or acknowledges messages that never arrived.
+    /// For a byzantine sender: forges the body of a message, or acknowledges messages that never arrived.
     fn forge(&self, choice: u64) -> Option<Packet<B>> {
         Some(match self {
             Packet::Ack(number) => Packet::Ack(number.saturating_add(1 + choice % 4)),

@@ -170,7 +170,7 @@ impl self::Default {
 
 /// The parameters of a protocol, read from a scenario. Usually derived.
 pub trait Options: Clone + 'static {
-    /// The options, in the order of help texts.
+    /// The options, in the order in which the help lists them.
     const FIELDS: &'static [Field];
     /// The planted mistakes.
     const VARIANTS: &'static [Variant] = &[];
@@ -198,7 +198,7 @@ pub trait Variants: Sized {
     fn from_name(name: &str) -> Option<Self>;
 }
 
-/// The planted mistake that a scenario selects; `None` for the right protocol.
+/// Looks up the planted mistake that a scenario selects. Returns `None` for `right`, the correct protocol.
 ///
 /// # Errors
 /// If there is no mistake of this name.

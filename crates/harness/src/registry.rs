@@ -88,9 +88,9 @@ pub struct Protocol {
     pub kinds: &'static [MessageKind],
     /// Whether replicas write records to disk.
     pub records: bool,
-    /// The facts that replicas state about themselves.
+    /// The kinds of fact that replicas can state about themselves.
     pub facts: &'static [FactKind],
-    /// The protocol's own metrics, beside those of every run.
+    /// The protocol's own metrics, in addition to those that every run has.
     pub metrics: &'static [MetricInfo],
     /// The scenario files that run the protocol, relative to `scenarios/`.
     pub scenarios: &'static [&'static str],
@@ -155,7 +155,7 @@ pub struct Law {
     pub required: bool,
     /// Whether no counterexample was found.
     pub holds: bool,
-    /// The number of tests.
+    /// The number of times that the law was tested.
     pub tried: u64,
     /// The number of histories tested.
     pub histories: u64,
@@ -196,7 +196,7 @@ pub struct CheckInfo {
 }
 
 impl CheckInfo {
-    /// A check with a summary, such as `no id is issued twice`.
+    /// Declares a check. `summary` states the property, such as `no id is issued twice`.
     pub const fn new(name: &'static str, summary: &'static str) -> CheckInfo {
         CheckInfo { name, summary }
     }
@@ -214,22 +214,22 @@ pub struct MetricInfo {
 }
 
 impl MetricInfo {
-    /// A plain number.
+    /// Declares a metric without a unit.
     pub const fn count(name: &'static str, summary: &'static str) -> MetricInfo {
         MetricInfo { name, unit: "", summary }
     }
 
-    /// A duration.
+    /// Declares a duration in seconds.
     pub const fn seconds(name: &'static str, summary: &'static str) -> MetricInfo {
         MetricInfo { name, unit: "s", summary }
     }
 
-    /// An amount of data.
+    /// Declares an amount of data in bytes.
     pub const fn bytes(name: &'static str, summary: &'static str) -> MetricInfo {
         MetricInfo { name, unit: "bytes", summary }
     }
 
-    /// A share between 0 and 1.
+    /// Declares a fraction between 0 and 1.
     pub const fn ratio(name: &'static str, summary: &'static str) -> MetricInfo {
         MetricInfo { name, unit: "ratio", summary }
     }
@@ -277,18 +277,18 @@ pub enum ReportDetail {
     History,
 }
 
-/// An operation at a given time, before the protocol has turned it into a request of its own.
+/// A client operation with its start time, before the protocol converts it to its own request type.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScheduledOperation {
-    /// The time of the call.
+    /// When the client invokes the operation.
     pub at: Time,
     /// The client's number, below the number of clients in the setup.
     pub client: u32,
     /// The node to contact.
     pub to: NodeId,
-    /// The operation.
+    /// What the client asks for.
     pub ask: ClientOperation,
-    /// The time after which the client gives up.
+    /// How long the client waits before it gives up, in ns.
     pub timeout: Option<Nanos>,
 }
 

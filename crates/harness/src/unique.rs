@@ -1,4 +1,4 @@
-//! Numbers that a node never uses twice, not even after a restart without its disk.
+//! Generates numbers that a node never reuses, even if it restarts without its disk.
 
 use quorate_engine::{Actor, Context};
 

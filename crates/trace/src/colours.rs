@@ -6,18 +6,17 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::trace::Trace;
 use std::collections::BTreeSet;
 
-/// Text and lines in the foreground.
 pub(crate) const TEXT_COLOUR: &str = "#1f2933";
-/// Secondary text.
+/// The colour of secondary text.
 pub(crate) const MUTED_COLOUR: &str = "#52606d";
-/// Lines of nodes that are down.
+/// The colour of the line of a node that is down.
 pub(crate) const DOWN_COLOUR: &str = "#9aa5b1";
-/// Faults and violations.
+/// The colour of faults and violations.
 pub(crate) const FAULT_COLOUR: &str = "#c81e1e";
 
 /// The colours of message kinds: the colour-blind-safe palette of Okabe and Ito, darkened where it would be too faint on white.
 const KIND_COLOURS: [&str; 7] = ["#0072b2", "#009473", "#d55e00", "#cc79a7", "#3a99d6", "#c08a00", "#5a2d82"];
-/// The same colours, dark enough for text on white.
+/// Variants of [`KIND_COLOURS`] that are dark enough for text on white.
 const KIND_TEXT_COLOURS: [&str; 7] = ["#0067a1", "#006e56", "#a84900", "#97416f", "#1c6ca0", "#7d5a00", "#5a2d82"];
 const CLIENT_COLOUR: &str = "#6b7280";
 /// SVG attributes: a solid line and two dash patterns.

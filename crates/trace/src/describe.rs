@@ -37,7 +37,7 @@ pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {
     one_line(&text).into_owned()
 }
 
-/// The name of an event's kind in files.
+/// The name of an event's kind in exported files.
 pub(crate) fn event_name(event_kind: &TraceEventKind) -> &'static str {
     match event_kind {
         TraceEventKind::Send { .. } => "send",

@@ -24,11 +24,11 @@ pub fn first_difference(first: &Trace, second: &Trace) -> Option<(Time, String)>
 /// Compares two events, including the texts and states that they reference in their own traces.
 fn is_same_event(first: &Trace, first_event: &TraceEvent, second: &Trace, second_event: &TraceEvent) -> bool {
     let has_same_details = match (&first_event.kind, &second_event.kind) {
-        (TraceEventKind::State(first_event), TraceEventKind::State(second_event)) => {
-            first.state(*first_event) == second.state(*second_event)
+        (TraceEventKind::State(first_state), TraceEventKind::State(second_state)) => {
+            first.state(*first_state) == second.state(*second_state)
         }
-        (TraceEventKind::Violation(first_event), TraceEventKind::Violation(second_event)) => {
-            first.violation(*first_event) == second.violation(*second_event)
+        (TraceEventKind::Violation(first_violation), TraceEventKind::Violation(second_violation)) => {
+            first.violation(*first_violation) == second.violation(*second_violation)
         }
         _ => first.text(first_event) == second.text(second_event),
     };

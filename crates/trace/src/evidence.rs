@@ -31,11 +31,12 @@ const SELECTED_MESSAGES_MAX: usize = 60;
 /// The maximum number of selected facts.
 const FACTS_MAX: usize = 10;
 
-/// The limit for status changes and, separately, for role changes. Above the limit, none are shown, because so many would not
-/// explain the violation.
+/// The maximum number of status changes shown, and separately of role changes. Above this limit none are shown, because so many
+/// would obscure the violation.
 const CHANGES_MAX: usize = 12;
 
-/// Selects the evidence. `None` if the run is short, or if the violation does not concern contradicting facts.
+/// Selects the evidence. Returns `None` if the run is short enough to show in full, or if the violation does not involve
+/// contradicting facts.
 pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidence> {
     let violating_facts = violating_facts(trace);
     let violation = trace.first_violation()?;
@@ -97,7 +98,7 @@ pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidenc
     let role_changes: Vec<usize> = role_changes(trace).into_iter().filter(is_in_interval).collect();
     let shows_status = status_changes.len() <= CHANGES_MAX;
     // A crash can end a role, so roles are shown only if crashes are. Roles are also omitted if the violation concerns a single
-    // transaction or message, because they depend on all the others too.
+    // transaction or message, because a node's role depends on all other transactions too.
     let shows_roles = shows_status && role_changes.len() <= CHANGES_MAX && subject.is_none();
     let mut initial_states = vec![InitialState::default(); trace.initial_states.len()];
     for (shown, actual) in initial_states.iter_mut().zip(states_before(trace, first_selected)) {
@@ -173,7 +174,7 @@ fn restarts_between(trace: &Trace, facts: &[usize]) -> BTreeSet<usize> {
     restarts
 }
 
-/// The starts and ends of the partitions that stopped a selected message.
+/// Returns the faults that start and heal each partition that dropped a selected message.
 fn relevant_partitions(trace: &Trace, arrows: &[Arrow], selected_events: &BTreeSet<usize>) -> Vec<(Time, Fault)> {
     let is_blocked = |arrow: &&Arrow| arrow.loss == Some(DropCause::Partition) && selected_events.contains(&arrow.event);
     let blocked_arrows: Vec<&Arrow> = arrows.iter().filter(is_blocked).collect();

@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The usual maximum number of messages in a diagram. Diagrams of many replicas may have more.
 const ARROWS_MAX: usize = 140;
 
-/// The usual number of milestones in a diagram, which determines the length of the interval. A milestone is a significant event,
-/// such as a fault, a role change or a violation.
+/// The typical number of milestones in a diagram, which determines the length of the interval. A milestone is a significant
+/// event, such as a fault, a role change or a violation.
 const MILESTONES_MAX: usize = 16;
 
 /// Selects what to record of a run for a diagram or page: everything if it fits, otherwise an interval around the violation, the
@@ -125,7 +125,7 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
     let is_harmful = |fault: &Fault| !matches!(fault, Fault::Heal(_) | Fault::Mend(_) | Fault::Restart(_) | Fault::Resume(_));
     let fault_time = trace.faults.iter().find(|(at, fault)| is_harmful(fault) && *at >= start).map(|(at, _)| *at);
     let operation_time = trace.operations.iter().map(|operation| operation.invoked).find(|at| *at >= start);
-    // Skips `count` milestones, starting from the first one at or after `at`.
+    // Returns the time of the milestone that comes `count` places after the first milestone at or after `at`.
     let milestone_after = |at: Time, count: usize| {
         let first = milestones.partition_point(|milestone| *milestone < at);
         milestones[(first + count).min(milestones.len() - 1)]
@@ -201,7 +201,7 @@ fn select_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: Time, role_
     selected.into_iter().collect()
 }
 
-/// If fewer messages than this are selected, unrelated ones are added.
+/// If fewer messages than this are selected, nearby unrelated messages are added as context.
 const ARROWS_MIN: usize = 12;
 
 /// For each partition, selects the first dropped message per pair of nodes, and the first messages that get through after it
@@ -210,7 +210,7 @@ fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: T
     let mut selected = BTreeSet::new();
     for bar in partition_bars(trace, from, until) {
         let crosses_partition = |arrow: &Arrow| {
-            // Clients are on no side of a partition.
+            // Clients belong to neither side of a partition.
             let side = |node| if NodeId::index(node) < trace.nodes as usize { bar.partition.containing_sets(node) } else { 0 };
             bar.partition.blocks(side(arrow.from), side(arrow.to))
         };

@@ -20,7 +20,8 @@ const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
-/// The texts of a report that may contain a diagram. Title and subtitle are escaped. The rest must be trusted HTML.
+/// The content of a report page, which may include a diagram. `title` and `subtitle` are escaped; the other fields must be
+/// trusted.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Report {
     pub title: String,
@@ -32,7 +33,7 @@ pub struct Report {
     pub below: String,
 }
 
-/// The page with the diagram of a run.
+/// Renders a page with the interactive diagram of a run.
 pub fn page(trace: &Trace, run_info: &RunInfo) -> String {
     let (title, subtitle) = diagram::describe_run(trace, run_info);
     let value_of = |placeholder: &str| match placeholder {
@@ -47,7 +48,7 @@ pub fn page(trace: &Trace, run_info: &RunInfo) -> String {
     fill_template(PAGE, value_of)
 }
 
-/// The page of a report, with the diagram of a run if there is one.
+/// Renders a report as a page, with the diagram of `run` if given.
 pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
     let value_of = |placeholder: &str| match (placeholder, run) {
         ("title", _) => escape(&report.title),
@@ -101,7 +102,7 @@ fn escape_script_json(document: &str) -> String {
     text
 }
 
-/// The part of the trace that the page shows first, which is the same as in the SVG diagram.
+/// The part of the trace that the page shows when it opens, which is the same as in the SVG diagram.
 struct InitialView {
     from: Time,
     until: Time,
@@ -168,7 +169,6 @@ fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
         names.insert(0, "clients".to_string());
         lanes.extend(clients.iter().map(|client| (client.0, 0)));
     }
-    // The page first shows the same part as the SVG diagram.
     let initial_view = InitialView::new(trace, &arrows, has_local_clients || has_shared_line);
     if has_local_clients || has_shared_line {
         arrows.retain(|arrow| arrow.from.0 < trace.nodes && arrow.to.0 < trace.nodes);

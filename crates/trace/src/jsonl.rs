@@ -14,7 +14,7 @@ pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
     lines
 }
 
-/// The first line: the run, its faults and its operations.
+/// Builds the first line, which describes the run, its faults and its operations.
 fn header(trace: &Trace, run_info: &RunInfo) -> Value {
     let RunInfo { name, summary, protocol, seed, failures } = run_info;
     let failures: Vec<Value> = failures.iter().map(|(check, evidence)| json!({ "check": check, "found": evidence })).collect();
@@ -46,7 +46,7 @@ fn header(trace: &Trace, run_info: &RunInfo) -> Value {
     })
 }
 
-/// The line of an event. Only the fields that apply to its kind are present.
+/// Builds the line of an event, with only the fields that apply to its kind.
 fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
     let mut line = Map::new();
     let mut insert = |key: &str, value: Value| drop(line.insert(key.to_string(), value));

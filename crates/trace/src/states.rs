@@ -33,7 +33,7 @@ pub(crate) fn highlighted_roles(trace: &Trace, start: Time, end: Time) -> Vec<(N
     role_intervals
 }
 
-/// The label of a role, with its number if it has one: `leader, term 3`.
+/// The label of a role, with its epoch if it has one: `leader, term 3`.
 pub(crate) fn role_label(state: &StateSummary) -> String {
     match state.values[0] {
         (name, number) if has_epoch(state) => format!("{}, {name} {number}", state.role),
@@ -77,7 +77,7 @@ pub(crate) fn state_labels(trace: &Trace, until: Time) -> BTreeMap<u64, (String,
     final_states.values().for_each(|digest| *final_counts.entry(*digest).or_default() += 1);
     let shared_states = final_counts.into_iter().filter(|(_, count)| *count > 1);
     let most_common = shared_states.max_by_key(|(_, count)| *count).map(|(digest, _)| digest);
-    // Grey for the first state, and green for the one that most replicas have at the end.
+    // Use grey for the first state, and green for the state that most replicas have at the end.
     let colour = |index: usize, digest: u64| match index {
         0 => "#9aa5b1",
         _ if Some(digest) == most_common => "#007a5a",

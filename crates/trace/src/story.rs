@@ -69,24 +69,24 @@ impl Clause {
 
 /// Merges simultaneous clauses: identical statements by several nodes, and consecutive statements by one node.
 fn merge_clauses(clauses: Vec<Clause>) -> Vec<Clause> {
-    let mut joined: Vec<Clause> = Vec::new();
+    let mut merged: Vec<Clause> = Vec::new();
     for clause in clauses {
-        if let Some(last) = joined.last_mut().filter(|last| {
+        if let Some(last) = merged.last_mut().filter(|last| {
             !clause.subjects.is_empty() && clause.cause.is_empty() && (last.at, &last.subjects) == (clause.at, &clause.subjects)
         }) {
             last.statement += &as_continuation(&clause.statement);
             continue;
         }
-        let is_same = |other: &&mut Clause| {
+        let has_same_statement = |other: &&mut Clause| {
             !clause.subjects.is_empty() && (&other.cause, &other.statement) == (&clause.cause, &clause.statement)
         };
-        let mut simultaneous = joined.iter_mut().rev().take_while(|other| other.at == clause.at);
-        match simultaneous.find(is_same) {
+        let mut simultaneous = merged.iter_mut().rev().take_while(|other| other.at == clause.at);
+        match simultaneous.find(has_same_statement) {
             Some(other) => other.subjects.extend(clause.subjects),
-            None => joined.push(clause),
+            None => merged.push(clause),
         }
     }
-    joined
+    merged
 }
 
 /// Rewrites a statement so that it can be appended to another statement about the same node.
@@ -217,7 +217,7 @@ fn describe_cause(trace: &Trace, event: &TraceEvent, late_threshold: Nanos) -> S
     format!("After {kind} from {}{age}, ", node_name(trace, *from))
 }
 
-/// Nouns that refer to the stating node when they begin the summary of a fact.
+/// If the summary of a fact begins with one of these nouns, the noun refers to the node that states the fact.
 const NODE_NOUNS: &str = "server node leader follower process participant coordinator proposer acceptor replica worker vnode primary backup sender candidate";
 
 /// Turns a fact into a predicate that can follow the node's name, such as ` voted in a term (term 2, candidate n0)`.
@@ -251,7 +251,7 @@ fn first_sentence(comment: &str) -> &str {
     sentence.split_once(": ").map_or(sentence, |(first, _)| first)
 }
 
-/// A field in words: `candidate n1` for `candidate: NodeId(1)`, and `ballot round 2` for `ballot: Ballot { round: 2 }`.
+/// Formats a field as words: `candidate n1` for `candidate: NodeId(1)`, and `ballot round 2` for `ballot: Ballot { round: 2 }`.
 fn describe_field(field: &str) -> String {
     let text = humanize_debug(&field.replace("NodeId(", "(n")).replace('_', " ");
     let mut words: Vec<&str> = text.split(' ').collect();
@@ -262,7 +262,7 @@ fn describe_field(field: &str) -> String {
 /// Replaces long numeric ids by `#1`, `#2` and so on, in order of first appearance.
 fn abbreviate_long_numbers(sentences: &mut [Sentence]) {
     const DIGITS_MIN: usize = 12;
-    let mut known: Vec<String> = Vec::new();
+    let mut seen_numbers: Vec<String> = Vec::new();
     for sentence in sentences {
         let mut text = String::new();
         let mut rest = sentence.text.as_str();
@@ -273,9 +273,9 @@ fn abbreviate_long_numbers(sentences: &mut [Sentence]) {
             if length < DIGITS_MIN {
                 text += number;
             } else {
-                let index = known.iter().position(|other| other == number).unwrap_or(known.len());
-                if index == known.len() {
-                    known.push(number.to_string());
+                let index = seen_numbers.iter().position(|other| other == number).unwrap_or(seen_numbers.len());
+                if index == seen_numbers.len() {
+                    seen_numbers.push(number.to_string());
                 }
                 text += &format!("#{}", index + 1);
             }

@@ -9,7 +9,7 @@ pub(crate) struct Svg {
     body: String,
 }
 
-/// Which part of a text its position refers to.
+/// The point of a text that its position refers to (SVG's `text-anchor`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Anchor {
     Start,
@@ -17,7 +17,7 @@ pub(crate) enum Anchor {
 }
 
 impl Svg {
-    /// Draws a line. In all functions, `attributes` contains further SVG attributes, each after a space.
+    /// Draws a line. Here and in the other methods, `attributes` holds extra SVG attributes, each preceded by a space.
     pub(crate) fn line(&mut self, from: (f64, f64), to: (f64, f64), stroke: &str, width: f64, attributes: &str) {
         let _ = writeln!(
             self.body,
@@ -58,12 +58,11 @@ impl Svg {
         let _ = writeln!(self.body, "<g><title>{}</title>", escape(title));
     }
 
-    /// Ends the group of [`Svg::begin_titled`].
     pub(crate) fn end_titled(&mut self) {
         self.body.push_str("</g>\n");
     }
 
-    /// The drawing as an element of an HTML page, without a background.
+    /// Returns the drawing as an element for an HTML page, without a background.
     pub(crate) fn element(self, width: f64, height: f64, title: &str) -> String {
         format!(
             "<svg viewBox=\"0 0 {width:.0} {height:.0}\" width=\"{width:.0}\" height=\"{height:.0}\" role=\"img\" aria-label=\"{}\" \
@@ -73,7 +72,7 @@ impl Svg {
         )
     }
 
-    /// The complete document.
+    /// Returns the drawing as a standalone SVG document with a white background.
     pub(crate) fn finish(self, width: f64, height: f64, title: &str, description: &str) -> String {
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width:.0} {height:.0}\" width=\"{width:.0}\" height=\"{height:.0}\" \

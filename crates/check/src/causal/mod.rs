@@ -27,7 +27,6 @@ use crate::traces::bits::{BitMatrix, reachable, shortest_path};
 use crate::traces::{AccessTrace, Source};
 use std::collections::BTreeMap;
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::Kv, Model::RwRegister];
 
 /// The consistency models that can be checked, the weakest first.
@@ -41,8 +40,8 @@ pub enum CausalModel {
     Memory,
 }
 
-/// Holds if the history contains no bad pattern that `causal_model` forbids. Facts of a violation: `pattern`, its name, and
-/// `operations`, the ids of the operations in it.
+/// Checks that the history contains no bad pattern that `causal_model` forbids. A violation reports the facts `pattern` (its
+/// name) and `operations` (the ids of the operations involved).
 pub fn judge(history: &History, causal_model: CausalModel, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("causality", history.model);
@@ -64,7 +63,7 @@ pub fn judge(history: &History, causal_model: CausalModel, budget: &mut Budget<'
 
 /// An occurrence of a bad pattern.
 struct BadPattern {
-    /// As in the paper.
+    /// The pattern's name in the paper.
     name: &'static str,
     events: Vec<usize>,
     text: String,
@@ -93,7 +92,7 @@ fn find_bad_pattern(
 /// The causal order of a history.
 struct CausalOrder<'a> {
     trace: &'a AccessTrace<'a>,
-    /// The direct predecessors of each event: the previous one of its session, and the write that it read.
+    /// The direct predecessors of each event: the previous event of its session and, for a read, the write that it read from.
     predecessors: Vec<Vec<u32>>,
     /// For each event, all events that causally precede it.
     past: BitMatrix,
@@ -102,15 +101,15 @@ struct CausalOrder<'a> {
 
 impl<'a> CausalOrder<'a> {
     fn new(trace: &'a AccessTrace<'a>, budget: &mut Budget<'_>) -> Result<CausalOrder<'a>, Exhausted> {
-        let events = trace.events.len();
-        let mut predecessors: Vec<Vec<u32>> = vec![Vec::new(); events];
+        let event_count = trace.events.len();
+        let mut predecessors: Vec<Vec<u32>> = vec![Vec::new(); event_count];
         for (event, predecessors) in predecessors.iter_mut().enumerate() {
             predecessors.extend(trace.previous(event).map(|previous| previous as u32));
             if let Some(Source::Write(write)) = trace.source(event) {
                 predecessors.push(*write as u32);
             }
         }
-        let past = reachable(&predecessors, Some, events, budget)?;
+        let past = reachable(&predecessors, Some, event_count, budget)?;
         Ok(CausalOrder { trace, predecessors, past, writes_by_key: trace.writes_by_key() })
     }
 
@@ -163,13 +162,13 @@ impl<'a> CausalOrder<'a> {
 
     /// Finds CyclicCF.
     fn find_conflict_cycle(&self, budget: &mut Budget<'_>) -> Result<Option<BadPattern>, Exhausted> {
-        let events = self.trace.events.len();
+        let event_count = self.trace.events.len();
         // For each event, the events that must precede it in the common order.
-        let mut must_follow = BitMatrix::new(events, events, budget)?;
+        let mut must_follow = BitMatrix::new(event_count, event_count, budget)?;
         for (event, predecessors) in self.predecessors.iter().enumerate() {
             predecessors.iter().for_each(|predecessor| must_follow.set(event, *predecessor as usize));
         }
-        for read in 0..events {
+        for read in 0..event_count {
             let Some(Source::Write(source)) = self.trace.source(read) else { continue };
             let writes = &self.writes_by_key[&self.trace.events[read].key];
             budget.spend(1 + writes.len() as u64)?;
@@ -181,7 +180,8 @@ impl<'a> CausalOrder<'a> {
         cycle.reverse();
         let mut sentences = Vec::new();
         for (&later, &earlier) in cycle.iter().zip(cycle.iter().cycle().skip(1)) {
-            // The step follows from session order or reads-from, or else from a read of `later` that `earlier` precedes.
+            // Each edge of the cycle comes from session order or reads-from, or else from a read of `later` that `earlier`
+            // causally precedes.
             if self.predecessors[later].contains(&(earlier as u32)) {
                 sentences.push(self.describe_step(later, earlier));
             } else {
@@ -229,7 +229,7 @@ impl<'a> CausalOrder<'a> {
     }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::CausalModel as Flavour;
 #[doc(hidden)]

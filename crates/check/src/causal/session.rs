@@ -30,7 +30,7 @@ struct HappensBefore<'a> {
     happens_before: BitMatrix,
     /// The direct predecessors of each event, including its causes.
     predecessors: Vec<Vec<u32>>,
-    /// Orders that follow from reads, as (earlier write, later write, read).
+    /// The write-write edges derived from reads, as (earlier write, later write, the read that orders them).
     derived_orders: Vec<(usize, usize, usize)>,
 }
 
@@ -44,7 +44,7 @@ impl<'a> HappensBefore<'a> {
         let mut past_events: Vec<usize> = past.columns_in(last_event).chain([last_event]).collect();
         budget.spend(1 + past_events.len() as u64 * past.words_per_row())?;
         budget.check_memory(16 * trace.events.len() as u64 * past.words_per_row())?;
-        // An event has more predecessors than any of its causes.
+        // An event has a larger causal past than any of its causes, so this is a topological sort.
         past_events.sort_by_cached_key(|event| past.row(*event).iter().map(|word| word.count_ones()).sum::<u32>());
         Ok(HappensBefore {
             causal_order,
@@ -56,7 +56,7 @@ impl<'a> HappensBefore<'a> {
         })
     }
 
-    /// Orders writes by the reads of the session, until nothing changes or a bad pattern appears.
+    /// Derives write-write edges from the session's reads until it reaches a fixed point or finds a bad pattern.
     fn derive_orders(&mut self, budget: &mut Budget<'_>) -> Result<Option<BadPattern>, Exhausted> {
         let trace = self.causal_order.trace;
         let is_own_read = |event: &usize| trace.events[*event].session == self.session && !trace.is_write(*event);
@@ -83,7 +83,8 @@ impl<'a> HappensBefore<'a> {
         }
     }
 
-    /// Orders the writes that precede a read before the write that it saw. Returns whether the order has grown.
+    /// Orders every write of the key that precedes `read` before `source`, the write that it saw. Returns whether an edge was
+    /// added.
     fn order_writes(&mut self, read: usize, source: usize, budget: &mut Budget<'_>) -> Result<bool, Exhausted> {
         let writes = &self.causal_order.writes_by_key[&self.causal_order.trace.events[read].key];
         budget.spend(1 + writes.len() as u64)?;

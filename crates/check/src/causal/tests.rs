@@ -7,8 +7,8 @@ use crate::testing::{
 
 const CAUSAL_MODELS: [CausalModel; 3] = [CausalModel::Consistency, CausalModel::Convergence, CausalModel::Memory];
 
-/// Checks the verdict for causal consistency, convergence and memory: `ok`, `unknown`, or the name of the bad pattern. `text` is
-/// in the notation of [`parse_sessions`].
+/// Asserts the results for causal consistency, convergence and memory. Each of `patterns` is `ok`, `unknown`, or the name of a
+/// bad pattern. `text` is in the notation of [`parse_sessions`].
 fn check(model: Model, text: &str, patterns: [&str; 3]) {
     let history = parse_sessions(model, text);
     for (causal_model, pattern) in CAUSAL_MODELS.into_iter().zip(patterns) {
@@ -92,7 +92,7 @@ fn the_evidence_gives_a_reason_for_each_step() {
 /// Applies the definitions of the paper (section 2) to all possible causal orders of a few steps.
 struct Oracle<'a> {
     steps: &'a [Step],
-    /// The steps that causally precede each step, as bits.
+    /// For each step, a bitmask of the steps that causally precede it.
     causes: Vec<u32>,
 }
 
@@ -111,8 +111,8 @@ impl Oracle<'_> {
         holds
     }
 
-    /// Tries both causal orders and concurrency for each pair of steps of different sessions. Records in `holds` which of the
-    /// three models some causal order satisfies.
+    /// Enumerates all causal orders: each pair of steps from different sessions is concurrent or ordered either way. Sets an
+    /// entry of `holds` if some order satisfies that model.
     fn try_causal_orders(&mut self, pairs: &[(usize, usize)], holds: &mut [bool; 3]) {
         let Some(((a, b), rest)) = pairs.split_first() else {
             let is_transitive = (0..self.steps.len()).all(|c| {
@@ -146,8 +146,8 @@ impl Oracle<'_> {
         (0..self.steps.len()).all(|step| self.can_explain(self.causes[step] | 1 << step, own_steps(step), &mut [0; 4]))
     }
 
-    /// Whether the remaining steps have an order that respects causality and explains the reads in `explained`. `store` holds the
-    /// value of each key after the steps placed so far.
+    /// Whether the steps in the bitmask `remaining` have an order that respects causality and explains the reads in the bitmask
+    /// `explained`. `store` holds the value of each key after the steps placed so far.
     fn can_explain(&self, remaining: u32, explained: u32, store: &mut [u32; 4]) -> bool {
         if remaining == 0 {
             return true;
@@ -193,7 +193,7 @@ impl Oracle<'_> {
     }
 }
 
-/// Returns for each model how many histories violate it and how many satisfy it.
+/// Returns `[violations, passes]` for each causal model.
 fn compare_with_definition(seeds: std::ops::Range<u64>) -> [[u64; 2]; 3] {
     let mut counts = [[0; 2]; 3];
     for seed in seeds {
@@ -267,12 +267,12 @@ fn a_changed_read_in_a_large_history_is_found() {
 /// How the replicas of a store apply and merge writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum ReplicationRule {
-    /// In causal order; the later write wins.
+    /// Updates apply in causal order, and the update applied last wins.
     Causal,
-    /// In causal order; the write with the larger Lamport time wins.
-    CausalLargest,
-    /// In any order; the write with the larger Lamport time wins.
-    AnyLargest,
+    /// Updates apply in causal order, and the highest Lamport timestamp wins.
+    CausalLastWriterWins,
+    /// Updates apply in any order, and the highest Lamport timestamp wins.
+    UnorderedLastWriterWins,
 }
 
 /// A write to be replicated. `stamp` is its Lamport time and author. `dependencies` is the number of writes of each author that
@@ -316,7 +316,7 @@ fn replicated_history(seed: u64, operations: i64, processes: usize, rule: Replic
         let replica = &mut replicas[process];
         for _ in 0..random.below(5) {
             let is_ready = |update: &Update| {
-                rule == ReplicationRule::AnyLargest
+                rule == ReplicationRule::UnorderedLastWriterWins
                     || update.dependencies.iter().zip(&replica.applied).all(|(required, applied)| required <= applied)
             };
             let ready: Vec<usize> = (0..replica.inbox.len()).filter(|index| is_ready(&replica.inbox[*index])).collect();
@@ -353,13 +353,13 @@ fn replicas_satisfy_the_model_of_their_replication_rule() {
         let history = replicated_history(seed, 150, 4, ReplicationRule::Causal);
         assert!(!is_violation(&history, CausalModel::Consistency) && !is_violation(&history, CausalModel::Memory), "seed {seed}");
         divergence_count += u32::from(is_violation(&history, CausalModel::Convergence));
-        let history = replicated_history(seed, 150, 4, ReplicationRule::CausalLargest);
+        let history = replicated_history(seed, 150, 4, ReplicationRule::CausalLastWriterWins);
         assert!(
             !is_violation(&history, CausalModel::Consistency) && !is_violation(&history, CausalModel::Convergence),
             "seed {seed}"
         );
         assert_verdict(&sessions::judge(&history, &Guarantee::ALL, &mut unlimited_budget()).verdict, "ok");
-        let history = replicated_history(seed, 150, 4, ReplicationRule::AnyLargest);
+        let history = replicated_history(seed, 150, 4, ReplicationRule::UnorderedLastWriterWins);
         causality_violation_count += u32::from(is_violation(&history, CausalModel::Consistency));
         // A client that stays at one replica has these two guarantees with any rule.
         let guarantees = [Guarantee::ReadYourWrites, Guarantee::MonotonicReads];
@@ -374,7 +374,7 @@ fn replicas_satisfy_the_model_of_their_replication_rule() {
 #[test]
 #[ignore = "long"]
 fn large_replicated_histories_are_checked() {
-    for rule in [ReplicationRule::Causal, ReplicationRule::CausalLargest] {
+    for rule in [ReplicationRule::Causal, ReplicationRule::CausalLastWriterWins] {
         let history = replicated_history(1, 10_000, 10, rule);
         for causal_model in CAUSAL_MODELS {
             let mut budget = unlimited_budget();

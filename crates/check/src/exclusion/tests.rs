@@ -35,7 +35,7 @@ fn correct_locks_pass() {
     check_lock(FREE, &["0 1-2 +", "2 3-4 -", "1 5-6 +"], "ok");
     check_lock(FREE, &["2 0-? -", "0 1-2 +", "1 5-6 +"], "ok");
     check_lock(HELD, &["2 1-2 -", "1 2-3 +"], "ok");
-    // Held for an instant, then by another client.
+    // Process 0 holds the lock for an instant, and then process 1 acquires it.
     check_lock(FREE, &["0 1-5 +", "0 5-6 -", "1 4-5 +"], "ok");
 }
 
@@ -54,7 +54,7 @@ fn two_holders_are_a_violation() {
         &["1 2-3 +"],
         "violation: operation 0 (process 1) acquired at 3 a lock that was held initially and was not released",
     );
-    // An empty interval within that of another client.
+    // The zero-length hold of process 1 lies within the hold of process 0.
     check_lock(FREE, &["0 1-2 +", "1 4-5 +", "1 5-6 -", "0 9-9 -"], "violation");
     let history = history(FREE, &["0 1-2 +", "1 3-4 +"]);
     assert_eq!(judge_history(&history, &mut unlimited_budget()).facts["operations"], json!([0, 1]));
@@ -103,7 +103,7 @@ fn is_linearizable(history: &History) -> bool {
     has_order(history, remaining, history.init == HELD, &mut BTreeSet::new())
 }
 
-/// Whether the `remaining` operations, a bit for each, have an order. `visited` contains the states that have none.
+/// Whether the operations in the bitmask `remaining` can be linearized. `visited` memoizes the states already explored.
 fn has_order(history: &History, remaining: u32, is_held: bool, visited: &mut BTreeSet<(u32, bool)>) -> bool {
     let operations = &history.operations;
     let remaining_indices = || (0..operations.len()).filter(|index| remaining >> index & 1 == 1);
@@ -115,7 +115,7 @@ fn has_order(history: &History, remaining: u32, is_held: bool, visited: &mut BTr
     }
     remaining_indices().any(|index| {
         let next = &operations[index];
-        // The operations of a process keep their order even if they meet at one instant.
+        // Operations of one process keep their order even if one is invoked at the instant when the other returns.
         let can_come_first = remaining_indices().map(|other| &operations[other]).all(|other| {
             other.response.is_none_or(|end| end >= next.invoke) && (other.process != next.process || other.id >= next.id)
         });
@@ -124,8 +124,8 @@ fn has_order(history: &History, remaining: u32, is_held: bool, visited: &mut BTr
     })
 }
 
-/// Whether the lock can have had one holder at a time, by trying all times at which each hold may have begun and ended. `None` if
-/// a client released a lock that it did not hold. Unknown responses count as 60; a lock that is not released is held until 99.
+/// Whether each pair of holds can be disjoint, trying all times at which each hold may have begun and ended. Returns `None` if a
+/// client released a lock that it did not hold. An unknown response counts as time 60, and an unreleased lock is held until 99.
 fn can_be_disjoint(history: &History) -> Option<bool> {
     let mut possible_holds: Vec<Vec<(i64, i64)>> = Vec::new();
     let latest_effect = |operation: &Operation| operation.response.unwrap_or(60);
@@ -164,7 +164,7 @@ fn random_history(seed: u64) -> (History, bool) {
     let mut builder = HistoryBuilder::new(Model::Mutex);
     let mut is_held = random.one_in(8);
     builder.history.init = Init::Held(is_held);
-    let is_truthful = random.one_in(2);
+    let is_correct_lock = random.one_in(2);
     // Processes alternate between acquire and release, except for random mistakes. A correct lock rejects an acquire while it is
     // held.
     let mut is_rejected = vec![false; slots.len()];
@@ -184,7 +184,7 @@ fn random_history(seed: u64) -> (History, bool) {
         }
     }
     for ((slot, call), fails) in slots.iter().zip(calls).zip(is_rejected) {
-        let is_false_answer = !is_truthful && random.one_in(2);
+        let is_false_answer = !is_correct_lock && random.one_in(2);
         let outcome = match slot.is_unknown {
             true => Outcome::Unknown,
             false if fails && !is_false_answer => Outcome::Fail,
@@ -192,7 +192,7 @@ fn random_history(seed: u64) -> (History, bool) {
         };
         builder.push(slot.process, Value::NULL, call, outcome, slot.invoke, slot.response);
     }
-    (builder.finish(), is_truthful)
+    (builder.finish(), is_correct_lock)
 }
 
 /// Returns the number of violations and of correct histories, and how often the checker accepted a history that is not
@@ -200,12 +200,12 @@ fn random_history(seed: u64) -> (History, bool) {
 fn compare_with_oracles(seeds: std::ops::Range<u64>) -> ([u64; 2], u64) {
     let (mut counts, mut missed_count) = ([0; 2], 0);
     for seed in seeds {
-        let (history, is_truthful) = random_history(seed);
+        let (history, is_correct_lock) = random_history(seed);
         let verdict = judge_history(&history, &mut unlimited_budget()).verdict;
         let operation_lines: Vec<String> =
             history.operations.iter().map(|operation| crate::history::write::operation(&history, operation)).collect();
         let is_linearizable = is_linearizable(&history);
-        assert!(is_linearizable || !is_truthful, "seed {seed}: a correct lock is linearizable: {operation_lines:#?}");
+        assert!(is_linearizable || !is_correct_lock, "seed {seed}: a correct lock is linearizable: {operation_lines:#?}");
         assert!(verdict == Verdict::Ok || !is_linearizable, "seed {seed}: {verdict:?}, {:?}, {operation_lines:#?}", history.init);
         if let Some(expected) = can_be_disjoint(&history) {
             assert_eq!(verdict == Verdict::Ok, expected, "seed {seed}: {verdict:?}, {:?}, {operation_lines:#?}", history.init);

@@ -1,5 +1,5 @@
-//! Reads the histories of Jepsen, Maelstrom, Elle and Porcupine: events in the order in which they happened, one where an operation
-//! begins and one where it ends. The times of the operations are the positions of their events.
+//! Reads the event logs of Jepsen, Maelstrom, Elle and Porcupine. A log has one event for the invocation of each operation and
+//! one for its completion, in chronological order. The positions of these events serve as the operation's times.
 
 mod converter;
 mod event;
@@ -26,17 +26,17 @@ use notation::{Cursor, Stop};
 use pairing::Pairing;
 pub use write::{EventFormat, Events, events};
 
-/// Reads events in pieces.
+/// An incremental parser that accepts an event log in chunks.
 pub(super) struct EventReader {
     layout: Layout,
-    /// The bracket that ends the list of events, if one is open.
-    list_end: Option<u8>,
-    /// The line of the next event, from 1.
+    /// The expected closing bracket, while the parser is inside a top-level list of events.
+    closing_bracket: Option<u8>,
+    /// The 1-based line number of the next event.
     line: u64,
-    /// How many bytes of this line are read.
+    /// The number of bytes already consumed from the current line.
     column: usize,
     event: Event,
-    /// Whether the latest event had an error, which may continue in the next lines.
+    /// Whether the latest event carried an error message, which may continue on the following lines.
     has_error: bool,
     pairing: Pairing,
 }
@@ -45,7 +45,7 @@ impl EventReader {
     pub(super) fn new(layout: Layout) -> EventReader {
         EventReader {
             layout,
-            list_end: None,
+            closing_bracket: None,
             line: 1,
             column: 0,
             event: Event::default(),
@@ -54,7 +54,6 @@ impl EventReader {
         }
     }
 
-    /// The number of lines read.
     pub(super) fn line_count(&self) -> u64 {
         self.line - 1
     }
@@ -68,12 +67,12 @@ impl EventReader {
         self.pairing.operations.len()
     }
 
-    /// Reads all complete events, and returns how many bytes they take. `is_end` tells that nothing follows.
-    pub(super) fn read(&mut self, bytes: &[u8], is_end: bool) -> Result<usize, Malformed> {
+    /// Parses all complete events and returns the number of bytes consumed. `is_eof` is true if no more input follows.
+    pub(super) fn read(&mut self, bytes: &[u8], is_eof: bool) -> Result<usize, Malformed> {
         let first_line = self.line;
         let result = match self.layout {
-            Layout::Maps { is_json } => self.read_maps(bytes, is_json, is_end),
-            Layout::Lines | Layout::Log => self.read_lines(bytes, is_end),
+            Layout::Maps { is_json } => self.read_maps(bytes, is_json, is_eof),
+            Layout::Lines | Layout::Log => self.read_lines(bytes, is_eof),
         };
         match result {
             Ok(length) => {
@@ -88,54 +87,54 @@ impl EventReader {
         }
     }
 
-    fn read_maps(&mut self, bytes: &[u8], is_json: bool, is_end: bool) -> Result<usize, Malformed> {
-        let mut cursor = Cursor::new(bytes, self.line, is_json, is_end);
+    fn read_maps(&mut self, bytes: &[u8], is_json: bool, is_eof: bool) -> Result<usize, Malformed> {
+        let mut cursor = Cursor::new(bytes, self.line, is_json, is_eof);
         let mut end = 0;
         while !matches!(cursor.peek(), Err(Stop::Incomplete)) {
             let start = cursor.offset();
             match self.read_map_or_bracket(&mut cursor) {
                 Ok(()) => (end, self.line) = (cursor.offset(), cursor.line()),
-                Err(Stop::Incomplete) if is_end => {
+                Err(Stop::Incomplete) if is_eof => {
                     return Err(cursor.malformed(start, "the file ends within this event; it is incomplete".to_string()));
                 }
                 Err(Stop::Incomplete) => return Ok(end),
                 Err(Stop::Invalid { at, message }) => return Err(cursor.malformed(at, message)),
             }
         }
-        match self.list_end {
-            Some(bracket) if is_end => {
+        match self.closing_bracket {
+            Some(bracket) if is_eof => {
                 let message = format!("the file ends before the closing {}; it is incomplete", char::from(bracket));
                 Err(cursor.malformed(bytes.len(), message))
             }
-            _ => Ok(if is_end { bytes.len() } else { end }),
+            _ => Ok(if is_eof { bytes.len() } else { end }),
         }
     }
 
     /// Reads an event, or a bracket of the list around all events.
     fn read_map_or_bracket(&mut self, cursor: &mut Cursor<'_>) -> Result<(), Stop> {
-        match (cursor.peek()?, self.list_end) {
+        match (cursor.peek()?, self.closing_bracket) {
             (b'{', _) => {
                 let (start, line) = (cursor.offset(), cursor.line());
                 self.event.read_map(cursor)?;
                 return self.pairing.add(&self.event, line).map_err(|message| Stop::Invalid { at: start, message });
             }
             (b'#', _) => return cursor.skip_tag(),
-            (b'[', None) => self.list_end = Some(b']'),
-            (b'(', None) => self.list_end = Some(b')'),
-            (byte, Some(end)) if byte == end => self.list_end = None,
+            (b'[', None) => self.closing_bracket = Some(b']'),
+            (b'(', None) => self.closing_bracket = Some(b')'),
+            (byte, Some(end)) if byte == end => self.closing_bracket = None,
             _ => return Err(cursor.invalid(format!("this is not an event; each must be a map such as {EVENT_EXAMPLE}"))),
         }
         cursor.skip();
         Ok(())
     }
 
-    fn read_lines(&mut self, bytes: &[u8], is_end: bool) -> Result<usize, Malformed> {
+    fn read_lines(&mut self, bytes: &[u8], is_eof: bool) -> Result<usize, Malformed> {
         let mut end = 0;
         while end < bytes.len() {
             let rest = &bytes[end..];
             let length = match rest.iter().position(|byte| *byte == b'\n') {
                 Some(newline) => newline + 1,
-                None if is_end => rest.len(),
+                None if is_eof => rest.len(),
                 None => break,
             };
             self.read_line(&rest[..length])?;
@@ -159,7 +158,7 @@ impl EventReader {
         }
         let mut cursor = Cursor::new(event_text, self.line, false, true);
         let is_event = self.event.read_line(&mut cursor).is_ok() && self.event.has_type();
-        // An error is not always EDN, and may have several lines. Loggers have other messages, too.
+        // Tolerate lines that are not events: an event's error message may span several lines, and a log has other messages too.
         if is_event {
             self.has_error = cursor.peek().is_ok();
             self.pairing.add(&self.event, self.line).map_err(|message| cursor.malformed(0, message))
@@ -172,7 +171,8 @@ impl EventReader {
         }
     }
 
-    /// Returns the history after the last event. A model overrides the one that fits the operations. The initial value is JSON.
+    /// Builds the history after the last event. `model` overrides the model guessed from the operations, and `init` is the
+    /// initial value as JSON.
     pub(super) fn finish(
         self,
         model: Option<Model>,

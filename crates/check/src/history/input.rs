@@ -1,19 +1,19 @@
-//! Reads a history in any format that this crate knows, in pieces of any size.
+//! Reads a history in any supported format, from chunks of any size.
 
 use super::events::{EventReader, Guess, Layout, NoEvents};
 use super::read::{LINE_MAX, Malformed, ReadError, Reader};
 use super::{History, Model};
 
-/// Finds out the format of a history from its beginning, and reads it.
+/// Detects the format of a history from its first bytes and delegates to the parser for that format.
 pub struct HistoryReader {
     model: Option<Model>,
     /// The initial value, as JSON.
     init: Option<String>,
     bytes_max: u64,
-    /// The bytes that are not read yet.
+    /// The bytes received but not yet parsed.
     pending: Vec<u8>,
-    /// The number of pending bytes from which on another attempt is worthwhile.
-    wanted: usize,
+    /// Parsing is not retried until this many bytes are pending.
+    retry_threshold: usize,
     /// `None` until the format is known.
     reader: Option<FormatReader>,
 }
@@ -26,13 +26,12 @@ enum FormatReader {
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 impl HistoryReader {
-    /// Creates a reader that uses about `bytes_max` bytes of memory. `model` overrides the one that the history names, or that fits
-    /// its operations.
+    /// Creates a reader that uses at most about `bytes_max` bytes of memory. `model` overrides the declared or guessed model.
     pub fn new(model: Option<Model>, bytes_max: u64) -> HistoryReader {
-        HistoryReader { model, init: None, bytes_max, pending: Vec::new(), wanted: 0, reader: None }
+        HistoryReader { model, init: None, bytes_max, pending: Vec::new(), retry_threshold: 0, reader: None }
     }
 
-    /// Sets the initial value, as JSON. It overrides the one in the header; events name none.
+    /// Sets the initial value, as JSON. It overrides the value in the header; event logs have none.
     #[must_use]
     pub fn with_init(self, init: Option<String>) -> HistoryReader {
         HistoryReader { init, ..self }
@@ -47,14 +46,14 @@ impl HistoryReader {
         }
     }
 
-    /// Reads the next piece of the file.
+    /// Reads the next chunk of the file.
     pub fn read(&mut self, piece: &[u8]) -> Result<(), ReadError> {
         self.pending.extend_from_slice(piece);
-        if self.pending.len() < self.wanted { Ok(()) } else { self.read_pending(false) }
+        if self.pending.len() < self.retry_threshold { Ok(()) } else { self.read_pending(false) }
     }
 
-    /// Returns the history after the last piece, and what was guessed if the history does not name its model. `is_late` tells whether
-    /// to stop.
+    /// Returns the history after the last chunk, with a [`Guess`] if the model had to be guessed. Gives up once `is_late` returns
+    /// true.
     pub fn finish(mut self, is_late: &dyn Fn() -> bool) -> Result<(History, Option<Guess>), ReadError> {
         self.read_pending(true)?;
         match self.reader.expect("at the end the format is known") {
@@ -64,18 +63,18 @@ impl HistoryReader {
     }
 
     /// Reads as many pending bytes as possible.
-    fn read_pending(&mut self, is_end: bool) -> Result<(), ReadError> {
+    fn read_pending(&mut self, is_eof: bool) -> Result<(), ReadError> {
         if self.reader.is_none() {
             if self.pending.starts_with(BYTE_ORDER_MARK) {
                 self.pending.drain(..BYTE_ORDER_MARK.len());
             }
-            self.reader = self.recognize(is_end);
+            self.reader = self.recognize(is_eof);
         }
         let length = match &mut self.reader {
             None => 0,
-            Some(FormatReader::Quorate(reader)) => read_lines(reader, &self.pending, is_end)?,
+            Some(FormatReader::Quorate(reader)) => read_lines(reader, &self.pending, is_eof)?,
             Some(FormatReader::Events(reader)) => {
-                let length = reader.read(&self.pending, is_end).map_err(ReadError::Malformed)?;
+                let length = reader.read(&self.pending, is_eof).map_err(ReadError::Malformed)?;
                 if reader.bytes() > self.bytes_max {
                     return Err(ReadError::Memory { operations: reader.operation_count(), bytes: self.bytes_max });
                 }
@@ -87,14 +86,14 @@ impl HistoryReader {
             let message = format!("the line is longer than {LINE_MAX} bytes");
             return Err(ReadError::Malformed(Malformed { line: self.line_count() + 1, column: LINE_MAX, message }));
         }
-        // After an attempt without success the next one has twice as many bytes, so that the cost of all stays linear.
-        self.wanted = if length == 0 { (2 * self.pending.len()).min(LINE_MAX + 1) } else { 0 };
+        // If nothing could be parsed, wait for twice as many bytes before retrying. This keeps the total cost linear.
+        self.retry_threshold = if length == 0 { (2 * self.pending.len()).min(LINE_MAX + 1) } else { 0 };
         Ok(())
     }
 
     /// Returns the reader for the format of the pending bytes, or `None` if they are too few to tell.
-    fn recognize(&self, is_end: bool) -> Option<FormatReader> {
-        match Layout::recognize(&self.pending, is_end) {
+    fn recognize(&self, is_eof: bool) -> Option<FormatReader> {
+        match Layout::recognize(&self.pending, is_eof) {
             Ok(layout) => Some(FormatReader::Events(Box::new(EventReader::new(layout)))),
             Err(NoEvents::Quorate) => {
                 let reader = Reader::new(self.model, self.bytes_max).with_init(self.init.clone());
@@ -105,11 +104,11 @@ impl HistoryReader {
     }
 }
 
-/// Reads all complete lines, and returns how many bytes they take.
-fn read_lines(reader: &mut Reader, bytes: &[u8], is_end: bool) -> Result<usize, ReadError> {
+/// Parses all complete lines and returns the number of bytes consumed.
+fn read_lines(reader: &mut Reader, bytes: &[u8], is_eof: bool) -> Result<usize, ReadError> {
     let mut end = 0;
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
-        if !is_end && line.last() != Some(&b'\n') {
+        if !is_eof && line.last() != Some(&b'\n') {
             break;
         }
         reader.line(line)?;

@@ -26,8 +26,8 @@ pub struct History {
     pub source: String,
     /// The unit of all times.
     pub time: TimeUnit,
-    /// The operations, sorted by invocation. Invariant: no process has two open operations, or an operation after one with an
-    /// unknown outcome.
+    /// The operations, sorted by invocation time. Invariant: no process has two operations in flight, or an operation after one
+    /// with an unknown outcome.
     pub operations: Vec<Operation>,
     /// The values and keys to which every [`Value`] of the history refers.
     pub names: ValueTable,
@@ -44,7 +44,7 @@ pub enum Init {
     Keyed(Vec<(Value, Value)>),
     /// The elements of a queue (first to last), a stack (bottom to top) or a set.
     Values(Vec<Value>),
-    /// The value of a counter, the permits of a semaphore, or how often a client may hold a lock at once.
+    /// The value of a counter, the number of permits of a semaphore, or the maximum hold count of a reentrant lock.
     Number(i64),
     /// Whether some client holds the mutex.
     Held(bool),
@@ -101,7 +101,7 @@ pub enum Call {
         expected: Value,
         new: Value,
     },
-    /// Append to a text.
+    /// Append to a string.
     Append(Value),
     Acquire,
     Release,
@@ -133,7 +133,7 @@ pub enum Call {
     Subscribe(Box<[Value]>),
     /// Generate a unique id.
     Generate,
-    /// Return the value.
+    /// Send a value for the service to return unchanged.
     Echo(Value),
     /// Several accesses that take effect atomically.
     Transaction(Box<[Access]>),
@@ -144,7 +144,7 @@ pub enum Call {
 pub struct Access {
     /// Names the register or list.
     pub key: Value,
-    /// What the transaction does to it.
+    /// Whether the transaction reads or writes the key.
     pub act: Act,
 }
 
@@ -170,7 +170,7 @@ pub enum Answer {
     Number(i64),
     /// The balance of each account, sorted by account.
     Balances(Box<[(Value, i64)]>),
-    /// The messages of a poll: those of each log are in the order in which the client got them.
+    /// The messages of a poll. The messages of each log are in the order in which the client received them.
     Messages(Box<[Message]>),
     /// The elements of a set, in any order.
     Values(Box<[Value]>),
@@ -181,11 +181,11 @@ pub enum Answer {
 /// A message that a client polled from a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Message {
-    /// The log.
+    /// The key that names the log.
     pub key: Value,
     /// The position in the log. There may be gaps between the offsets of successive messages.
     pub offset: i64,
-    /// The content.
+    /// The payload.
     pub value: Value,
 }
 
@@ -266,7 +266,7 @@ impl Operation {
     }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::ReadResult as Found;
 #[doc(hidden)]

@@ -28,9 +28,9 @@ pub enum Model {
 
 /// The description of a model.
 pub struct ModelInfo {
-    /// The model that this describes.
+    /// The model that this entry describes.
     pub model: Model,
-    /// The name in files and flags.
+    /// The name used in history files and on the command line.
     pub name: &'static str,
     /// One line for help texts.
     pub summary: &'static str,
@@ -122,7 +122,7 @@ impl Model {
         &MODELS[self as usize]
     }
 
-    /// The name in files and flags.
+    /// The name used in history files and on the command line.
     pub fn name(self) -> &'static str {
         self.info().name
     }

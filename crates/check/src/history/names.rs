@@ -16,7 +16,7 @@ impl Value {
     }
 }
 
-/// A value as in the file.
+/// A value before interning, as it appears in the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub enum Scalar {
@@ -71,7 +71,7 @@ impl Default for ValueTable {
 }
 
 impl ValueTable {
-    /// Interns a value: returns its number, a new one if the table lacks the value.
+    /// Interns a value and returns its number. A value that is not yet in the table gets the next free number.
     pub fn number(&mut self, value: ScalarRef<'_>) -> Value {
         let slot = self.find_slot(value);
         if self.slots[slot] != EMPTY {
@@ -121,13 +121,13 @@ impl ValueTable {
         self.describe(value)
     }
 
-    /// Describes the value for people. A text is quoted only if it could be mistaken for something else.
+    /// Formats the value for a message. A string is quoted only if it could be mistaken for something else.
     pub fn describe(&self, value: Value) -> String {
         match self.scalar(value) {
             Scalar::Null => "nothing".to_string(),
             Scalar::Bool(value) => value.to_string(),
             Scalar::Int(value) => value.to_string(),
-            Scalar::Text(text) if is_plain(text) => text.to_string(),
+            Scalar::Text(text) if is_unambiguous_word(text) => text.to_string(),
             Scalar::Text(text) => quoted(text),
         }
     }
@@ -152,7 +152,7 @@ impl ValueTable {
         (self.scalars.capacity() * size_of::<Scalar>() + self.slots.capacity() * size_of::<u32>()) as u64 + self.text_bytes
     }
 
-    /// The slot that holds the value, or the free slot for it.
+    /// Returns the slot that holds the value, or the free slot where it belongs. Uses linear probing.
     fn find_slot(&self, value: ScalarRef<'_>) -> usize {
         let mask = self.slots.len() - 1;
         let mut slot_index = hash(value) as usize & mask;
@@ -171,8 +171,8 @@ impl ValueTable {
     }
 }
 
-/// Whether a text can be shown without quotes: it is a single word that is not mistaken for "no value".
-fn is_plain(text: &str) -> bool {
+/// Whether a string can be shown without quotes: it is a single word that cannot be mistaken for a missing value.
+fn is_unambiguous_word(text: &str) -> bool {
     let is_word = !text.is_empty() && text.chars().all(|letter| letter.is_alphanumeric() || "-_./:,;+@#".contains(letter));
     is_word && !["nothing", "null"].contains(&text)
 }
@@ -192,7 +192,7 @@ fn hash(value: ScalarRef<'_>) -> u64 {
     word ^ word >> 31
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::{ScalarRef as Plain, ValueTable as Names};
 

@@ -22,9 +22,9 @@ use whole_number::{whole_number, whole_number_or_null};
 /// An error in a history file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Malformed {
-    /// The line, from 1.
+    /// The 1-based line number.
     pub line: u64,
-    /// The byte in the line, from 1.
+    /// The 1-based byte offset within the line.
     pub column: usize,
     /// What is wrong, and what to write instead.
     pub message: String,
@@ -41,7 +41,7 @@ impl fmt::Display for Malformed {
 pub enum ReadError {
     /// The file has an error.
     Malformed(Malformed),
-    /// The time is up.
+    /// The deadline has passed.
     Late,
     /// The history does not fit into the allowed memory.
     Memory {
@@ -66,7 +66,7 @@ pub struct Reader {
     /// The number of operations according to the header.
     announced_count: Option<i64>,
     line_number: u64,
-    /// The first of the blank lines just before the current position.
+    /// The line number at which the current run of blank lines began, if any.
     first_blank_line: Option<u64>,
     operation_bytes: u64,
     bytes_max: u64,
@@ -77,7 +77,6 @@ pub struct Reader {
     value_kind: ValueKind,
 }
 
-/// The latest operation of a process.
 struct LastOperation {
     line: u64,
     /// `None` if the outcome is unknown.
@@ -156,13 +155,13 @@ struct Header<'a> {
     response: (),
 }
 
-/// Reads a field of operations in the header, where it must be `null`. Tools that treat the file as one table give all lines the
-/// same fields.
+/// Deserializes an operation's field that appears in the header, where it must be `null`. Tools that treat the file as one table
+/// give all lines the same fields.
 fn null_in_header<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<(), D::Error> {
     only_null(deserializer, "only operations have this field")
 }
 
-/// Reads a field of the header in an operation.
+/// Deserializes a header field that appears in an operation, where it must be `null`.
 fn null_in_operation<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<(), D::Error> {
     only_null(deserializer, "only the header has this field")
 }
@@ -176,7 +175,7 @@ fn only_null<'de, D: Deserializer<'de>>(deserializer: D, message: &str) -> std::
 
 /// An error in the current line; the reader adds the line number.
 pub(super) struct LineError {
-    /// Counts from 1.
+    /// The 1-based byte offset within the line.
     column: usize,
     pub(super) message: String,
 }
@@ -227,7 +226,7 @@ impl Reader {
     /// Reads the next line, with or without its line break.
     pub fn line(&mut self, line: &[u8]) -> std::result::Result<(), ReadError> {
         self.line_number += 1;
-        // Many tools end a file with blank lines. A blank line between operations suggests that one is missing.
+        // Many tools end a file with blank lines. A blank line between operations, however, suggests a missing operation.
         if line.len() <= LINE_MAX && line.trim_ascii().is_empty() {
             self.first_blank_line.get_or_insert(self.line_number);
             return Ok(());
@@ -437,7 +436,7 @@ impl Reader {
     }
 }
 
-/// The error of a process that begins an operation after one with an unknown outcome, which is in this line.
+/// Returns the error message for a process that continues after an operation with an unknown outcome, found on line `line`.
 pub(super) fn continues_after_unknown(process: i64, line: u64) -> String {
     format!(
         "process {process} has an earlier operation with an unknown outcome (line {line}), which may still be in progress; after such an \
@@ -485,8 +484,8 @@ pub(super) fn list_alternatives(names: &[&str]) -> String {
 
 /// Shortens a quoted text for an error message.
 pub(super) fn shorten(text: &str) -> String {
-    const LETTERS_MAX: usize = 60;
-    match text.char_indices().nth(LETTERS_MAX) {
+    const CHARS_MAX: usize = 60;
+    match text.char_indices().nth(CHARS_MAX) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_string(),
     }
@@ -495,6 +494,6 @@ pub(super) fn shorten(text: &str) -> String {
 #[cfg(test)]
 mod tests;
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::ReadError as Stop;

@@ -95,7 +95,7 @@ pub fn name(model: Model, call: &Call) -> &'static str {
     }
 }
 
-/// The `value` of an operation.
+/// Encodes the `value` field of an operation.
 pub(super) fn call_json(names: &ValueTable, model: Model, call: &Call) -> Json {
     match call {
         Call::Read | Call::Acquire | Call::Release | Call::Take | Call::Generate | Call::Poll => Json::Null,
@@ -115,7 +115,7 @@ pub(super) fn call_json(names: &ValueTable, model: Model, call: &Call) -> Json {
     }
 }
 
-/// The `result` of an operation.
+/// Encodes the `result` field of an operation.
 pub(super) fn answer_json(names: &ValueTable, model: Model, call: &Call, answer: &Answer) -> Json {
     match (answer, call) {
         (Answer::Done, _) => Json::Null,
@@ -167,7 +167,7 @@ fn accesses_json(names: &ValueTable, model: Model, accesses: &[Access], results:
     accesses.iter().map(access_json).collect()
 }
 
-/// The name of a write in this model's transactions.
+/// The name of a write access in this model's transactions.
 pub(super) fn write_name(model: Model) -> &'static str {
     if model == Model::ListAppend { "append" } else { "w" }
 }

@@ -37,7 +37,7 @@ pub(super) struct Edge {
     pub(super) certainty: Certainty,
 }
 
-/// The grounds on which an edge is in the graph.
+/// The justification for an edge.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Certainty {
     /// The edge follows from the history alone.
@@ -82,7 +82,7 @@ pub(super) struct Edges {
     pub(super) list: Vec<Edge>,
 }
 
-/// Builds the edges that hold for every order of the versions that the history leaves open.
+/// Builds the edges that hold under every version order that is consistent with the history.
 pub(super) fn known_edges(trace: &TracedHistory<'_>, versions: &Versions, level: Level, layout: Layout) -> Edges {
     let transaction_count = trace.transactions.len() as u32;
     let node_count = if layout == Layout::PerTransaction { transaction_count } else { 2 * transaction_count };

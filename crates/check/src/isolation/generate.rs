@@ -24,7 +24,7 @@ enum DatabaseKind {
 const DATABASE_KINDS: [DatabaseKind; 5] =
     [DatabaseKind::Serial, DatabaseKind::Snapshot, DatabaseKind::OldSnapshot, DatabaseKind::ReadCommitted, DatabaseKind::Random];
 
-/// The size of a history. Each field is a count; `accesses` is the maximum per transaction.
+/// The size of a history. `accesses` is the maximum per transaction; the other fields are totals.
 #[derive(Clone, Copy)]
 pub(super) struct Size {
     pub(super) transactions: u64,
@@ -53,7 +53,7 @@ struct OpenTransaction {
     accesses: Vec<Access>,
     /// The index of the state at which the transaction started; `usize::MAX` before it starts.
     start_state: usize,
-    /// The state that its next access sees.
+    /// The state that the transaction's next access sees.
     snapshot: Store,
     own_writes: Vec<Access>,
     results: Vec<ReadResult>,
@@ -287,13 +287,13 @@ impl Generator {
             return;
         }
         let values: Vec<Value> = (0..self.values_written.min(8)).map(|value| self.history.names.int(value)).collect();
-        let Outcome::Ok(Answer::Found(answers)) = &mut self.history.operations[index].outcome else { return };
-        if answers.is_empty() || values.is_empty() {
+        let Outcome::Ok(Answer::Found(read_results)) = &mut self.history.operations[index].outcome else { return };
+        if read_results.is_empty() || values.is_empty() {
             return;
         }
-        let position = self.random.below(answers.len() as u64) as usize;
+        let position = self.random.below(read_results.len() as u64) as usize;
         let random_value = values[self.random.below(values.len() as u64) as usize];
-        answers[position] = match &answers[position] {
+        read_results[position] = match &read_results[position] {
             ReadResult::Value(_) if self.random.one_in(4) => ReadResult::Value(Value::NULL),
             ReadResult::Value(_) => ReadResult::Value(random_value),
             ReadResult::List(list) => {

@@ -15,13 +15,13 @@ pub(super) struct Graph {
 }
 
 impl Graph {
-    pub(super) fn new(nodes: u32, edge_list: &[Edge]) -> Graph {
-        let edges = Groups::new(nodes as usize, edge_list.iter().zip(0..).map(|(edge, index)| (edge.from, index)));
+    pub(super) fn new(node_count: u32, edge_list: &[Edge]) -> Graph {
+        let edges = Groups::new(node_count as usize, edge_list.iter().zip(0..).map(|(edge, index)| (edge.from, index)));
         let targets = edges.items.iter().map(|index| edge_list[*index as usize].to).collect();
         Graph { edges, targets }
     }
 
-    pub(super) fn nodes(&self) -> u32 {
+    pub(super) fn node_count(&self) -> u32 {
         self.edges.count()
     }
 
@@ -36,7 +36,7 @@ impl Graph {
 
     /// The number of incoming edges of each node.
     pub(super) fn in_degrees(&self) -> Vec<u32> {
-        let mut degrees = vec![0; self.nodes() as usize];
+        let mut degrees = vec![0; self.node_count() as usize];
         for target in &self.targets {
             degrees[*target as usize] += 1;
         }
@@ -46,7 +46,7 @@ impl Graph {
     /// A topological order; `None` if there is a cycle (Kahn 1962).
     pub(super) fn topological_order(&self) -> Option<Vec<u32>> {
         let mut in_degrees = self.in_degrees();
-        let mut order: Vec<u32> = (0..self.nodes()).filter(|node| in_degrees[*node as usize] == 0).collect();
+        let mut order: Vec<u32> = (0..self.node_count()).filter(|node| in_degrees[*node as usize] == 0).collect();
         let mut visited_count = 0;
         while visited_count < order.len() {
             for target in self.targets(order[visited_count]) {
@@ -57,15 +57,15 @@ impl Graph {
             }
             visited_count += 1;
         }
-        (order.len() == self.nodes() as usize).then_some(order)
+        (order.len() == self.node_count() as usize).then_some(order)
     }
 
     /// A topological order that always takes the ready node with the smallest `time`; `None` if there is a cycle.
     pub(super) fn topological_order_by(&self, time: impl Fn(u32) -> i64) -> Option<Vec<u32>> {
         let mut in_degrees = self.in_degrees();
-        let ready = (0..self.nodes()).filter(|node| in_degrees[*node as usize] == 0);
+        let ready = (0..self.node_count()).filter(|node| in_degrees[*node as usize] == 0);
         let mut heap: BinaryHeap<Reverse<(i64, u32)>> = ready.map(|node| Reverse((time(node), node))).collect();
-        let mut order = Vec::with_capacity(self.nodes() as usize);
+        let mut order = Vec::with_capacity(self.node_count() as usize);
         while let Some(Reverse((_, node))) = heap.pop() {
             order.push(node);
             for target in self.targets(node) {
@@ -75,7 +75,7 @@ impl Graph {
                 }
             }
         }
-        (order.len() == self.nodes() as usize).then_some(order)
+        (order.len() == self.node_count() as usize).then_some(order)
     }
 
     /// The strongly connected component of each node, or [`NONE`] if the node is on no cycle (Tarjan 1972). `petgraph` is not
@@ -83,15 +83,15 @@ impl Graph {
     /// refuted histories.
     pub(super) fn components(&self) -> Vec<u32> {
         let mut search = ComponentSearch {
-            discovery_index: vec![NONE; self.nodes() as usize],
-            low_link: vec![0; self.nodes() as usize],
-            component: vec![NONE; self.nodes() as usize],
-            is_on_stack: vec![false; self.nodes() as usize],
+            discovery_index: vec![NONE; self.node_count() as usize],
+            low_link: vec![0; self.node_count() as usize],
+            component: vec![NONE; self.node_count() as usize],
+            is_on_stack: vec![false; self.node_count() as usize],
             stack: Vec::new(),
             discovered_count: 0,
         };
         let mut path: Vec<(u32, u32)> = Vec::new();
-        for root in 0..self.nodes() {
+        for root in 0..self.node_count() {
             if search.discovery_index[root as usize] == NONE {
                 search.enter(root, &mut path);
                 search.run(self, &mut path);

@@ -41,7 +41,6 @@ struct VersionAccess {
 impl KeyOrder {
     pub const ALL: [KeyOrder; 4] = [KeyOrder::Open, KeyOrder::WritesFollowReads, KeyOrder::Sequential, KeyOrder::Linearizable];
 
-    /// The name used in command-line flags.
     pub const fn name(self) -> &'static str {
         match self {
             KeyOrder::Open => "open",

@@ -59,7 +59,6 @@ pub use key_order::KeyOrder;
 use read::{TracedHistory, WriterChoices};
 use serde_json::{Value as Json, json};
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::ListAppend, Model::RwRegister];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -267,7 +266,7 @@ fn violation_judgement(level: Level, anomalies: &[Anomaly], ambiguity: Option<&s
     Judgement::from(Verdict::Violation(text)).with_fact("anomalies", facts)
 }
 
-/// What the check assumes in addition to the recorded results.
+/// Lists the assumptions that the check makes in addition to the recorded results.
 fn assumptions(model: Model, level: Level, key_order: KeyOrder) -> Json {
     let mut rules = vec!["the value of a read identifies its writer; if several transactions wrote the value, each is tried"];
     if model == Model::ListAppend {

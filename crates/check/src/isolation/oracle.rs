@@ -9,6 +9,7 @@ use crate::history::{Access, Act, History, Init, Model, Operation, Outcome, Read
 use crate::isolation::read::accesses;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The oracle enumerates all orders, so it accepts only this many transactions.
 pub(super) const TRANSACTIONS_MAX: usize = 8;
 
 /// Whether the history satisfies the level.

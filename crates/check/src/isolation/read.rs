@@ -27,8 +27,7 @@ pub(super) struct TracedHistory<'a> {
     pub(super) key_order: KeyOrder,
 }
 
-/// A key with its committed versions. They are numbered from 0: first the initial version, then those of `observed`, then those
-/// of `unobserved`.
+/// A key with its committed versions. Version 0 is the initial version; the `observed` versions follow, then the `unobserved`.
 pub(super) struct Key {
     pub(super) name: Value,
     /// The writers of versions whose order follows from reads, in that order.
@@ -37,7 +36,7 @@ pub(super) struct Key {
     pub(super) unobserved: Vec<u32>,
 }
 
-/// A read of a version that another transaction wrote, or of the initial one.
+/// A read of the initial version, or of a version that another transaction wrote.
 pub(super) struct Read {
     pub(super) reader: u32,
     pub(super) key: u32,
@@ -51,7 +50,7 @@ pub(super) struct Read {
 #[derive(Clone, Copy)]
 pub(super) struct InvalidRead {
     pub(super) kind: InvalidReadKind,
-    /// The index of the operation that read.
+    /// The index of the reading operation.
     pub(super) reader: u32,
     /// The index of another operation involved, or [`NONE`].
     pub(super) other: u32,

@@ -1,10 +1,10 @@
 //! Decides whether the versions of each key can be ordered so that the dependency graph has no cycle.
 //!
-//! A choice is the order of two chains of versions of one key (see [`Chain`]). The solver first checks that the known edges have
-//! no cycle, and then tries ever more expensive methods. For registers, [`witness`] finds an execution of most correct histories.
-//! Next, a greedy guess orders the chains of each key by time. If the guess creates a cycle, a few rounds of unit propagation
-//! make the choices that have only one possible side, and each round guesses again. Finally, a SAT search decides the remaining
-//! choices. If there is no solution, the result is a small set of contradictory choices.
+//! A *choice* is the order of two chains of versions of one key (see [`Chain`]). The solver first checks that the known edges
+//! have no cycle, and then tries increasingly expensive methods. For registers, [`witness`] finds an execution of most correct
+//! histories. Next, a greedy guess orders the chains of each key by time. If the guess creates a cycle, a few rounds of unit
+//! propagation fix every choice that has only one possible order, and each round guesses again. Finally, a SAT search decides the
+//! remaining choices. If there is no solution, the result is a small set of contradictory choices.
 
 use super::Level;
 use super::edges::{Certainty, Edge, Edges, Layout, edges_between_chains, known_edges};

@@ -1,7 +1,10 @@
-//! Tests the isolation checker against a brute-force oracle, and on planted anomalies and correct histories.
+//! Tests the isolation checker against brute-force oracles and on correct histories. The submodules share the helpers here.
+
+mod anomalies;
+mod evidence;
 
 use super::generate::{self, Size};
-use super::{KeyOrder, Level, judge, judge_with_key_order, oracle};
+use super::{KeyOrder, Level, judge, judge_with_key_order, oracle, read};
 use crate::Verdict;
 use crate::budget::Budget;
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Outcome, ReadResult, Value, write};
@@ -49,7 +52,7 @@ fn is_ambiguous_at_read_uncommitted(history: &History) -> bool {
     for operation in &history.operations {
         let elements =
             if matches!(operation.outcome, Outcome::Ok(_)) { &mut committed_elements } else { &mut uncertain_elements };
-        for access in super::read::accesses(operation) {
+        for access in read::accesses(operation) {
             if let Act::Write(value) = access.act {
                 elements.insert((access.key, value));
             }
@@ -129,23 +132,6 @@ fn parse(model: Model, text: &str) -> History {
     builder.finish()
 }
 
-/// Checks the names of the anomalies at each level; an empty name means that the history satisfies the level.
-fn check(model: Model, text: &str, expected: &[(Level, &str)]) {
-    let history = parse(model, text);
-    for (level, names) in expected {
-        let judgement = judge(&history, *level, &mut Budget::new(STEPS_MAX, 1 << 30));
-        let anomaly_names: Vec<&str> = match judgement.facts.get("anomalies") {
-            Some(anomalies) => {
-                anomalies.as_array().expect("a list").iter().filter_map(|anomaly| anomaly["name"].as_str()).collect()
-            }
-            None => Vec::new(),
-        };
-        assert_eq!(anomaly_names.join(" "), *names, "{level:?}\n{text}\n{}", judgement.verdict.evidence());
-        assert_eq!(judgement.verdict == Verdict::Ok, names.is_empty(), "{level:?}\n{text}");
-        assert_eq!(oracle::holds(&history, *level), names.is_empty(), "{level:?}\n{text}");
-    }
-}
-
 // Short names for the levels. The PL numbers are Adya's.
 const PL1: Level = Level::ReadUncommitted;
 const PL2: Level = Level::ReadCommitted;
@@ -155,216 +141,6 @@ const STRICT_PL3: Level = Level::StrictSerializable;
 const SI: Level = Level::SnapshotIsolation;
 const SESSION_SI: Level = Level::StrongSessionSnapshotIsolation;
 const STRONG_SI: Level = Level::StrongSnapshotIsolation;
-
-#[test]
-fn correct_lists_have_no_anomalies() {
-    let no_anomalies: Vec<(Level, &str)> = Level::ALL.iter().map(|level| (*level, "")).collect();
-    for text in [
-        "0 0 1 ok: a x 1; r x 1; a x 2\n 1 2 3 ok: r x 1,2; a x 3\n 0 4 5 ok: r x 1,2,3; r y _",
-        "0 0 - unknown: a x 1; a y 1\n 1 1 2 ok: r x _; r y _\n 1 3 4 ok: r x 1\n 1 5 6 ok: r y 1",
-        "0 0 1 fail: a x 1\n 1 2 3 ok: r x _; a x 2\n 0 4 5 ok: r x 2",
-        "0 0 1 ok: a x 1\n 1 0 2 ok: a x 2\n 2 0 3 ok: a x 3; a y 1",
-        // Two transactions append the same value, and the list contains both.
-        "0 0 1 ok: a x 1\n 1 2 3 ok: a x 1\n 1 4 5 ok: r x 1,1",
-    ] {
-        check(Model::ListAppend, text, &no_anomalies);
-    }
-}
-
-#[test]
-fn anomalies_of_lists_are_classified() {
-    for (text, expected) in [
-        ("0 0 1 ok: a x 1\n 1 2 3 ok: r x 1,9", &[(PL1, "garbage-read"), (STRICT_PL3, "garbage-read")][..]),
-        ("0 0 1 ok: a x 1\n 1 2 3 ok: r x 1,1", &[(PL1, "duplicates"), (SI, "duplicates")]),
-        ("0 0 1 ok: a x 1\n 1 0 1 ok: a x 2\n 2 2 3 ok: r x 1\n 2 4 5 ok: r x 2,1", &[(PL1, "incompatible-orders")]),
-        ("0 0 1 ok: a x 1; a x 2\n 1 2 3 ok: r x 2,1", &[(PL1, "incompatible-orders")]),
-        ("0 0 1 ok: a x 1; r x _", &[(PL1, "internal"), (PL3, "internal")]),
-        ("0 0 1 ok: r x 1; a x 1", &[(PL1, "future-read"), (PL3, "future-read")]),
-        ("0 0 1 fail: a x 1\n 1 2 3 ok: r x 1", &[(PL1, ""), (PL2, "G1a"), (SI, "G1a")]),
-        ("0 0 9 ok: a x 1; a x 2\n 1 2 3 ok: r x 1", &[(PL1, ""), (PL2, "G1b"), (PL3, "G1b")]),
-        (
-            "0 0 9 ok: a x 1; a y 1\n 1 0 9 ok: a x 2; a y 2\n 2 0 9 ok: r x 1,2; r y 2,1",
-            &[(PL1, "G0"), (PL2, "G0"), (SI, "G0"), (PL3, "G0")],
-        ),
-        ("0 0 9 ok: a x 1; r y 1\n 1 0 9 ok: a y 1; r x 1", &[(PL1, ""), (PL2, "G1c"), (PL3, "G1c")]),
-        ("0 0 9 ok: a x 1; a y 1\n 1 0 9 ok: r x 1; r y _", &[(PL2, ""), (SI, "G-single"), (PL3, "G-single")]),
-        // The second read returns an older state than the first.
-        ("0 0 9 ok: a x 1\n 1 0 9 ok: r x 1; r x _", &[(PL2, ""), (SI, "G-single"), (PL3, "G-single")]),
-        (
-            "0 0 9 ok: a x 1; a t 1\n 1 0 9 ok: r x 1; r y _\n 2 0 9 ok: a y 1; a z 2\n 3 0 9 ok: r z 2; r t _",
-            &[(PL2, ""), (SI, "G-nonadjacent"), (PL3, "G-nonadjacent")],
-        ),
-        ("0 0 9 ok: r x _; a y 1\n 1 0 9 ok: r y _; a x 1", &[(PL2, ""), (SI, ""), (STRONG_SI, ""), (PL3, "G2")]),
-        (
-            "0 0 9 ok: r x _; a x 1\n 1 0 9 ok: r x _; a x 2\n 2 10 11 ok: r x 1,2",
-            &[(PL2, ""), (SI, "lost-update G-single"), (PL3, "lost-update G-single G2")],
-        ),
-        // Nobody read the two writes, but in either order the second writer missed the first.
-        ("0 0 9 ok: r x _; a x 1\n 1 0 9 ok: r x _; a x 2", &[(PL2, ""), (SI, "lost-update"), (PL3, "lost-update G2")]),
-        // Nobody read the writes to x. Each writer missed the other's write to another key.
-        ("0 0 9 ok: r y _; a x 1; a z 1\n 1 0 9 ok: r z _; a x 2; a y 1", &[(PL2, ""), (SI, "G-single"), (PL3, "G2")]),
-        (
-            "0 0 1 ok: a x 1\n 0 2 3 ok: r x _",
-            &[(SI, ""), (PL3, ""), (SESSION_SI, "G-single-process"), (SESSION_PL3, "G-single-process")],
-        ),
-        (
-            "0 0 1 ok: a x 1\n 1 2 3 ok: r x _",
-            &[(SESSION_SI, ""), (STRONG_SI, "G-single-realtime"), (STRICT_PL3, "G-single-realtime")],
-        ),
-        // A transaction that returns when another is invoked does not precede it.
-        ("0 0 1 ok: a x 1\n 1 1 3 ok: r x _", &[(STRICT_PL3, "")]),
-        ("0 0 1 ok: r x 1\n 1 2 3 ok: a x 1", &[(PL3, ""), (STRICT_PL3, "G1c-realtime"), (STRONG_SI, "G1c-realtime")]),
-    ] {
-        check(Model::ListAppend, text, expected);
-    }
-}
-
-#[test]
-fn correct_registers_have_no_anomalies() {
-    let no_anomalies: Vec<(Level, &str)> = Level::ALL.iter().map(|level| (*level, "")).collect();
-    for text in [
-        "0 0 1 ok: w x 1; r x 1; w x 2; r y _\n 1 2 3 ok: r x 2; w x 3\n 0 4 5 ok: r x 3",
-        "0 0 - unknown: w x 1\n 1 1 2 ok: r x _\n 1 3 4 ok: r x 1",
-        "0 0 9 ok: w x 1\n 1 0 9 ok: w x 2\n 2 10 11 ok: r x 1\n 2 12 13 ok: r x 1",
-        // Two transactions wrote the same value, so the read may refer to either.
-        "0 0 1 ok: w x 1\n 1 2 3 ok: w x 1; w y 1\n 1 4 5 ok: r x 1; r y 1",
-    ] {
-        check(Model::RwRegister, text, &no_anomalies);
-    }
-}
-
-#[test]
-fn anomalies_of_registers_are_classified() {
-    for (text, expected) in [
-        ("0 0 1 ok: w x 1\n 1 2 3 ok: r x 9", &[(PL1, "garbage-read"), (PL3, "garbage-read")][..]),
-        ("0 0 1 ok: w x 1; r x _", &[(PL1, "internal"), (PL3, "internal")]),
-        ("0 0 1 ok: r x 1; w x 1", &[(PL1, "future-read")]),
-        ("0 0 1 fail: w x 1\n 1 2 3 ok: r x 1", &[(PL1, ""), (PL2, "G1a")]),
-        ("0 0 9 ok: w x 1; w x 2\n 1 2 3 ok: r x 1", &[(PL1, ""), (PL2, "G1b")]),
-        ("0 0 9 ok: w x 1; r y 1\n 1 0 9 ok: w y 1; r x 1", &[(PL1, ""), (PL2, "G1c"), (PL3, "G1c")]),
-        ("0 0 9 ok: w x 1; w y 1\n 1 0 9 ok: r x 1; r y _", &[(PL2, ""), (SI, "G-single")]),
-        ("0 0 9 ok: w x 1\n 1 0 9 ok: r x 1; r x _", &[(PL2, ""), (SI, "G-single"), (PL3, "G-single")]),
-        ("0 0 9 ok: r x _; w y 1\n 1 0 9 ok: r y _; w x 1", &[(SI, ""), (PL3, "G2")]),
-        ("0 0 9 ok: r x _; w x 1\n 1 0 9 ok: r x _; w x 2", &[(PL2, ""), (SI, "lost-update"), (PL3, "lost-update G2")]),
-        // The order of writes to x follows from one process, that of writes to y from the other.
-        (
-            "0 0 1 ok: w x 1; w y 2\n 1 2 3 ok: w x 2; w y 1\n 0 4 5 ok: r x 2\n 1 6 7 ok: r y 2",
-            &[(PL3, ""), (SI, ""), (SESSION_PL3, "G0")],
-        ),
-        // Two reads of one transaction contradict each other for both orders of the writes.
-        ("0 0 9 ok: w x 1\n 1 0 9 ok: w x 2\n 2 0 9 ok: r x 1; r x 2", &[(PL2, ""), (SI, "G-single"), (PL3, "G-single")]),
-    ] {
-        check(Model::RwRegister, text, expected);
-    }
-}
-
-#[test]
-fn anomalies_are_described() {
-    let evidence = |model, text, level| verdict(&parse(model, text), level).evidence().to_string();
-    let write_skew = "0 0 9 ok: r x _; a y 1\n 1 0 9 ok: r y _; a x 1";
-    assert_eq!(
-        evidence(Model::ListAppend, write_skew, PL3),
-        "not serializable: G2\n\
-         G2: T0 -> T1 -> T0\n  \
-         T0 did not see T1's append of 1 to x: it read [] (rw)\n  \
-         T1 did not see T0's append of 1 to y: it read [] (rw)\n  \
-         a cycle: each transaction would have to precede itself"
-    );
-    let contradicting_reads = "0 0 9 ok: w x 1\n 1 0 9 ok: w x 2\n 2 0 9 ok: r x 1; r x 2";
-    assert_eq!(
-        evidence(Model::RwRegister, contradicting_reads, PL3),
-        "not serializable: G-single\n\
-         G-single: every order of T0's and T1's writes to x leads to a cycle\n  \
-         if T0 wrote x before T1: G-single: T2 -> T1 -> T2\n    \
-         T2 read x = 1, before T1 wrote 2 (rw), by assumption\n    \
-         T2 read x = 2, which T1 wrote (wr)\n    \
-         a cycle: each transaction would have to precede itself\n  \
-         if T1 wrote x before T0: G-single: T2 -> T0 -> T2\n    \
-         T2 read x = 2, before T0 wrote 1 (rw), by assumption\n    \
-         T2 read x = 1, which T0 wrote (wr)\n    \
-         a cycle: each transaction would have to precede itself"
-    );
-}
-
-/// Returns (values written, results read) for one transaction and key, formatted as in the evidence.
-fn describe_accesses(history: &History, id: i64, key: &str) -> (Vec<String>, Vec<String>) {
-    let operation = history.operations.iter().find(|operation| operation.id == id).expect("a transaction of the history");
-    let describe = |value: &Value| history.names.describe(*value);
-    let describe_result = |result: &ReadResult| match result {
-        ReadResult::Value(value) => describe(value),
-        ReadResult::List(list) => format!("[{}]", list.iter().map(describe).collect::<Vec<_>>().join(", ")),
-    };
-    let (mut written, mut read) = (Vec::new(), Vec::new());
-    let mut results = crate::history::read_results(operation.answer()).iter();
-    for access in super::read::accesses(operation) {
-        let result = if access.act == Act::Read { results.next() } else { None };
-        match access.act {
-            _ if describe(&access.key) != key => {}
-            Act::Write(value) => written.push(describe(&value)),
-            Act::Read => read.extend(result.map(describe_result)),
-        }
-    }
-    (written, read)
-}
-
-/// Whether the values that an edge's sentence quotes match the history.
-fn edge_text_is_true(history: &History, edge: &serde_json::Value) -> bool {
-    let (text, key) = (edge["text"].as_str().expect("a sentence"), edge["key"].as_str().unwrap_or_default());
-    let between = |start: &str, end: &str| {
-        let rest = text.split_once(start).unwrap_or_else(|| panic!("no {start:?} in {text}")).1;
-        rest.split_once(end).unwrap_or_else(|| panic!("no {end:?} in {text}")).0.to_string()
-    };
-    let accesses = |end: &str| describe_accesses(history, edge[end].as_i64().expect("an id"), key);
-    let ((from_written, from_read), (to_written, to_read)) = (accesses("from"), accesses("to"));
-    match (edge["kind"].as_str().expect("a kind"), history.model) {
-        ("ww", Model::RwRegister) => {
-            to_written.contains(&between(" = ", " after")) && from_written.contains(&between("'s ", " (ww)"))
-        }
-        ("ww", _) => to_written.contains(&between("appended ", " to")) && from_written.contains(&between("'s ", " (ww)")),
-        ("wr", Model::RwRegister) => {
-            let value = between(" = ", ", which");
-            from_written.contains(&value) && to_read.contains(&value)
-        }
-        ("wr", _) => {
-            let value = between("append of ", " to");
-            from_written.contains(&value) && to_read.iter().any(|list| list.contains(&value))
-        }
-        ("rw", _) if text.contains("without") => true,
-        ("rw", Model::RwRegister) => {
-            from_read.contains(&between(" = ", ", before")) && to_written.contains(&between(" wrote ", " (rw)"))
-        }
-        ("rw", _) => to_written.contains(&between("append of ", " to")) && from_read.contains(&between("it read ", " (rw)")),
-        ("read", Model::RwRegister) if text.starts_with("internal") => {
-            let (read, written) = (between(" = ", ", after"), text.rsplit(' ').next().expect("a value").to_string());
-            to_read.contains(&read) && to_written.contains(&written) && read != written
-        }
-        _ => true,
-    }
-}
-
-#[test]
-fn every_sentence_of_the_evidence_is_true() {
-    let mut checked_count = 0;
-    for (seed, model) in (0..2_000).flat_map(|seed| [(seed, Model::ListAppend), (seed, Model::RwRegister)]) {
-        let history = generate::history(model, seed);
-        for level in [PL2, SI, PL3, STRICT_PL3] {
-            let judgement = judge(&history, level, &mut Budget::new(STEPS_MAX, 1 << 30));
-            let anomalies = judgement.facts.get("anomalies").and_then(|anomalies| anomalies.as_array());
-            for edge in anomalies.into_iter().flatten().flat_map(|anomaly| anomaly["edges"].as_array()).flatten() {
-                assert!(edge_text_is_true(&history, edge), "{model:?} {seed} {level:?}: {edge}\n{}", write::text(&history));
-                checked_count += 1;
-            }
-        }
-    }
-    assert!(checked_count > 5_000, "{checked_count}");
-}
-
-#[test]
-fn internal_reads_name_the_write_before_them() {
-    let text = "0 0 9 ok: w x 2\n 1 1 8 ok: w x 1; r x 2; w x 3";
-    let evidence = verdict(&parse(Model::RwRegister, text), PL3).evidence().to_string();
-    assert_eq!(evidence, "not serializable: internal\ninternal: T1 read x = 2, after it had written 1");
-}
 
 #[test]
 fn long_histories_of_registers_are_confirmed() {
@@ -409,34 +185,6 @@ fn a_missing_read_result_is_a_violation_at_every_level() {
     }
 }
 
-// The levels below snapshot isolation.
-const RA: Level = Level::ReadAtomic;
-const CS: Level = Level::CursorStability;
-const PSI: Level = Level::ParallelSnapshotIsolation;
-
-#[test]
-fn levels_below_snapshot_isolation_forbid_their_anomalies() {
-    for (text, expected) in [
-        // A fractured read: the reader sees only some of a transaction's writes.
-        ("0 0 9 ok: w x 1; w y 1\n 1 0 9 ok: r x 1; r y _", &[(PL2, ""), (RA, "G-single"), (CS, ""), (PSI, "G-single")][..]),
-        ("0 0 9 ok: w x 1\n 1 0 9 ok: r x _; r x 1", &[(PL2, ""), (RA, "G-single"), (CS, ""), (PSI, "G-single")]),
-        // A lost update.
-        ("0 0 9 ok: r x _; w x 1\n 1 0 9 ok: r x _; w x 2", &[(PL2, ""), (RA, ""), (CS, "lost-update"), (PSI, "lost-update")]),
-        // A long fork: two readers see two writes in opposite orders.
-        (
-            "0 0 9 ok: w x 1\n 1 0 9 ok: w y 1\n 2 0 9 ok: r x 1; r y _\n 3 0 9 ok: r x _; r y 1",
-            &[(RA, ""), (CS, ""), (PSI, ""), (SI, "G-nonadjacent"), (PL3, "G-nonadjacent")],
-        ),
-        // A causality violation: the reader sees a write, but not the write that it depended on.
-        (
-            "0 0 9 ok: w x 1\n 1 0 9 ok: r x 1; w y 1\n 2 0 9 ok: r y 1; r x _",
-            &[(RA, ""), (CS, ""), (PSI, "G-single"), (SI, "G-single")],
-        ),
-    ] {
-        check(Model::RwRegister, text, expected);
-    }
-}
-
 /// Whether some serial order that starts with `executed` explains the reads and respects `key_order`. Tries all orders.
 fn has_serial_order(history: &History, key_order: KeyOrder, executed: &[usize]) -> bool {
     let operations = &history.operations;
@@ -445,7 +193,7 @@ fn has_serial_order(history: &History, key_order: KeyOrder, executed: &[usize]) 
     let mut accesses: Vec<(usize, Value, usize)> = Vec::new();
     for index in executed {
         let mut results = crate::history::read_results(operations[*index].answer()).iter();
-        for access in super::read::accesses(&operations[*index]) {
+        for access in read::accesses(&operations[*index]) {
             let (value, version) = state.entry(access.key).or_insert((Value::NULL, 0));
             match access.act {
                 Act::Write(written) => (*value, *version) = (written, *version + 1),
@@ -497,7 +245,7 @@ fn compare_key_orders(history_count: u32) {
         }
         let history = generate::history(Model::RwRegister, seed);
         let mut written: Vec<(Value, Value)> = Vec::new();
-        for access in history.operations.iter().flat_map(super::read::accesses) {
+        for access in history.operations.iter().flat_map(read::accesses) {
             written.extend(if let Act::Write(value) = access.act { Some((access.key, value)) } else { None });
         }
         let write_count = written.len();
@@ -506,11 +254,8 @@ fn compare_key_orders(history_count: u32) {
         let is_simple = written.len() == write_count && history.init == Init::Default && history.operations.len() < 6;
         // A transaction that writes a key twice creates only one version for others.
         let writes_once = history.operations.iter().all(|operation| {
-            let keys: Vec<Value> = super::read::accesses(operation)
-                .iter()
-                .filter(|access| access.act != Act::Read)
-                .map(|access| access.key)
-                .collect();
+            let keys: Vec<Value> =
+                read::accesses(operation).iter().filter(|access| access.act != Act::Read).map(|access| access.key).collect();
             keys.iter().collect::<BTreeSet<_>>().len() == keys.len()
         });
         if !is_simple || !writes_once || !history.operations.iter().all(|operation| operation.is_ok()) {

@@ -152,7 +152,7 @@ impl ValueDemand {
     /// Whether the operation is answered and no unplaced operation can observe its effect, so that the search need not try
     /// alternatives. Each of its writes must be unconditional, and no unplaced operation may depend on the old or the new value.
     pub(super) fn is_unobservable(&self, operation: u32) -> bool {
-        let is_unnoticed = |footprint: &NumberedFootprint| {
+        let is_unobserved_access = |footprint: &NumberedFootprint| {
             let (current, written) = (self.counts[self.current(footprint) as usize], footprint.writes);
             written == NONE && !footprint.extends
                 || written != NONE
@@ -163,7 +163,7 @@ impl ValueDemand {
         };
         self.avoidable_value_count == 0
             && self.is_answered[operation as usize]
-            && self.footprints(operation).iter().all(is_unnoticed)
+            && self.footprints(operation).iter().all(is_unobserved_access)
     }
 
     /// Whether placing the operation would overwrite a value that answered operations still need, with too few writers left to

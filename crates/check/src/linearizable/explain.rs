@@ -83,7 +83,7 @@ impl<'b, 'c> StepBudget<'b, 'c> {
     }
 }
 
-/// Explains why a part has no order, after the search found none.
+/// Explains why a part of the history (usually one key) has no valid order, after the search found none.
 pub(super) fn explain_no_order(part: &Part<'_>, search: &dyn DynSearch, budget: &mut Budget<'_>) -> Judgement {
     let progress = search.progress().1;
     let mut budget = StepBudget::new(budget, part);

@@ -53,7 +53,6 @@ impl RollingHash {
         text.bytes().fold(RollingHash::default(), |hash, byte| hash.with_element(u64::from(byte) + 1))
     }
 
-    /// Appends an element.
     pub(super) fn with_element(self, element: u64) -> RollingHash {
         let lane =
             |lane: usize| mod_prime(u128::from(self.sums[lane]) * u128::from(BASES[lane]) + u128::from(coefficient(element)));

@@ -67,11 +67,14 @@ pub const MODELS: &[Model] = &[
 /// The number of search steps that each part gets in its first turn.
 const FIRST_TURN_STEPS: u64 = 1 << 12;
 
-/// Holds if every part of the history has a linearization.
+/// Checks that every independent part of the history has a linearization.
 ///
-/// The facts of a violation refer to operations by id. `unplaceable`: the operation that cannot be linearized. `prefix`: the
-/// number of operations that had ended before it. `order`: the last operations of a linearization of these. `open`: other
-/// operations in progress. `minimal`: a few operations that are a violation by themselves. Every verdict has `steps`.
+/// Every verdict reports the fact `steps`. A violation adds the following facts, which refer to operations by id:
+/// - `unplaceable`: the operation that cannot be linearized.
+/// - `prefix`: the number of operations that had returned before it.
+/// - `order`: the last operations of a linearization of that prefix.
+/// - `open`: the other operations in flight.
+/// - `minimal`: a few operations that are a violation by themselves.
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge_order(history, OrderConstraint::RealTime, budget)
 }
@@ -81,8 +84,8 @@ pub fn decide(history: &History, budget: &mut Budget<'_>) -> Verdict {
     search_parts(history, OrderConstraint::RealTime, Evidence::Omitted, budget).verdict
 }
 
-/// Holds if the whole history has an order that respects the order of each process. The facts are `minimal` and `steps`, as in
-/// [`judge`].
+/// Checks that the whole history has an order that respects the program order of each process. The facts are `minimal` and
+/// `steps`, as in [`judge`].
 pub fn judge_sequential(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge_order(history, OrderConstraint::ProgramOrder, budget)
 }

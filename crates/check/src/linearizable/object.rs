@@ -59,8 +59,8 @@ pub(super) struct Footprint {
     pub(super) avoids: Option<u32>,
     /// The value afterwards; `None` if it does not change.
     pub(super) writes: Option<u32>,
-    /// Whether the operation changes the object visibly without changing the cell's value. An append does: a text's cell records
-    /// only the put that the text begins with.
+    /// Whether the operation changes the object visibly without changing the cell's value. An append to a string does, because
+    /// the string's cell records only the put that the string begins with.
     pub(super) extends: bool,
 }
 

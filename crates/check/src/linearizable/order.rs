@@ -36,7 +36,7 @@ pub(super) trait CandidateOrder {
     fn progress(&self) -> usize;
 }
 
-/// No operation.
+/// Marks the absence of an operation.
 pub(super) const NONE: u32 = u32::MAX;
 
 #[derive(Clone, Copy)]

@@ -44,7 +44,7 @@ pub(super) fn split(history: &History, constraint: OrderConstraint) -> Vec<Part<
     if constraint == OrderConstraint::ProgramOrder {
         all_keys.windows(2).for_each(|pair| groups.union_keys(pair[0], pair[1]));
     }
-    // The root of a group is its smallest key, so it comes first.
+    // The root of a group is its smallest key, so it is visited first and creates the group's part.
     let mut parts: Vec<Part<'_>> = Vec::new();
     let mut part_indices = vec![0; groups.0.len()];
     for key in all_keys {

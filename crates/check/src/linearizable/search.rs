@@ -65,12 +65,12 @@ struct Placed<U> {
     pending_unknown: u32,
 }
 
-/// The result of a turn.
+/// The result of running a search for a limited number of steps (one turn).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum SearchStatus {
     OrderFound,
     NoOrder,
-    /// The turn ended before the search did.
+    /// The turn's steps ran out before the search finished.
     Unfinished,
 }
 
@@ -193,12 +193,12 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
         {
             return false;
         }
-        if is_answered { self.ends_before_twins(operation) } else { self.is_first_of_twins(operation) }
+        if is_answered { self.returns_before_twins(operation) } else { self.is_first_of_twins(operation) }
     }
 
     /// Whether no twin that returned earlier is also a candidate. Such a twin has the tighter deadline, and can always take this
     /// operation's place.
-    fn ends_before_twins(&self, operation: u32) -> bool {
+    fn returns_before_twins(&self, operation: u32) -> bool {
         let Some(twin) = self.answered_twins.get(operation as usize) else { return true };
         let (mut twin, invoke) = (*twin, self.entries[operation as usize].times.invoke);
         // Twins that returned before this operation was invoked are already placed, so stop there.

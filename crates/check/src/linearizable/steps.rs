@@ -7,7 +7,7 @@ use super::search::{DynSearch, Entry, Search, SearchStatus};
 use crate::budget::{Budget, Exhausted};
 use crate::history::Value;
 
-/// A step that takes effect atomically.
+/// A group of register accesses that takes effect atomically.
 pub(crate) struct Step {
     /// The step takes effect between `invoke` and `response`. Without a response, it takes effect at any time after `invoke`, or
     /// never.
@@ -17,7 +17,6 @@ pub(crate) struct Step {
     pub(crate) accesses: Vec<(u32, Access)>,
 }
 
-/// An access to a register.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Access {
     /// The register must hold this value.

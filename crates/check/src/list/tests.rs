@@ -1,9 +1,9 @@
 use super::*;
 use crate::testing::{Random, assert_verdict};
 
-/// Parses observations: `a+2bc` means that replica a inserts b and c at index 2, in an edit named b; `a-1`, that it deletes
-/// the element at index 1; `a<b`, that it delivers edit b; `a=bc`, that it shows the list b, c. The neighbours of a change
-/// are those in the replica's last list.
+/// Feeds observations to a new monitor. `a+2bc`: replica a inserts b and c at index 2, in an edit named b. `a-1`: it deletes the
+/// element at index 1. `a<b`: it delivers edit b. `a=bc`: it shows the list b, c. The neighbours of a change come from the
+/// replica's last list.
 fn monitor(text: &str) -> ListMonitor {
     let (mut monitor, mut lists) = (ListMonitor::default(), BTreeMap::<u32, Vec<u64>>::new());
     for (word, edit_number) in text.split_whitespace().zip(1000..) {
@@ -90,12 +90,12 @@ fn interleaving_is_counted() {
     let backwards = "a+0x a=x a+0y a=yx b+0v b=v b+0w b=wv";
     check(backwards, "ywxv", 1, 1);
     check(backwards, "yxwv", 1, 0);
-    // The second author had seen the first run, or typed elsewhere.
+    // The second author had already seen the first run, or typed at another position.
     check("a+0xy a=xy b<x b+0v b=vxy", "xvy", 0, 0);
     check("a+0xy a=xy b<x b=xy a+1m a=xmy b+2n b=xyn", "xmyn", 0, 0);
 }
 
-/// Whether some permutation of the elements respects all lists.
+/// Whether some permutation of `elements[from..]` gives an order that all lists respect.
 fn permutation_exists(elements: &mut Vec<u64>, lists: &[Vec<u64>], from: usize) -> bool {
     if from == elements.len() {
         let position_of = |element: &u64| elements.iter().position(|other| other == element);
@@ -115,7 +115,7 @@ fn small_sets_of_lists_agree_with_all_permutations() {
     for seed in 0..2_000 {
         let mut random = Random::new(seed);
         let mut monitor = ListMonitor::default();
-        // Each replica has delivered some of five single-element edits, and shows them in the common order or in its own.
+        // Each replica delivers some of five single-element edits, and sometimes shows two elements swapped.
         (0..5).for_each(|element| {
             let change = Change { inserted: vec![element], ..Change::default() };
             monitor.record_edit(10 + element as u32, element, &[change]);

@@ -1,12 +1,12 @@
-//! Counts text that two users typed concurrently at the same position and that was mixed.
+//! Counts interleaving anomalies: text that two users typed concurrently at the same position and that ended up mixed.
 
 use super::Change;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Counts pairs of runs that two authors typed concurrently at the same position.
+/// Counts of the pairs of typing runs (consecutively typed elements) that two authors began concurrently at the same position.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Interleaving {
-    /// Pairs of which both runs still have elements in the list.
+    /// The pairs in which both runs still have elements in the list.
     pub pairs: u64,
     /// Pairs in which neither run is entirely before the other.
     pub interleaved: u64,
@@ -17,16 +17,16 @@ pub struct Interleaving {
 struct TypingRun {
     author: u32,
     first_edit: u64,
-    /// The earlier runs in the same gap that its author had seen.
+    /// The earlier runs in the same gap that the author had seen when this run began.
     known_runs: BTreeSet<usize>,
-    /// In list order. Invariant: not empty.
+    /// The elements in list order. Invariant: not empty.
     elements: VecDeque<u64>,
 }
 
-/// The elements before and after a position.
+/// An insertion point, identified by the elements before and after it.
 type Gap = (Option<u64>, Option<u64>);
 
-/// All typing runs, by number.
+/// All typing runs. Other fields refer to a run by its index in `runs`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TypingRuns {
     runs: Vec<TypingRun>,
@@ -37,7 +37,7 @@ pub(super) struct TypingRuns {
 }
 
 impl TypingRuns {
-    /// Extends the author's current run, or starts a new one. `seen_edits` are those that the author had delivered before.
+    /// Extends the author's current run, or starts a new run. `seen_edits` holds the edits that the author had already delivered.
     pub(super) fn record(&mut self, author: u32, edit: u64, change: &Change, seen_edits: &BTreeSet<u64>) {
         if change.inserted.is_empty() {
             return;
@@ -60,7 +60,6 @@ impl TypingRuns {
         self.runs.push(TypingRun { author, first_edit: edit, known_runs, elements });
     }
 
-    /// Ends the author's current run.
     pub(super) fn end_run(&mut self, author: u32) {
         self.current.remove(&author);
     }
@@ -73,7 +72,7 @@ impl TypingRuns {
             let visible_runs: Vec<(usize, (usize, usize))> = gap_runs.iter().filter_map(with_span).collect();
             for (index, (run, (first, last))) in visible_runs.iter().enumerate() {
                 let run = &self.runs[*run];
-                // Runs before this one in the gap cannot have seen it.
+                // Earlier runs cannot have seen this run, so it suffices to check whether this run saw them.
                 let is_concurrent = |other: &usize| self.runs[*other].author != run.author && !run.known_runs.contains(other);
                 for (_, (other_first, other_last)) in visible_runs[..index].iter().filter(|(other, _)| is_concurrent(other)) {
                     count.pairs += 1;
@@ -86,7 +85,7 @@ impl TypingRuns {
 }
 
 impl TypingRun {
-    /// The positions of its first and last element in the list.
+    /// Returns the positions of the run's first and last element in the list, or `None` if all were deleted.
     fn span(&self, positions: &BTreeMap<u64, usize>) -> Option<(usize, usize)> {
         let positions_in_list = || self.elements.iter().filter_map(|element| positions.get(element).copied());
         Some((positions_in_list().min()?, positions_in_list().max()?))

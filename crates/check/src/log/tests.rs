@@ -1,10 +1,11 @@
-//! Checks planted faults, and compares the verdicts with a comparison of everything with everything.
+//! Tests the log checker on planted anomalies, and against a brute-force oracle on random histories.
 
 use super::*;
 use crate::history::Outcome;
 use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_timed, unlimited_budget};
 
-/// Parses `send 5 @3` (offset 3), `poll 3:5,4:6` and `assign`, all on one log.
+/// Asserts the verdict of a history on one log, with the actions `send 5 @3` (offset 3), `poll 3:5,4:6`, `assign` and
+/// `subscribe`.
 fn check(lines: &[&str], expected: &str) {
     let mut history = parse_timed(Model::Log, lines, |builder, action| {
         let (name, arguments) = action.split_once(' ').unwrap_or((action, ""));
@@ -39,14 +40,14 @@ fn check(lines: &[&str], expected: &str) {
 fn correct_logs_pass() {
     check(&[], "ok");
     check(&["0 1-2 send 5 @0", "0 3-4 send 6 @2", "1 1-2 assign", "1 3-4 poll 0:5", "1 5-6 poll 2:6", "1 7-8 poll"], "ok");
-    // Not polled yet.
+    // Message 6 has not been polled yet, which does not make it lost.
     check(&["0 1-2 send 5 @0", "0 3-4 send 6 @2", "1 3-4 poll 0:5"], "ok");
     check(&["0 1-? send 5", "1 3-4 poll 7:5"], "ok");
     check(&["0 1-2 send 5 @0", "1 1-2 subscribe", "1 3-4 poll 0:5", "1 5-6 poll 0:5"], "ok");
 }
 
 #[test]
-fn faults_are_found() {
+fn anomalies_are_found() {
     for (lines, expected) in [
         (
             &["0 1-2 send 5 @0", "0 3-4 send 6 @0"][..],
@@ -77,24 +78,24 @@ fn faults_are_found() {
     }
 }
 
-/// A log with some faults: sends in order, and two consumers that poll from where they are.
+/// Generates sends to two logs and polls by two consumers. Half of the histories may contain random errors.
 fn random_history(random: &mut Random) -> History {
     let mut builder = HistoryBuilder::new(Model::Log);
     let keys = [builder.key("a"), builder.key("b")];
-    let fault_rate = [u64::MAX, 12][random.below(2) as usize];
+    let error_period = [u64::MAX, 12][random.below(2) as usize];
     let mut logs: [Vec<(i64, Value)>; 2] = [Vec::new(), Vec::new()];
     let mut positions = [[0; 2]; 2];
     for time in 0..4 + random.below(8) as i64 {
         let log = random.below(2) as usize;
         if random.one_in(2) {
-            let value = builder.int(if random.one_in(fault_rate) { 0 } else { time });
+            let value = builder.int(if random.one_in(error_period) { 0 } else { time });
             let next_offset = logs[log].last().map_or(0, |(offset, _)| offset + 1 + i64::from(random.one_in(4)));
-            let offset = if random.one_in(fault_rate) { next_offset - 1 } else { next_offset };
-            if !random.one_in(fault_rate) {
+            let offset = if random.one_in(error_period) { next_offset - 1 } else { next_offset };
+            if !random.one_in(error_period) {
                 logs[log].push((offset, value));
             }
             let answer = if random.one_in(4) { Answer::Done } else { Answer::Number(offset) };
-            let outcome = if random.one_in(fault_rate) { Outcome::Fail } else { Outcome::Ok(answer) };
+            let outcome = if random.one_in(error_period) { Outcome::Fail } else { Outcome::Ok(answer) };
             builder.push(random.below(2) as i64, keys[log], Call::Send(value), outcome, 2 * time, 2 * time + 1);
             continue;
         }
@@ -106,10 +107,10 @@ fn random_history(random: &mut Random) -> History {
                 let mut messages = Vec::new();
                 for (index, key) in keys.into_iter().enumerate() {
                     let position = &mut positions[consumer][index];
-                    *position += usize::from(random.one_in(fault_rate));
+                    *position += usize::from(random.one_in(error_period));
                     for (offset, value) in logs[index].iter().skip(*position).take(random.below(3) as usize) {
                         messages.push(Message { key, offset: *offset, value: *value });
-                        *position += usize::from(!random.one_in(fault_rate));
+                        *position += usize::from(!random.one_in(error_period));
                     }
                 }
                 (Call::Poll, Answer::Messages(messages.into()))
@@ -120,8 +121,8 @@ fn random_history(random: &mut Random) -> History {
     builder.finish()
 }
 
-/// Whether some fault occurs, by comparing everything with everything.
-fn has_fault(history: &History) -> bool {
+/// A brute-force oracle: tests the definition of each anomaly on all pairs of operations.
+fn has_anomaly(history: &History) -> bool {
     let operations = &history.operations;
     let messages = |operation: &Operation| match (&operation.call, operation.answer()) {
         (Call::Poll, Some(Answer::Messages(messages))) => messages.to_vec(),
@@ -197,9 +198,9 @@ fn has_fault(history: &History) -> bool {
     let is_lost = operations.iter().filter(|operation| operation.is_ok()).any(|send| {
         let Call::Send(value) = send.call else { return false };
         let is_polled = polls.iter().any(|(_, message)| (message.key, message.value) == (send.key, value));
-        let is_passed = matches!(send.answer(), Some(Answer::Number(offset))
+        let is_later_offset_polled = matches!(send.answer(), Some(Answer::Number(offset))
             if polls.iter().any(|(_, message)| message.key == send.key && message.offset > *offset));
-        let is_exhausted = operations.iter().any(|poll| {
+        let has_later_empty_poll = operations.iter().any(|poll| {
             let mut assignments = operations.iter().filter(|other| other.process == poll.process && other.invoke < poll.invoke);
             let latest = assignments.rfind(|other| matches!(other.call, Call::Assign(_) | Call::Subscribe(_)));
             poll.call == Call::Poll
@@ -207,18 +208,18 @@ fn has_fault(history: &History) -> bool {
                 && send.response < Some(poll.invoke)
                 && latest.is_some_and(|latest| matches!(&latest.call, Call::Assign(keys) if keys.contains(&send.key)))
         });
-        !is_polled && (is_passed || is_exhausted)
+        !is_polled && (is_later_offset_polled || has_later_empty_poll)
     });
     is_inconsistent || polls.iter().any(is_phantom) || is_duplicate || is_reordered || has_wrong_poll || is_lost
 }
 
 #[test]
-fn verdicts_agree_with_all_comparisons() {
+fn verdicts_agree_with_the_oracle() {
     let mut counts = [0; 2];
     for seed in 0..100_000 {
         let history = random_history(&mut Random::new(seed));
         let verdict = judge(&history, &mut unlimited_budget()).verdict;
-        let expected = has_fault(&history);
+        let expected = has_anomaly(&history);
         assert_eq!(verdict != Verdict::Ok, expected, "seed {seed}: {verdict:?}\n{}", crate::history::write::text(&history));
         counts[usize::from(expected)] += 1;
     }

@@ -1,6 +1,6 @@
-//! Collects when each element was added, removed and read.
+//! Tracks when each element of a set or broadcast was added, removed and read.
 
-use super::{ElementFault, Stop, describe_known, describe_operation};
+use super::{ElementAnomaly, Stop, describe_known, describe_operation};
 use crate::budget::{Budget, Exhausted};
 use crate::history::{Answer, Call, History, Init, Model, Operation, Outcome, Value};
 use std::collections::BTreeMap;
@@ -10,36 +10,35 @@ use std::collections::BTreeMap;
 pub(super) struct Element {
     /// When an addition was first requested; `i64::MIN` if the element was present initially.
     first_add: Option<i64>,
-    /// When the element is first known to be present.
+    /// The earliest time at which the element was certainly present.
     pub(super) known_since: Option<i64>,
-    /// The operation that shows that the element was present then.
+    /// The index of the operation that establishes `known_since`; `None` for an initial element.
     pub(super) known_by: Option<usize>,
     /// When a removal was first requested.
     first_remove: Option<i64>,
-    /// The latest read that returned the element.
-    pub(super) latest_with: Option<usize>,
-    /// The latest checked read that missed the element after it was known to be present, and the start of that read.
-    pub(super) latest_without: Option<(usize, i64)>,
+    /// The index of the latest read that returned the element.
+    pub(super) latest_containing_read: Option<usize>,
+    /// The (index, invocation time) of the latest read that missed the element after `known_since`, ignoring possible removals.
+    pub(super) latest_miss: Option<(usize, i64)>,
     /// Whether reads were ignored because the element may have been removed.
     pub(super) has_ignored_reads: bool,
 }
 
 impl Element {
-    /// The last read that missed the element after it was known.
     pub(super) fn latest_missing_read(&self) -> Option<usize> {
-        self.latest_without.map(|(read, _)| read)
+        self.latest_miss.map(|(read, _)| read)
     }
 
-    /// The longest time from when the element was known to the start of a read that missed it.
+    /// The time from `known_since` to the invocation of the latest read that missed the element.
     pub(super) fn staleness(&self) -> Option<u64> {
-        let (_, began) = self.latest_without?;
-        // For elements that were present initially the time is unknown.
+        let (_, began) = self.latest_miss?;
+        // An initial element has no meaningful `known_since`, so its staleness counts as 0.
         Some(if self.known_by.is_some() { began.abs_diff(self.known_since?) } else { 0 })
     }
 
-    /// The operations that prove that `without` missed the element.
-    pub(super) fn operations(&self, without: usize) -> Vec<usize> {
-        self.known_by.into_iter().chain([without]).collect()
+    /// Returns the operations that prove that the read `missing_read` should have returned the element.
+    pub(super) fn operations(&self, missing_read: usize) -> Vec<usize> {
+        self.known_by.into_iter().chain([missing_read]).collect()
     }
 
     /// Whether a read that ended at `end` precedes all possible removals.
@@ -47,7 +46,7 @@ impl Element {
         self.first_remove.is_none_or(|removed| end < removed)
     }
 
-    /// Records that the element was present at a time.
+    /// Records that the operation proves the element present at `time`. Keeps the earliest such proof.
     fn set_known(&mut self, time: i64, operation_index: usize) {
         if self.known_since.is_none_or(|known| time < known) {
             (self.known_since, self.known_by) = (Some(time), Some(operation_index));
@@ -55,15 +54,14 @@ impl Element {
     }
 }
 
-/// The history of all elements.
 pub(super) struct ElementHistory {
     elements: BTreeMap<Value, Element>,
-    /// Reads of all elements, by index, sorted by invocation.
+    /// The indices of the reads that return the whole set, sorted by invocation.
     full_reads: Vec<usize>,
 }
 
 impl ElementHistory {
-    /// Follows every element through the history. Stops at a phantom or a duplicate. A step of the budget is one element of a read.
+    /// Traces every element through the history. Fails at a phantom or a duplicate. Each element of a read costs one budget step.
     pub(super) fn new(history: &History, budget: &mut Budget<'_>) -> Result<ElementHistory, Stop> {
         let mut element_history = ElementHistory { elements: BTreeMap::new(), full_reads: Vec::new() };
         element_history.collect_changes(history);
@@ -117,7 +115,7 @@ impl ElementHistory {
     }
 
     /// Records that a read returned an element. Fails if the element is a phantom.
-    fn record_present(&mut self, history: &History, index: usize, value: Value) -> Result<(), ElementFault> {
+    fn record_present(&mut self, history: &History, index: usize, value: Value) -> Result<(), ElementAnomaly> {
         let end = response_time(&history.operations[index]);
         let first_add = self.elements.get(&value).and_then(|element| element.first_add);
         let Some(element) = self.elements.get_mut(&value).filter(|_| first_add.is_some_and(|requested| requested <= end)) else {
@@ -127,20 +125,21 @@ impl ElementHistory {
                 describe_operation(history, index),
                 history.names.describe(value)
             );
-            return Err(ElementFault { name: "phantom", element: value, operations: vec![index], text });
+            return Err(ElementAnomaly { name: "phantom", element: value, operations: vec![index], text });
         };
-        element.latest_with = Some(index);
+        element.latest_containing_read = Some(index);
         if !element.precedes_removals(end) {
             element.has_ignored_reads = true;
         } else if history.model == Model::Set {
-            // In a broadcast, a process may deliver an unacknowledged message and crash; then the others need not deliver it.
+            // A read proves presence only for sets. In a broadcast, a process may deliver an unacknowledged message and then
+            // crash, in which case the others need not deliver it.
             element.set_known(end, index);
         }
         Ok(())
     }
 
-    /// Finds the last read that missed each element. Goes through the reads backwards, and keeps only those elements that all
-    /// reads so far returned. So each element and each member of a read is visited once.
+    /// Finds the last read that missed each element. Scans the reads backwards and drops an element once that read is found, so
+    /// the cost is linear in the total size of the reads.
     fn record_missing(&mut self, history: &History, budget: &mut Budget<'_>) -> Result<(), Exhausted> {
         for (index, operation) in history.operations.iter().enumerate() {
             if let (Call::Contains(value), Some(Answer::Flag(false))) = (&operation.call, operation.answer())
@@ -161,8 +160,8 @@ impl ElementHistory {
                     return true;
                 }
                 record_miss(element, *index, operation);
-                // If this read is ignored because of a removal, an earlier one may still count. If it began before the element
-                // was known, so did all earlier ones.
+                // Keep the element only if this read was ignored because of a removal, since an earlier read may still count. If
+                // this read began before the element was known to be present, so did all earlier reads.
                 !element.precedes_removals(response_time(operation))
             });
         }
@@ -184,14 +183,14 @@ impl ElementHistory {
                     history.names.describe(element),
                     operation.id
                 );
-                return Err(ElementFault { name: "flickered", element, operations: vec![previous_read, read], text }.into());
+                return Err(ElementAnomaly { name: "flickered", element, operations: vec![previous_read, read], text }.into());
             }
         }
         Ok(())
     }
 
-    /// Checks that the last read of each process returned all elements known by then. A client that got no answer continues as another
-    /// process, so the last read of such a process proves nothing.
+    /// Checks that the last read of each process returned all elements known to be present by then. Skips processes that ended
+    /// with an unknown outcome, because their client continued under a new process number.
     pub(super) fn check_last_reads(&self, history: &History, budget: &mut Budget<'_>) -> Result<(), Stop> {
         let mut last_reads: BTreeMap<i64, usize> =
             self.full_reads.iter().map(|index| (history.operations[*index].process, *index)).collect();
@@ -212,29 +211,28 @@ impl ElementHistory {
                     describe_operation(history, read)
                 );
                 let operations = element.operations(read);
-                return Err(ElementFault { name: "missing", element: *value, operations, text }.into());
+                return Err(ElementAnomaly { name: "missing", element: *value, operations, text }.into());
             }
         }
         Ok(())
     }
 }
 
-/// Records that a read missed an element.
 fn record_miss(element: &mut Element, index: usize, operation: &Operation) {
     if !element.precedes_removals(response_time(operation)) {
         element.has_ignored_reads = true;
     } else if element.known_since.is_some_and(|known| known < operation.invoke)
-        && element.latest_without.is_none_or(|(_, began)| began < operation.invoke)
+        && element.latest_miss.is_none_or(|(_, began)| began < operation.invoke)
     {
-        element.latest_without = Some((index, operation.invoke));
+        element.latest_miss = Some((index, operation.invoke));
     }
 }
 
-fn check_duplicates(history: &History, index: usize, values: &[Value]) -> Result<(), ElementFault> {
+fn check_duplicates(history: &History, index: usize, values: &[Value]) -> Result<(), ElementAnomaly> {
     let sorted = sorted(values);
     let Some(&[element, _]) = sorted.windows(2).find(|pair| pair[0] == pair[1]) else { return Ok(()) };
     let text = format!("operation {} returned {} twice", describe_operation(history, index), history.names.describe(element));
-    Err(ElementFault { name: "duplicate", element, operations: vec![index], text })
+    Err(ElementAnomaly { name: "duplicate", element, operations: vec![index], text })
 }
 
 fn sorted(values: &[Value]) -> Vec<Value> {
@@ -251,7 +249,6 @@ fn members(operation: &Operation) -> &[Value] {
     }
 }
 
-/// The response time of an operation with an answer.
 fn response_time(operation: &Operation) -> i64 {
     operation.response.expect("an operation with an answer has ended")
 }

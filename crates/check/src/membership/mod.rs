@@ -1,25 +1,25 @@
-//! Checks sets and broadcasts by what reads returned, like Jepsen's set-full checker (Kingsbury, jepsen.checker). Each element is
-//! followed separately, so the time is linear in the size of the reads.
+//! Checks sets and broadcasts against the results of their reads, like Jepsen's set-full checker (Kingsbury, jepsen.checker).
+//! Each element is tracked separately, so the running time is linear in the total size of the reads.
 //!
-//! An element is *known* from the time at which it is certainly present: the response of an operation that added it; for a set
-//! also the response of a read that returned it, or the start if it was present initially. Later reads must return it.
-//! Violations:
+//! An element is *known* once it is certainly present: when an operation that added it has returned or, for a set, when a read
+//! has returned it. Initial elements are known from the start. Later reads must return every known element. The anomalies are:
 //!
-//! - **phantom**: a read returned an element that no one had requested to add before the read ended;
+//! - **phantom**: a read returned an element before any client had invoked its addition;
 //! - **duplicate**: a read returned an element twice;
 //! - **lost**: a read missed a known element, and no read that began at the same time or later returned it;
 //! - **missing** (broadcast): the last read of a process missed a known element. Reads that begin before an element is known do
-//!   not count, so a run should end with reads after all other operations. Nor do those of a process whose last operation has an
-//!   unknown outcome, because its client continues as another process;
-//! - **flickered** (broadcast): a process read an element, but not in its next read;
+//!   not count, so a run should end with reads after all other operations. A process whose last operation has an unknown outcome
+//!   is skipped, because its client continues under a new process number;
+//! - **flickered** (broadcast): a process read an element, but its next read missed the element;
 //! - **stale** (set): a read missed a known element that later reads returned.
 //!
-//! `nothing-lost` forbids all but stale, which it only counts. `nothing-stale` (set) forbids stale as well; then each element by
-//! itself is linearizable, which is weaker than a linearizable set. Elements whose addition was never acknowledged may appear or
-//! not, and in a broadcast only at some processes, because others may have crashed (uniform agreement is checked in
-//! [`crate::order`]). For elements that may have been removed, only phantoms and the reads that ended before the first remove
-//! request are checked; if that ignores reads, the verdict is *unknown*. Whether an addition correctly reported that it changed
-//! the set is not checked.
+//! `nothing-lost` forbids every anomaly except stale reads, which it only counts. `nothing-stale` (set) forbids those too; each
+//! element on its own is then linearizable, which is weaker than a linearizable set.
+//!
+//! An element whose addition was never acknowledged may or may not appear. In a broadcast it may appear at only some processes,
+//! because others may have crashed ([`crate::order`] checks uniform agreement). An element that may have been removed is checked
+//! only for phantoms, and against the reads that returned before the first removal was invoked; if that skips any read, the
+//! verdict is *unknown*. The "changed" flag of an addition is not checked.
 
 mod elements;
 #[cfg(test)]
@@ -32,7 +32,6 @@ use crate::history::{History, Model, Value};
 use crate::keys::check_each_key;
 use elements::{Element, ElementHistory};
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] = &[Model::Set, Model::Broadcast];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,15 +40,16 @@ enum Property {
     NothingStale,
 }
 
-/// Holds if no element is lost, missing, flickered, phantom or duplicate. Facts as for [`nothing_stale`].
+/// Checks that none of the anomalies occurs, except stale reads. Reports the same facts as [`nothing_stale`].
 pub fn nothing_lost(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge(history, Property::NothingLost, budget)
 }
 
-/// Holds if, in addition, no element is stale. Facts: `elements` and `known`, their numbers; `never_read`, the number of known
-/// elements that no read returned or had to return; `stale`, their number, and `stale_time_max`, the longest time from when an
-/// element was known to the start of the last read without it; for a violation `fault`, its name as above, `element` and
-/// `operations`.
+/// Like [`nothing_lost`], but also forbids stale reads. Reports these facts:
+/// - `elements`, `known`, `stale`: the numbers of all, known and stale elements.
+/// - `never_read`: the number of known elements that no read returned or had to return.
+/// - `stale_time_max`: the longest time from an element becoming known to the invocation of a read that missed it.
+/// - For a violation: `fault` (the anomaly's name), `element` and `operations`.
 pub fn nothing_stale(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge(history, Property::NothingStale, budget)
 }
@@ -59,7 +59,7 @@ fn judge(history: &History, property: Property, budget: &mut Budget<'_>) -> Judg
         return Judgement::unsupported_model("sets and broadcasts", history.model);
     }
     check_each_key(history, budget, |history, budget| match check_elements(history, property, budget) {
-        Err(Stop::Fault(fault)) => Ok(fault.judgement(history)),
+        Err(Stop::Anomaly(anomaly)) => Ok(anomaly.judgement(history)),
         Err(Stop::Exhausted(exhausted)) => Err(exhausted),
         Ok(judgement) => Ok(judgement),
     })
@@ -67,13 +67,13 @@ fn judge(history: &History, property: Property, budget: &mut Budget<'_>) -> Judg
 
 /// Why a check ended early.
 enum Stop {
-    Fault(ElementFault),
+    Anomaly(ElementAnomaly),
     Exhausted(Exhausted),
 }
 
-impl From<ElementFault> for Stop {
-    fn from(fault: ElementFault) -> Stop {
-        Stop::Fault(fault)
+impl From<ElementAnomaly> for Stop {
+    fn from(anomaly: ElementAnomaly) -> Stop {
+        Stop::Anomaly(anomaly)
     }
 }
 
@@ -83,7 +83,7 @@ impl From<Exhausted> for Stop {
     }
 }
 
-/// Looks for all violations. Stops at the first, unless it is a stale element, whose judgement has the facts of all elements.
+/// Fails at the first anomaly. Stale reads are the exception: they are reported last, with the statistics of all elements.
 fn check_elements(history: &History, property: Property, budget: &mut Budget<'_>) -> Result<Judgement, Stop> {
     let element_history = ElementHistory::new(history, budget)?;
     if history.model == Model::Broadcast {
@@ -98,7 +98,7 @@ fn check_elements(history: &History, property: Property, budget: &mut Budget<'_>
     let stalest = stale_elements.clone().max_by_key(|(staleness, value, _)| (*staleness, std::cmp::Reverse(*value)));
     let judgement = match stalest {
         Some((staleness, value, element)) if property == Property::NothingStale => {
-            stale_fault(history, staleness, value, element).judgement(history)
+            stale_anomaly(history, staleness, value, element).judgement(history)
         }
         _ => verdict_without_violation(history, &elements).into(),
     };
@@ -126,22 +126,22 @@ fn verdict_without_violation(history: &History, elements: &[(Value, &Element)]) 
     }
 }
 
-/// Whether no read returned the element, and none had to.
+/// Whether no read returned the element, and no read was required to.
 fn is_never_read(element: &Element) -> bool {
-    element.latest_with.is_none() && element.latest_without.is_none()
+    element.latest_containing_read.is_none() && element.latest_miss.is_none()
 }
 
 /// A violation that concerns one element.
-struct ElementFault {
-    /// As in the documentation of this module.
+struct ElementAnomaly {
+    /// The anomaly's name in the module documentation.
     name: &'static str,
     element: Value,
-    /// The operations in the evidence, by index.
+    /// The indices of the operations in the evidence.
     operations: Vec<usize>,
     text: String,
 }
 
-impl ElementFault {
+impl ElementAnomaly {
     fn judgement(&self, history: &History) -> Judgement {
         let operations: Vec<i64> = self.operations.iter().map(|index| history.operations[*index].id).collect();
         Judgement::violation(format!("{}: {}", self.name, self.text), &operations)
@@ -150,10 +150,10 @@ impl ElementFault {
     }
 }
 
-/// Checks that a read returned the element after the last one that missed it.
-fn check_not_lost(history: &History, value: Value, element: &Element) -> Result<(), ElementFault> {
+/// Checks that the element reappeared after the last read that missed it.
+fn check_not_lost(history: &History, value: Value, element: &Element) -> Result<(), ElementAnomaly> {
     let Some(missing_read) = element.latest_missing_read() else { return Ok(()) };
-    let last_read_note = match element.latest_with {
+    let last_read_note = match element.latest_containing_read {
         Some(read) if history.operations[read].invoke >= history.operations[missing_read].invoke => return Ok(()),
         Some(read) => format!("the last read that returned it is operation {}", history.operations[read].id),
         None => "no read returned it".to_string(),
@@ -163,18 +163,18 @@ fn check_not_lost(history: &History, value: Value, element: &Element) -> Result<
         describe_known(history, value, element),
         describe_operation(history, missing_read)
     );
-    Err(ElementFault { name: "lost", element: value, operations: element.operations(missing_read), text })
+    Err(ElementAnomaly { name: "lost", element: value, operations: element.operations(missing_read), text })
 }
 
-/// The fault of a stale element, which a read missed `staleness` after it was known.
-fn stale_fault(history: &History, staleness: u64, value: Value, element: &Element) -> ElementFault {
+/// Builds the anomaly for an element that a read missed although it had been known for the duration `staleness`.
+fn stale_anomaly(history: &History, staleness: u64, value: Value, element: &Element) -> ElementAnomaly {
     let missing_read = element.latest_missing_read().expect("a stale element was missed");
     let text = format!(
         "{}, but operation {}, which began {staleness} later, did not return it; later reads did",
         describe_known(history, value, element),
         describe_operation(history, missing_read)
     );
-    ElementFault { name: "stale", element: value, operations: element.operations(missing_read), text }
+    ElementAnomaly { name: "stale", element: value, operations: element.operations(missing_read), text }
 }
 
 /// Describes why an element is known to be present.

@@ -4,8 +4,8 @@ use crate::testing::{HistoryBuilder, Random, assert_verdict, effect_order, parse
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// `lines` are in the notation of [`parse_timed`], with the actions `add 1`, `rem 1` (remove), `has 1` or `not 1` (contains,
-/// answered yes or no), and `read 1,2`.
+/// Parses `lines` in the notation of [`parse_timed`], with the actions `add 1`, `rem 1` (remove), `has 1` and `not 1` (a lookup
+/// that returned true or false), and `read 1,2`.
 fn history(model: Model, lines: &[&str]) -> History {
     parse_timed(model, lines, |builder, action| {
         let (name, numbers) = action.split_once(' ').expect("values");
@@ -36,11 +36,11 @@ fn check_broadcast(lines: &[&str], expected: &str) {
 fn correct_sets_pass() {
     check_set(&[], "ok", "ok");
     check_set(&["0 1-2 add 1", "1 3-4 read 1", "1 5-6 has 1"], "ok", "ok");
-    // A concurrent read may return the element or not. So may any read if the addition was not acknowledged.
+    // A read may or may not return an element whose addition is concurrent or was not acknowledged.
     check_set(&["0 1-4 add 1", "1 2-3 read ", "1 4-6 read 1"], "ok", "ok");
     check_set(&["0 1-? add 1", "1 2-3 read ", "1 4-6 read 1"], "ok", "ok");
     check_set(&["0 1-2! add 1", "1 3-4 read "], "ok", "ok");
-    // Reads after the request of a removal are ignored, earlier ones are checked.
+    // Reads after the invocation of a removal are ignored, but earlier reads are checked.
     check_set(&["0 1-2 add 1", "1 3-4 read 1", "0 5-6 rem 1", "1 7-8 read "], "unknown: 1 may have been removed", "unknown");
     check_set(&["0 1-2 add 1", "1 3-4 read 1", "0 5-6! rem 1", "1 7-8 read "], "violation: lost", "violation: lost");
     check_set(&["0 1-2 add 1", "1 3-4 read ", "0 5-6 rem 1", "1 7-8 read "], "violation: lost", "violation: lost");
@@ -96,7 +96,7 @@ fn find_violations(history: &History) -> BTreeSet<&'static str> {
     let is_removal_requested = |value: Value, time: i64| {
         operations.iter().any(|other| other.call == Call::Remove(value) && other.is_possible() && other.invoke <= time)
     };
-    let mut faults = BTreeSet::new();
+    let mut anomalies = BTreeSet::new();
     for value in (0..history.names.count() as u32).map(Value) {
         let is_addition_requested =
             |end: i64| operations.iter().any(|add| add.call == Call::Add(value) && add.is_possible() && add.invoke <= end);
@@ -112,23 +112,23 @@ fn find_violations(history: &History) -> BTreeSet<&'static str> {
         };
         for read in operations.iter().filter(|read| read.is_ok()) {
             if returned_element(read, value) == Some(true) && !is_addition_requested(read.response.unwrap_or(0)) {
-                faults.insert("phantom");
+                anomalies.insert("phantom");
             }
             if let Some(Answer::Values(values)) = read.answer()
                 && values.iter().filter(|other| **other == value).count() > 1
             {
-                faults.insert("duplicate");
+                anomalies.insert("duplicate");
             }
             if returned_element(read, value) == Some(false) && must_return(read) {
                 let is_returned_later =
                     operations.iter().any(|later| later.invoke >= read.invoke && returned_element(later, value) == Some(true));
-                faults.insert(if is_returned_later { "stale" } else { "lost" });
+                anomalies.insert(if is_returned_later { "stale" } else { "lost" });
                 let is_last =
                     operations.iter().filter(is_full_read).all(|other| other.process != read.process || other.id <= read.id);
                 let is_replaced =
                     operations.iter().any(|other| other.process == read.process && other.outcome == Outcome::Unknown);
                 if history.model == Model::Broadcast && is_last && !is_replaced && read.call == Call::Read {
-                    faults.insert("missing");
+                    anomalies.insert("missing");
                 }
             }
             let next_read =
@@ -137,14 +137,14 @@ fn find_violations(history: &History) -> BTreeSet<&'static str> {
                 && returned_element(read, value) == Some(true)
                 && next_read.is_some_and(|next| returned_element(next, value) == Some(false))
             {
-                faults.insert("flickered");
+                anomalies.insert("flickered");
             }
         }
     }
-    faults
+    anomalies
 }
 
-/// Generates a history. Its source is "correct" if no answer was corrupted.
+/// Generates a history, and sets its `source` to "correct" if no answer was corrupted.
 fn random_history(seed: u64, model: Model) -> History {
     let mut random = Random::new(seed);
     let count = 1 + random.below(9);
@@ -212,26 +212,26 @@ fn compare_with_definitions(seeds: std::ops::Range<u64>) -> (u64, BTreeMap<&'sta
     for seed in seeds {
         let model = if seed % 2 == 0 { Model::Set } else { Model::Broadcast };
         let history = random_history(seed, model);
-        let faults = find_violations(&history);
-        assert!(history.source.is_empty() || faults.is_empty(), "seed {seed}: {faults:?} in a correct history");
+        let anomalies = find_violations(&history);
+        assert!(history.source.is_empty() || anomalies.is_empty(), "seed {seed}: {anomalies:?} in a correct history");
         for (judge, ignored) in [(nothing_lost as fn(&History, &mut Budget<'_>) -> Judgement, "stale"), (nothing_stale, "")] {
             let judgement = judge(&history, &mut unlimited_budget());
-            let expected = faults.iter().any(|fault| *fault != ignored);
+            let expected = anomalies.iter().any(|fault| *fault != ignored);
             let is_violation = matches!(judgement.verdict, Verdict::Violation(_));
-            assert_eq!(is_violation, expected, "seed {seed}: {faults:?}, {:?}", judgement.verdict);
+            assert_eq!(is_violation, expected, "seed {seed}: {anomalies:?}, {:?}", judgement.verdict);
             let has_removals = history.operations.iter().any(|operation| matches!(operation.call, Call::Remove(_)));
             let fact = |name: &str| judgement.facts.get(name).and_then(Json::as_u64);
             let is_unread = fact("known") == fact("never_read") && fact("known") > Some(0);
             let is_sure = judgement.verdict == Verdict::Ok && !is_unread;
             assert!(is_violation || has_removals || is_unread || is_sure, "seed {seed}: {:?}", judgement.verdict);
             if let Some(fault) = judgement.facts.get("fault").and_then(Json::as_str) {
-                let fault = faults.iter().find(|other| **other == fault);
+                let fault = anomalies.iter().find(|other| **other == fault);
                 *counts
-                    .entry(*fault.unwrap_or_else(|| panic!("seed {seed}: {faults:?}, {:?}", judgement.verdict)))
+                    .entry(*fault.unwrap_or_else(|| panic!("seed {seed}: {anomalies:?}, {:?}", judgement.verdict)))
                     .or_insert(0) += 1;
             }
         }
-        clean_count += u64::from(faults.is_empty());
+        clean_count += u64::from(anomalies.is_empty());
     }
     (clean_count, counts)
 }

@@ -3,14 +3,14 @@
 //! Surveys 2004; Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Distributed Programming", 2011). Each
 //! [`Property`] is checked separately; [`judge`] reports the first violation of the first property that does not hold.
 //!
-//! Processes are correct or crashed. [`Scope::Correct`] applies a property to correct processes only. [`Scope::All`] is the
-//! uniform form, which also applies to what crashed processes did before they crashed. The liveness properties, validity and
-//! agreement, are checked only if the run is `settled`; otherwise they are unknown. A process that restarts and has forgotten its
-//! deliveries counts as a new process with its own number. The order properties consider only the first delivery of a message at
-//! each process; duplicates are a separate property.
+//! A process is either correct or crashed. [`Scope::Correct`] applies a property to correct processes only. [`Scope::All`] gives
+//! the uniform variant, which also covers what a process did before it crashed. The liveness properties, validity and agreement,
+//! are checked only if the run is `settled`; otherwise their verdict is unknown. A process that restarts and forgets its
+//! deliveries counts as a new process. The ordering properties consider only the first delivery of a message at each process;
+//! [`Property::NoDuplication`] covers the others.
 //!
-//! The time is linear in events and processes, up to logarithmic factors. Total order compares all pairs of processes, so it is
-//! quadratic in processes.
+//! The running time is O(n log n) in the number of events. Total order compares all pairs of processes, so that property is
+//! quadratic in the number of processes.
 
 mod ordered;
 #[cfg(test)]
@@ -23,18 +23,16 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Copy, Debug)]
 pub struct Run<'a> {
     pub processes: &'a [Process],
-    /// In an order in which the events of each process are in sequence, and each broadcast precedes the deliveries of its
-    /// message.
+    /// The events of each process must be in sequence, and each broadcast must precede the deliveries of its message.
     pub events: &'a [Event],
     /// Whether all deliveries have happened: no message is in transit and all faults are repaired.
     pub settled: bool,
 }
 
-/// A process, and whether it was correct.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Process {
     pub process: u32,
-    /// Whether it never crashed.
+    /// Whether the process never crashed.
     pub correct: bool,
 }
 
@@ -48,10 +46,10 @@ pub struct Event {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// Broadcast the message. Only the first broadcast of a message counts.
+    /// The process broadcast the message. Only the first broadcast of a message counts.
     Broadcast,
     Deliver {
-        /// Its sequence number, if the protocol assigns one.
+        /// The message's sequence number, if the protocol assigns one.
         number: Option<u64>,
     },
 }
@@ -61,7 +59,7 @@ pub enum Action {
 pub enum Scope {
     /// Processes that never crashed.
     Correct,
-    /// All processes: the uniform form.
+    /// All processes, including crashed ones. This gives the uniform variant of the property.
     All,
 }
 
@@ -72,24 +70,24 @@ pub enum Property {
     Validity,
     /// If a process in the scope delivers a message, every correct process does.
     Agreement(Scope),
-    /// Only messages that were broadcast before are delivered.
+    /// A process delivers only messages that were previously broadcast.
     NoCreation,
     NoDuplication,
     /// A process delivers a message only after all earlier broadcasts of the same sender.
     Fifo(Scope),
-    /// A process delivers a message only after all messages that causally precede it: those that its sender had broadcast or
-    /// delivered before, and so on.
+    /// A process delivers a message only after all messages that causally precede it: the messages that its sender had broadcast
+    /// or delivered before, and transitively their causes.
     Causal(Scope),
     /// Two processes that both deliver two messages deliver them in the same order. Each may omit messages.
     TotalOrder(Scope),
     /// The deliveries of any two processes are prefixes of one another: total order without gaps.
     Prefix(Scope),
-    /// Each sequence number belongs to one message and each message to one number. At each process the numbers increase by one,
-    /// starting with the lowest number delivered anywhere. A gap at the start of all processes is not detected.
+    /// Sequence numbers and messages correspond one to one. Each process delivers consecutive numbers, starting with the lowest
+    /// number delivered anywhere. A gap before that lowest number is not detected.
     Numbers(Scope),
 }
 
-/// Holds if all properties hold.
+/// Checks the properties in order and reports the first violation.
 pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
     let deliveries = DeliveryIndex::new(run);
     if let Some(evidence) = properties.iter().find_map(|property| deliveries.find_violation(*property)) {
@@ -102,7 +100,7 @@ pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
     Verdict::Ok
 }
 
-/// The deliveries and broadcasts of a run, indexed.
+/// Lookup tables for the deliveries and broadcasts of a run.
 struct DeliveryIndex<'a> {
     run: &'a Run<'a>,
     correct: BTreeSet<u32>,
@@ -110,7 +108,7 @@ struct DeliveryIndex<'a> {
     delivered: BTreeMap<u32, Vec<Delivery>>,
     /// The index in `delivered` of the first delivery of each message, by process and message.
     first_deliveries: BTreeMap<u32, BTreeMap<u64, usize>>,
-    /// The process that first broadcast each message, and the index of the event.
+    /// Maps each message to (the process that first broadcast it, the index of that event).
     broadcasts: BTreeMap<u64, (u32, usize)>,
 }
 
@@ -154,7 +152,6 @@ impl<'a> DeliveryIndex<'a> {
         }
     }
 
-    /// Whether the scope contains the process.
     fn is_in(&self, scope: Scope, process: u32) -> bool {
         scope == Scope::All || self.correct.contains(&process)
     }
@@ -232,6 +229,6 @@ impl<'a> DeliveryIndex<'a> {
     }
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::Action as What;

@@ -1,12 +1,11 @@
-//! Finds violations of the order properties. Each method returns the evidence, if there is any.
+//! Finds violations of the ordering properties of a broadcast. Each `find_*` method returns a description of the first violation.
 
 use super::{Action, Delivery, DeliveryIndex, Event, Scope};
 use std::collections::BTreeMap;
 
 impl DeliveryIndex<'_> {
     pub(super) fn find_fifo_violation(&self, scope: Scope) -> Option<String> {
-        // For each message, the previous broadcast of the same sender. Checking only that one is enough, because its own delivery
-        // is checked against the one before it, and so on.
+        // Map each message to its sender's previous broadcast. Checking only this direct predecessor suffices, by induction.
         let mut previous_broadcasts: BTreeMap<u64, u64> = BTreeMap::new();
         let mut latest_broadcasts: BTreeMap<u32, u64> = BTreeMap::new();
         for (index, event) in self.run.events.iter().enumerate() {
@@ -27,8 +26,8 @@ impl DeliveryIndex<'_> {
     }
 
     pub(super) fn find_causal_violation(&self, scope: Scope) -> Option<String> {
-        // The direct causes of each message, with what its sender did to them: the sender's previous broadcast, and its deliveries
-        // since then. Checking only these is enough: earlier causes precede one of them.
+        // Map each message to its direct causes: the sender's previous broadcast and its deliveries since then, each with a verb
+        // for the evidence. Checking only the direct causes suffices, by transitivity.
         let mut causes: BTreeMap<u64, Vec<(u64, &str)>> = BTreeMap::new();
         let mut next_causes: BTreeMap<u32, Vec<(u64, &str)>> = BTreeMap::new();
         for (index, event) in self.run.events.iter().enumerate() {
@@ -54,7 +53,8 @@ impl DeliveryIndex<'_> {
         let lists = self.message_lists(scope);
         for (index, (process, messages)) in lists.iter().enumerate() {
             for (other, _) in &lists[..index] {
-                // The latest message that the other process delivered too, with its index there. These indices must increase.
+                // The latest message that both processes delivered, with its delivery index at `other`. These indices must
+                // increase.
                 let mut latest_common: Option<(usize, u64)> = None;
                 for message in messages {
                     let Some(other_index) = self.index_of(*other, *message) else { continue };
@@ -135,7 +135,8 @@ impl DeliveryIndex<'_> {
         lists.into_iter().collect()
     }
 
-    /// Whether a process delivered `earlier` too late for its delivery with this index: `before` it, or `without` it.
+    /// Checks that `process` delivered the message `earlier` before its delivery number `index`. If not, returns the word for the
+    /// evidence: "before" if `earlier` came too late, or "without" if it never came.
     fn find_wrong_order(&self, process: u32, index: usize, earlier: u64) -> Option<&'static str> {
         match self.index_of(process, earlier) {
             None => Some("without"),

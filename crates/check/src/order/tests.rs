@@ -17,7 +17,7 @@ fn events(text: &str) -> Vec<Event> {
     text.split_whitespace().map(event).collect()
 }
 
-/// Three processes, of which those named have crashed.
+/// Returns the processes a, b and c. The letters in `crashed` name those that crashed.
 fn processes_with_crashed(crashed: &str) -> [Process; 3] {
     [0, 1, 2].map(|process| Process { process, correct: !crashed.contains((b'a' + process as u8) as char) })
 }
@@ -138,7 +138,7 @@ fn satisfies_definition(run: &Run<'_>, property: Property) -> bool {
             })
         }),
         Causal(scope) => {
-            // The transitive closure of process order and broadcast before delivery.
+            // Compute happens-before: the transitive closure of process order and the edges from broadcast to delivery.
             let mut before = vec![vec![false; events.len()]; events.len()];
             for a in 0..events.len() {
                 for b in a + 1..events.len() {
@@ -197,7 +197,7 @@ fn satisfies_definition(run: &Run<'_>, property: Property) -> bool {
     }
 }
 
-/// Generates a run that delivers in the same order everywhere, with up to three random modifications.
+/// Generates a totally ordered run, and then applies up to three random mutations.
 fn random_run(seed: u64) -> (Vec<Event>, [Process; 3]) {
     let mut random = Random::new(seed);
     let mut events: Vec<Event> = Vec::new();

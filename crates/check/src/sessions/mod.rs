@@ -3,25 +3,24 @@
 //! session; a transaction counts as a sequence of accesses.
 //!
 //! The definition follows Viotti and Vukolić ("Consistency in non-transactional distributed storage systems", 2016). A history
-//! satisfies a guarantee if there are a relation *sees* from reads to writes and a total order of all writes such that each read
-//! returns the last write to its key that it sees (or, for lists, all writes that it sees, in order), and
+//! satisfies a guarantee if there is a visibility relation (*sees*) from reads to writes, and a total order of all writes, such
+//! that each read returns the last write to its key that it sees (or, for lists, all writes that it sees, in order), and:
 //!
 //! - **read your writes**: a read sees all earlier writes of its session;
 //! - **monotonic reads**: a read sees everything that earlier reads of its session saw;
-//! - **monotonic writes**: the writes of a session are ordered as they were made, and a read that sees one also sees the earlier
-//!   ones;
+//! - **monotonic writes**: the writes of a session are ordered as they were issued, and a read that sees one of them also sees
+//!   the session's earlier writes;
 //! - **writes follow reads**: what a session has seen is ordered before its later writes, and a read that sees such a write also
 //!   sees what the session had seen.
 //!
-//! The last two follow Terry et al.; Viotti and Vukolić omit the half about what a read sees. A single guarantee is checked as if
-//! the others did not matter. Alone, the last two say little if every read is of one key, because a client may have moved to a
-//! server that has seen less. [`Guarantee::ALL`] (`session-guarantees`) requires all of them, which is what clients experience as
-//! order.
+//! The last two definitions follow Terry et al.; Viotti and Vukolić omit their conditions on what a read sees. Each guarantee is
+//! checked independently of the others. On their own, the last two forbid little if every read covers a single key, because a
+//! client may have moved to a server that has seen less. [`Guarantee::ALL`] (`session-guarantees`) requires all four together.
 //!
-//! The guarantees determine a smallest *sees* relation by reachability. If a read of `w` must also see `w'` under the same key,
-//! then `w'` precedes `w`. The history satisfies the guarantees if and only if no read of an initial value (or of a list without
-//! the write) must see a write, and the order of the writes has no cycle. A step of the budget is about one 64-bit word of a bit
-//! matrix.
+//! The checker computes the smallest *sees* relation that the guarantees require, by graph reachability. If a read of `w` must
+//! also see a write `w'` to the same key, then `w'` precedes `w`. The history satisfies the guarantees if and only if this order
+//! of the writes has no cycle, and no read misses a write that it must see by returning the initial value or a list without that
+//! write. A budget step is about one 64-bit word of a bit matrix.
 
 #[cfg(test)]
 mod tests;
@@ -33,7 +32,6 @@ use crate::traces::bits::{BitMatrix, CompactGraph, reachable, shortest_path};
 use crate::traces::{AccessTrace, Source};
 use std::collections::BTreeMap;
 
-/// A session guarantee.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Guarantee {
     /// A read sees the earlier writes of its session.
@@ -51,7 +49,6 @@ impl Guarantee {
         [Guarantee::ReadYourWrites, Guarantee::MonotonicReads, Guarantee::MonotonicWrites, Guarantee::WritesFollowReads];
 }
 
-/// The models whose histories can be checked.
 pub const MODELS: &[Model] =
     &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::Kv, Model::ListAppend, Model::RwRegister];
 
@@ -59,9 +56,9 @@ pub fn judge_all_guarantees(history: &History, budget: &mut Budget<'_>) -> Judge
     judge(history, &Guarantee::ALL, budget)
 }
 
-/// Like [`judge_all_guarantees`], but much faster, for a history that [`crate::linearizable::judge`] has accepted. If every
-/// process ended each operation before it began the next, then the linearization gives all four guarantees, and only ambiguous
-/// reads can prevent a clear verdict.
+/// A fast path of [`judge_all_guarantees`] for a history that [`crate::linearizable::judge`] has accepted. If each operation of a
+/// process returned strictly before the next began, the linearization implies all four guarantees, and only ambiguous reads can
+/// make the verdict unknown.
 pub fn all_for_linearizable_history(history: &History, budget: &mut Budget<'_>) -> Judgement {
     let mut last_responses: BTreeMap<i64, i64> = BTreeMap::new();
     let overlaps_previous = |operation: &Operation| {
@@ -74,7 +71,7 @@ pub fn all_for_linearizable_history(history: &History, budget: &mut Budget<'_>) 
     AccessTrace::new(history).judgement_without_violation()
 }
 
-/// Holds if the history satisfies all these guarantees together. Facts of a violation: `operations`, the ids in the evidence.
+/// Checks that the history satisfies all of `guarantees` together. A violation reports the fact `operations` (the ids involved).
 pub fn judge(history: &History, guarantees: &[Guarantee], budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("session guarantees", history.model);
@@ -93,17 +90,16 @@ pub fn judge(history: &History, guarantees: &[Guarantee], budget: &mut Budget<'_
     }
 }
 
-/// The evidence of a violation.
 struct SessionViolation {
     events: Vec<usize>,
     text: String,
 }
 
-/// Which writes each read must see.
+/// The smallest visibility relation that the guarantees require. Writes are numbered densely, to serve as bit matrix columns.
 struct Visibility<'a> {
     trace: &'a AccessTrace<'a>,
-    /// Edges lead from each node to what must be seen with it. There are three nodes for each event: the event itself, all writes
-    /// of its session up to it, and all reads of its session up to it.
+    /// A graph in which each event reaches the writes that it must see. Each event has three nodes: the event itself, and two
+    /// auxiliary nodes that stand for all writes and for all reads of its session up to that event.
     requirements: CompactGraph,
     /// For each event, the writes that it must see, by write number.
     sees: BitMatrix,
@@ -153,7 +149,7 @@ impl<'a> Visibility<'a> {
         self.describe_cycle(&cycle, budget).map(Some)
     }
 
-    /// The writes that a read must see under its key, as events.
+    /// Returns the write events on the read's key that the read must see.
     fn must_see(&self, read: usize, budget: &mut Budget<'_>) -> Result<impl Iterator<Item = usize> + '_, Exhausted> {
         let numbers = self.by_key.get(&self.trace.events[read].key).map_or(&[][..], Vec::as_slice);
         budget.spend(1 + numbers.len() as u64)?;
@@ -200,7 +196,7 @@ impl<'a> Visibility<'a> {
         Ok(SessionViolation { events, text })
     }
 
-    /// Explains why one write precedes another. Also returns the read that shows it, if there is one.
+    /// Explains why `earlier` precedes `later`. Also returns the read that forces this order, if any.
     fn describe_order(
         &self,
         earlier: usize,
@@ -227,7 +223,7 @@ impl<'a> Visibility<'a> {
         Ok((None, format!("{first} comes before {second} ({})", self.describe_reasons(later, earlier, budget)?)))
     }
 
-    /// Explains why a node must see a write, with a reason for each edge.
+    /// Explains why the event `from` must see `write`, with a reason for each edge of the shortest path.
     fn describe_reasons(&self, from: usize, write: usize, budget: &mut Budget<'_>) -> Result<String, Exhausted> {
         let path = shortest_path(&self.requirements, from, write, budget)?.unwrap_or_default();
         let events: Vec<usize> = path.into_iter().filter(|node| *node < self.trace.events.len()).collect();
@@ -259,16 +255,16 @@ impl<'a> Visibility<'a> {
 
 /// Builds the edges of [`Visibility::requirements`] for the guarantees.
 fn build_requirements(trace: &AccessTrace<'_>, guarantees: &[Guarantee]) -> CompactGraph {
-    let events = trace.events.len();
-    let (earlier_writes_node, earlier_reads_node) = (|event: usize| events + event, |event: usize| 2 * events + event);
+    let event_count = trace.events.len();
+    let (earlier_writes_node, earlier_reads_node) = (|event: usize| event_count + event, |event: usize| 2 * event_count + event);
     let mut graph = CompactGraph::default();
-    for event in 0..events {
+    for event in 0..event_count {
         let writes_seen = match trace.source(event) {
             Some(Source::Write(write)) => std::slice::from_ref(write),
             Some(Source::List(list)) => list,
             _ => &[],
         };
-        // The guarantees by which the event must see the earlier writes and the earlier reads of its session.
+        // Select the guarantees that tie this event to the earlier writes and to the earlier reads of its session.
         let (for_writes, for_reads) = match trace.is_write(event) {
             true => (Guarantee::MonotonicWrites, Guarantee::WritesFollowReads),
             false => (Guarantee::ReadYourWrites, Guarantee::MonotonicReads),
@@ -278,18 +274,18 @@ fn build_requirements(trace: &AccessTrace<'_>, guarantees: &[Guarantee]) -> Comp
         let reads = previous_event.filter(|_| guarantees.contains(&for_reads)).map(earlier_reads_node);
         graph.add_node(writes_seen.iter().copied().chain(writes).chain(reads));
     }
-    for event in 0..events {
+    for event in 0..event_count {
         let own_event = Some(event).filter(|event| trace.is_write(*event));
         graph.add_node(own_event.into_iter().chain(trace.previous(event).map(earlier_writes_node)));
     }
-    for event in 0..events {
+    for event in 0..event_count {
         let own_event = Some(event).filter(|event| !trace.is_write(*event));
         graph.add_node(own_event.into_iter().chain(trace.previous(event).map(earlier_reads_node)));
     }
     graph
 }
 
-// Names of version 0.1.
+// Aliases for compatibility with version 0.1.
 #[doc(hidden)]
 pub use self::{all_for_linearizable_history as all_of_linearizable, judge_all_guarantees as all};
 #[doc(hidden)]

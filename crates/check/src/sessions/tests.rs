@@ -17,7 +17,7 @@ fn histories_with_the_guarantees_pass() {
     for model in [Model::Register, Model::CasRegister, Model::MultiRegister] {
         check(model, &Guarantee::ALL, "", "ok");
         check(model, &Guarantee::ALL, "wx1 wx2 rx2 / rx rx1 rx2", "ok");
-        // Others see two concurrent writes in one order, but each writer may see the other's write late.
+        // Readers see two concurrent writes in the same order, but each writer may see the other's write late.
         check(model, &Guarantee::ALL, "wx1 rx1 rx2 / wx2 rx2 / rx1 rx2", "ok");
         check(model, &Guarantee::ALL, "cx01 fx12 rx1 / rx", "ok");
     }
@@ -86,8 +86,8 @@ fn ambiguous_reads_give_an_unknown_verdict() {
     assert_verdict(&judge(&history, &Guarantee::ALL, &mut Budget::new(1 << 20, 3)).verdict, "unknown: the 3 bytes");
 }
 
-/// Applies the definition: tries every order of the writes, and every set of writes that each read may have seen. `reads_lists`
-/// is whether a read returns all writes that it saw, not only the last.
+/// A brute-force oracle: tries every order of the writes, and every set of writes that each read may have seen. If `reads_lists`,
+/// a read returns all writes that it saw instead of only the last.
 fn satisfies_definition(steps: &[Step], reads_lists: bool, guarantees: &[Guarantee]) -> bool {
     let writes: Vec<usize> = (0..steps.len()).filter(|index| steps[*index].is_write).collect();
     let reads: Vec<usize> = (0..steps.len()).filter(|index| !steps[*index].is_write).collect();
@@ -118,7 +118,7 @@ fn permutations(items: &[usize]) -> Vec<Vec<usize>> {
     (0..items.len()).flat_map(starting_with).collect()
 }
 
-/// All subsets of the items, each as bits.
+/// Returns all subsets of `items` as bitmasks.
 fn subsets(items: &[usize]) -> Vec<u32> {
     (0..1u32 << items.len())
         .map(|mask| (0..items.len()).filter(|index| mask >> index & 1 == 1).map(|index| 1 << items[index]).sum())
@@ -180,7 +180,7 @@ fn convert_to_lists(random: &mut Random, steps: &mut [Step]) {
     }
 }
 
-/// Returns for each set of guarantees the number of violations and of correct histories.
+/// Returns `[violations, passes]` for each set of guarantees.
 fn compare_with_definition(seeds: std::ops::Range<u64>, reads_lists: bool) -> [[u64; 2]; GUARANTEE_SETS.len()] {
     let mut counts = [[0; 2]; GUARANTEE_SETS.len()];
     for seed in seeds {
@@ -213,7 +213,7 @@ fn compare_with_definition(seeds: std::ops::Range<u64>, reads_lists: bool) -> [[
 fn small_histories_agree_with_the_definition() {
     let counts = compare_with_definition(0..2_000, false);
     for (set, count) in GUARANTEE_SETS.iter().zip(counts) {
-        // Alone, monotonic writes forbid nothing if every read is of one key.
+        // On its own, monotonic writes forbids nothing if every read covers a single key.
         assert!(count[1] > 100 && (count[0] > 10 || *set == [MW]), "{set:?}: {count:?}");
     }
 }

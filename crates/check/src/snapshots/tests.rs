@@ -1,4 +1,4 @@
-//! Checks planted anomalies, and compares the verdicts with a comparison of all pairs.
+//! Tests the long-fork and causal-reverse checks on planted anomalies, and against a brute-force oracle.
 
 use super::*;
 use crate::history::{Access, Outcome};
@@ -23,7 +23,7 @@ fn anomalies_of_transactions_are_found() {
     check("(wx1,rx1,ry) / (wy1,ry1,rx)", "ok", "ok");
 }
 
-/// Random reads of what three writes did, as a set or as registers.
+/// Generates three writes and some random reads, on a set or on registers.
 fn random_history(random: &mut Random, model: Model) -> History {
     let mut builder = HistoryBuilder::new(model);
     let names = ["x", "y", "z"].map(|name| builder.key(name));
@@ -55,9 +55,9 @@ fn random_history(random: &mut Random, model: Model) -> History {
     builder.finish()
 }
 
-/// For each read, whether it saw each name; `None` if it did not read it.
-fn sights(history: &History, names: &[Value]) -> Vec<Vec<Option<bool>>> {
-    let sight = |operation: &Operation, name: Value| match (&operation.call, operation.answer()?) {
+/// For each read and each key or element, returns whether the read saw the write; `None` if the read did not cover it.
+fn visibility_by_read(history: &History, names: &[Value]) -> Vec<Vec<Option<bool>>> {
+    let saw_write = |operation: &Operation, name: Value| match (&operation.call, operation.answer()?) {
         (Call::Read, Answer::Values(values)) => Some(values.contains(&name)),
         (Call::Transaction(accesses), Answer::Found(results)) => {
             let index = accesses.iter().position(|access| access.key == name && access.act == Act::Read)?;
@@ -66,7 +66,7 @@ fn sights(history: &History, names: &[Value]) -> Vec<Vec<Option<bool>>> {
         _ => None,
     };
     let reads = history.operations.iter().filter(|operation| operation.process >= 100);
-    reads.map(|operation| names.iter().map(|name| sight(operation, *name)).collect()).collect()
+    reads.map(|operation| names.iter().map(|name| saw_write(operation, *name)).collect()).collect()
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn verdicts_agree_with_all_pairs() {
         let history = random_history(&mut random, [Model::Set, Model::RwRegister][seed as usize % 2]);
         let names: Vec<Value> =
             ["x", "y", "z"].map(|name| history.names.find(crate::history::ScalarRef::Text(name)).expect("a name")).into();
-        let reads = sights(&history, &names);
+        let reads = visibility_by_read(&history, &names);
         let saw_only =
             |read: &[Option<bool>], seen: usize, missed: usize| read[seen] == Some(true) && read[missed] == Some(false);
         let pairs = || (0..3).flat_map(|first| (0..3).map(move |second| (first, second)));

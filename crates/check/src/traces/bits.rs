@@ -1,4 +1,5 @@
-//! Bit matrices and graph algorithms. As a graph, row `n` of a matrix contains the direct predecessors of node `n`.
+//! Bit matrices and graph algorithms for the causal and session checkers. When a matrix represents a graph, row `n` holds the
+//! direct predecessors of node `n`.
 
 use crate::budget::{Budget, Exhausted};
 use std::collections::VecDeque;
@@ -35,7 +36,7 @@ impl BitMatrix {
         &self.rows[row * self.words_per_row..(row + 1) * self.words_per_row]
     }
 
-    /// Adds the bits of row `source` to row `target`. Returns whether the latter changed.
+    /// ORs row `source` into row `target`. Returns whether `target` changed.
     pub(crate) fn merge_rows(&mut self, target: usize, source: usize) -> bool {
         if target == source {
             return false;
@@ -52,7 +53,7 @@ impl BitMatrix {
         added != 0
     }
 
-    /// Adds the bits of a row from a matrix with as many columns.
+    /// ORs `bits`, a row of a matrix with the same number of columns, into `row`.
     pub(crate) fn add_row(&mut self, row: usize, bits: &[u64]) {
         let row = &mut self.rows[row * self.words_per_row..(row + 1) * self.words_per_row];
         row.iter_mut().zip(bits).for_each(|(into, from)| *into |= from);
@@ -64,11 +65,11 @@ impl BitMatrix {
         words.flat_map(|(index, word)| set_bits(*word).map(move |bit| 64 * index + bit))
     }
 
-    /// Finds a cycle, listing each node before its successor. It is the shortest one through some node. The matrix must be
+    /// Finds a node on a cycle and returns the shortest cycle through it, with each node before its successor. The matrix must be
     /// square.
     pub(crate) fn find_cycle(&self, budget: &mut Budget<'_>) -> Result<Option<Vec<usize>>, Exhausted> {
         let Some(start) = self.find_node_on_cycle(budget)? else { return Ok(None) };
-        // Searches backwards from `start`: each node leads to the next one on the shortest path.
+        // Search breadth-first along predecessor edges from `start`, and record each node's next hop on the shortest path back.
         let mut next_on_path: Vec<Option<usize>> = vec![None; 64 * self.words_per_row];
         let mut unvisited = vec![u64::MAX; self.words_per_row];
         let mut queue = VecDeque::from([start]);
@@ -128,7 +129,6 @@ fn first_common_bit(row: &[u64], other: &[u64]) -> Option<usize> {
     Some(64 * word + bits.trailing_zeros() as usize)
 }
 
-/// Inverts one bit of a row.
 fn flip(words: &mut [u64], bit: usize) {
     words[bit / 64] ^= 1 << (bit % 64);
 }
@@ -146,7 +146,7 @@ pub(crate) trait Graph {
     fn successors(&self, node: usize) -> &[u32];
 }
 
-/// The successors of each node, for a graph to which edges can be added.
+/// Adjacency lists, for a graph to which edges are added in any order.
 impl Graph for Vec<Vec<u32>> {
     fn node_count(&self) -> usize {
         self.len()
@@ -157,7 +157,7 @@ impl Graph for Vec<Vec<u32>> {
     }
 }
 
-/// A compact graph to which nodes are added in order.
+/// A graph in compressed sparse row form. Nodes must be added in order, each with all its edges.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct CompactGraph {
     /// The successors of all nodes, grouped by node.
@@ -185,8 +185,8 @@ impl Graph for CompactGraph {
     }
 }
 
-/// Computes for each node the columns of all nodes reachable by at least one edge. A node on a cycle reaches itself. Nodes
-/// without a column are passed through.
+/// Computes reachability as a bit matrix with one row per node. `column` maps a node to its column; a node without a column is
+/// traversed but not recorded. A path needs at least one edge, so a node reaches itself only if it lies on a cycle.
 pub(crate) fn reachable(
     graph: &impl Graph,
     column: impl Fn(usize) -> Option<usize>,
@@ -197,7 +197,7 @@ pub(crate) fn reachable(
     let order = postorder(graph);
     let mut is_done = vec![false; graph.node_count()];
     loop {
-        // Without cycles each node follows its successors in the order, so the first round is complete.
+        // Iterate to a fixed point. In an acyclic graph, postorder visits successors first, so one round is enough.
         let (mut has_changed, mut has_back_edge) = (false, false);
         for &node in &order {
             for &next in graph.successors(node) {
@@ -245,7 +245,7 @@ fn postorder(graph: &impl Graph) -> Vec<usize> {
     order
 }
 
-/// The shortest path between two nodes, including both. `None` if there is none.
+/// Finds the shortest path of at least one edge by breadth-first search. The result includes both endpoints.
 pub(crate) fn shortest_path(
     graph: &impl Graph,
     from: usize,

@@ -1,5 +1,5 @@
-//! Finds the write that each read saw, for histories in which each value is written only once to its key. Provides the reads and
-//! writes of each session in order.
+//! Flattens a history into the reads and writes of each session, and finds the write that each read saw (the reads-from
+//! relation). This is exact if each value is written only once to its key.
 //!
 //! A session is a process. A transaction becomes a sequence of accesses. A successful compare-and-set becomes a read and a write;
 //! a failed one is ignored. An operation with an unknown outcome counts as successful if its value was read, and is ignored
@@ -18,24 +18,23 @@ use std::collections::BTreeMap;
 /// The reads and writes of a history.
 pub(crate) struct AccessTrace<'a> {
     history: &'a History,
-    /// Sorted by session, in the order of each.
+    /// Sorted by session, and within a session in program order.
     pub(crate) events: Vec<Event>,
-    /// Why the sources of some reads are ambiguous, if any are.
+    /// Describes one read with an ambiguous source, if there is any.
     pub(crate) ambiguity: Option<String>,
-    /// The writes of failed operations by key and value, which took no effect.
+    /// Maps the (key, value) of each failed write to the index of its operation.
     failed_writes: BTreeMap<(Value, Value), usize>,
 }
 
 /// A read or write.
 pub(crate) struct Event {
     pub(crate) operation: usize,
-    /// The number of its session, from 0.
+    /// The 0-based number of the session.
     pub(crate) session: usize,
     pub(crate) key: Value,
     pub(crate) kind: EventKind,
 }
 
-/// What an event did.
 pub(crate) enum EventKind {
     /// Wrote a value, or appended it to a list.
     Write(Value),
@@ -46,12 +45,12 @@ pub(crate) enum EventKind {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Source {
     Initial,
-    /// The value written by this event.
+    /// The read returned the value that the event with this index wrote.
     Write(usize),
-    /// A list of the values appended by these events.
+    /// The read returned a list of the values that these events appended.
     List(Vec<usize>),
     NeverWritten(Value),
-    /// A list that contains an element twice.
+    /// The read returned a list that contains this element twice.
     Duplicate(Value),
     /// Several writes could be the source, or the read may not have taken effect.
     Ambiguous,
@@ -63,14 +62,14 @@ enum UntracedAccess {
     Read(ReadResult),
 }
 
-/// The events that wrote a value to a key.
+/// The events that wrote one value to one key. `Several` holds the first two.
 #[derive(Clone, Copy)]
 enum Writer {
     One(usize),
     Several(usize, usize),
 }
 
-/// All writes, sorted by key and value.
+/// All writes as (key, value, event), sorted for binary search.
 struct WriterIndex(Vec<(Value, Value, usize)>);
 
 impl WriterIndex {
@@ -113,7 +112,8 @@ impl<'a> AccessTrace<'a> {
         trace
     }
 
-    /// Keys of a kv store with appends. They are ignored, because their values come from several writes.
+    /// Returns the sorted keys of a key-value store that have appends. These keys are skipped, because a read combines several
+    /// writes.
     fn keys_with_appends(&mut self) -> Vec<Value> {
         let is_append = |operation: &&Operation| matches!(operation.call, Call::Append(_)) && operation.is_possible();
         let mut keys: Vec<Value> = self.history.operations.iter().filter(is_append).map(|operation| operation.key).collect();
@@ -210,7 +210,8 @@ impl<'a> AccessTrace<'a> {
         }
     }
 
-    /// Records that several writes could be the source of a read, or a write and the initial value.
+    /// Records that a read has two possible sources: `writer` and `other`, or `writer` and the initial value if `other` is
+    /// `None`.
     fn mark_ambiguous(&mut self, event: usize, value: Value, writer: usize, other: Option<usize>) -> Source {
         if self.ambiguity.is_none() {
             let id_of = |event: usize| self.operation(event).id;
@@ -294,7 +295,7 @@ impl<'a> AccessTrace<'a> {
         }
     }
 
-    /// The name of the key after a preposition; empty if the history has no keys.
+    /// Returns a suffix such as ` from x`, or an empty string if the history has no keys.
     fn key_suffix(&self, key: Value, preposition: &str) -> String {
         if key == Value::NULL { String::new() } else { format!(" {preposition} {}", self.history.names.describe(key)) }
     }
@@ -350,10 +351,10 @@ fn untraced_accesses(operation: &Operation) -> Vec<(Value, UntracedAccess)> {
 /// Stands for a value that does not occur in the history.
 const ABSENT: Value = Value(u32::MAX);
 
-/// The initial value of a key. Lists are empty.
+/// The initial value of a key. Lists always start empty and have none.
 pub(crate) fn initial_value(history: &History, key: Value) -> Value {
     match &history.init {
-        // Without a number, the empty text occurs nowhere in the history.
+        // If the empty string was never interned, it does not occur in the history.
         Init::Default if history.model == Model::Kv => history.names.find(ScalarRef::Text("")).unwrap_or(ABSENT),
         _ => history.initial(key),
     }

@@ -1,6 +1,6 @@
 //! Checks locks from the viewpoint of the resource that they protect. A holder is assumed to access the resource twice: when it
-//! learns of the grant, and just before it first requests the release. With a correct lock, neither access comes after one by a
-//! later holder.
+//! learns of the grant, and just before it first requests the release. With a correct lock, both accesses precede every access by
+//! a later holder.
 
 use super::{ServesObject, operations};
 use crate::machine::{Request, Response};
@@ -34,8 +34,8 @@ pub fn lock_holds<A: ServesObject>(run: &RunView<'_, A>, report: &Report, end: T
         {
             let acquired_at = (at, outcome.client_event_numbers().1);
             let hold = Hold { key: *key, holder: *owner, token: *token, acquired_at, release_requested_at: None };
-            let first = holds.entry((*key, *token, *owner)).or_insert(hold);
-            first.acquired_at = first.acquired_at.min(acquired_at);
+            let earliest_hold = holds.entry((*key, *token, *owner)).or_insert(hold);
+            earliest_hold.acquired_at = earliest_hold.acquired_at.min(acquired_at);
         }
     }
     for (_, request, _, outcome) in operations(run, report) {
@@ -61,7 +61,7 @@ pub(super) fn check_exclusion(holds: &[Hold]) -> Verdict {
     })
 }
 
-/// Checks that the tokens of each lock ascend, and that each token belongs to one client.
+/// Checks that the fencing tokens of each lock increase, and that each token belongs to one client.
 pub(super) fn check_fencing(holds: &[Hold]) -> Verdict {
     check_each_key(holds, |holds| {
         let mut accesses: Vec<((Time, u32), Access)> = Vec::new();

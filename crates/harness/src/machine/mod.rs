@@ -11,7 +11,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 
-use answers::Answers;
+use answers::ResponseCache;
 use counters::Counters;
 use lists::Lists;
 use locks::Locks;
@@ -33,7 +33,7 @@ pub struct Command {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Machine {
     state: State,
-    answers: Answers,
+    answers: ResponseCache,
 }
 
 /// The objects, all of the same kind.
@@ -57,7 +57,7 @@ struct Effect {
 }
 
 impl Effect {
-    /// Records a change that replaced `old`.
+    /// Records that the state changed, and that the change superseded the update `old`, if any.
     fn record_change(&mut self, old: Option<Update>) {
         self.changed = true;
         match self.replaced {
@@ -86,7 +86,7 @@ impl Machine {
             Object::Counter => State::Counters(Counters::default()),
             Object::Lock => State::Locks(Locks::default()),
         };
-        Machine { state, answers: Answers::default() }
+        Machine { state, answers: ResponseCache::default() }
     }
 
     /// The cached response to an operation, or `None` if it has not been applied.
@@ -176,7 +176,7 @@ impl Machine {
         self.for_each_update(|update| ctx.holds(update));
     }
 
-    /// Calls `visit` with every update that was not replaced.
+    /// Calls `visit` with every update that has not been superseded.
     fn for_each_update(&self, mut visit: impl FnMut(Update)) {
         match &self.state {
             State::Registers(registers) => registers.updates().for_each(visit),

@@ -64,7 +64,7 @@ pub enum Response {
 }
 
 impl Access {
-    /// The key, unless this is a write.
+    /// Returns the key if this access is a read.
     pub(super) fn read_key(&self) -> Option<u32> {
         match self {
             Access::Read(key) => Some(*key),

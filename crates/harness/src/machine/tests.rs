@@ -124,20 +124,20 @@ fn digests_match_the_state_and_updates_stay_until_they_are_replaced() {
     for object in OBJECTS {
         let random = StreamKey::new(object as u64, 0);
         let mut machine = Machine::new(object);
-        let mut required: Vec<Update> = Vec::new();
+        let mut surviving_updates: Vec<Update> = Vec::new();
         for number in 0..1_000 {
             let digest_before = machine.digest();
             let (_, effect) = machine.apply_request(&random_request(object, &random, number), update(number + 1));
             assert_eq!(machine.digest(), machine.compute_digest(), "{object:?} {number}");
             assert!(effect.changed || machine.digest() == digest_before, "{object:?} {number}");
             // A transaction may replace all writes of an earlier one, or some of them.
-            required.retain(|update| !effect.replaced_updates().any(|replaced| replaced == *update));
-            required.extend(effect.changed.then_some(update(number + 1)));
+            surviving_updates.retain(|update| !effect.replaced_updates().any(|replaced| replaced == *update));
+            surviving_updates.extend(effect.changed.then_some(update(number + 1)));
         }
         let mut held = Vec::new();
         machine.for_each_update(|update| held.push(update));
-        assert!(required.iter().all(|update| held.contains(update)), "{object:?}");
-        assert!(machine.len() == 3 && required.len() > 1, "{object:?}");
+        assert!(surviving_updates.iter().all(|update| held.contains(update)), "{object:?}");
+        assert!(machine.len() == 3 && surviving_updates.len() > 1, "{object:?}");
     }
 }
 

@@ -42,7 +42,7 @@ pub trait Object: 'static {
     fn answer(response: &Self::Response, names: &mut ValueTable) -> Option<Answer>;
 }
 
-/// For protocols without clients.
+/// The empty object, for protocols without clients.
 impl Object for () {
     type Request = ();
     type Response = ();

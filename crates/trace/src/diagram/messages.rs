@@ -27,8 +27,8 @@ impl Diagram<'_> {
             let style = styles[arrow.kind];
             let x1 = self.x(arrow.sent_at);
             // A message dropped at the sender has no flight time. Use the median delay, so that its line is visible.
-            let has_no_length = arrow.ended_at == arrow.sent_at && arrow.loss.is_some();
-            let end_time = if has_no_length { arrow.sent_at + median_delay } else { arrow.ended_at };
+            let is_dropped_at_sender = arrow.ended_at == arrow.sent_at && arrow.loss.is_some();
+            let end_time = if is_dropped_at_sender { arrow.sent_at + median_delay } else { arrow.ended_at };
             let mut end = (self.x(end_time).max(x1 + if arrow.loss.is_some() { 10.0 } else { 0.0 }), y2);
             if arrow.loss.is_some() {
                 let fraction = self.fraction_before_partition(partitions, &arrow, y1, y2).unwrap_or(0.6);
@@ -70,7 +70,7 @@ impl Diagram<'_> {
         arrow_styles(self.trace, self.excerpt.arrow_indices.iter().map(|index| &self.arrows[*index]))
     }
 
-    /// Draws an arrowhead that points in the direction `(ux, uy)`, a unit vector.
+    /// Draws an arrowhead with its tip at `(x, y)`, pointing along the unit vector `(ux, uy)`.
     pub(super) fn draw_arrowhead(
         &mut self,
         (x, y): (f64, f64),

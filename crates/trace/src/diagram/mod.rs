@@ -31,14 +31,14 @@ const WIDTH: f64 = 1200.0;
 /// The left and right margin, in pixels.
 const MARGIN: f64 = 24.0;
 
-/// Up to this many clients get a lane each. With more, all clients share one.
+/// The maximum number of clients that get a lane each. With more clients, all share a single line.
 pub(crate) const CLIENT_LANES_MAX: usize = 4;
 
 struct Diagram<'a> {
     trace: &'a Trace,
     excerpt: Excerpt,
     arrows: Vec<Arrow>,
-    /// The nodes with a line, from top to bottom.
+    /// The nodes that have a lane, from top to bottom.
     lanes: Vec<NodeId>,
     /// Whether clients run on the same machines as their replicas, so that their messages take no time.
     has_local_clients: bool,
@@ -52,7 +52,7 @@ struct Diagram<'a> {
     svg: Svg,
     /// Whether lanes are coloured by replicated state. If so, messages that had no effect are faded.
     shows_states: bool,
-    /// The labels, which are drawn after everything else.
+    /// The queued labels, which are drawn after everything else.
     labels: Vec<Label>,
     /// The labels of shortened periods, as (centre x, baseline y, text). They are dropped if they overlap another label.
     idle_labels: Vec<(f64, f64, String)>,

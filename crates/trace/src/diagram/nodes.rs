@@ -16,7 +16,7 @@ impl Diagram<'_> {
     pub(super) fn draw_roles(&mut self) {
         let height = (self.spacing * 0.3).min(18.0);
         let mut role_names: Vec<&str> = Vec::new();
-        let mut labelled: BTreeSet<String> = BTreeSet::new();
+        let mut drawn_labels: BTreeSet<String> = BTreeSet::new();
         for (node, state, from, until) in highlighted_roles(self.trace, self.excerpt.from, self.excerpt.until) {
             let Some(y) = self.y(node) else { continue };
             let role_index = role_names.iter().position(|role| *role == state.role).unwrap_or(role_names.len());
@@ -25,12 +25,12 @@ impl Diagram<'_> {
             }
             let (fill, outline_colour) = ROLE_COLOURS[role_index % ROLE_COLOURS.len()];
             let (left, right) = (self.x(from), self.x(until));
-            // The fill alone is hardly visible in greyscale.
+            // Add an outline, because the fill alone is hardly visible in greyscale.
             let outline =
                 format!(" fill-opacity=\"0.4\" rx=\"4\" stroke=\"{outline_colour}\" stroke-width=\"0.6\" stroke-opacity=\"0.7\"");
             self.svg.rect((left, y - height / 2.0), (right - left, height), fill, &outline);
             let label = role_label(&state);
-            if labelled.insert(label.clone()) && self.spacing >= 26.0 {
+            if drawn_labels.insert(label.clone()) && self.spacing >= 26.0 {
                 let positions = label_xs_along(left + 4.0, right - left)
                     .flat_map(|x| [-height / 2.0 - 5.0, height / 2.0 + 13.0].map(|offset| (x, y + offset)));
                 self.add_label(&positions.collect::<Vec<_>>(), &label, outline_colour);
@@ -54,7 +54,7 @@ impl Diagram<'_> {
             let intervals = state_intervals(self.trace, node, self.excerpt.from, self.excerpt.until);
             let line_ends = (self.left, WIDTH - MARGIN);
             let interval_count = intervals.len();
-            let mut letter_end = 0.0;
+            let mut previous_letter_right = 0.0;
             for (interval_index, StateInterval { from, until, is_down, is_paused, state }) in intervals.into_iter().enumerate() {
                 let left = if interval_index == 0 { line_ends.0 } else { self.x(from) };
                 let right = if interval_index + 1 == interval_count { line_ends.1 } else { self.x(until) };
@@ -70,7 +70,7 @@ impl Diagram<'_> {
                     Some((letter, colour)) => {
                         let stroke_width = (self.spacing / 8.0).clamp(1.6, 7.0);
                         self.svg.line((left, y), (right, y), colour, stroke_width, "");
-                        if self.spacing >= 26.0 && right - left > 14.0 && left > letter_end {
+                        if self.spacing >= 26.0 && right - left > 14.0 && left > previous_letter_right {
                             let letter_x = (left + 9.0).max(line_ends.0 + 9.0);
                             self.svg.circle(
                                 (letter_x, y),
@@ -78,7 +78,7 @@ impl Diagram<'_> {
                                 &format!(" fill=\"#ffffff\" stroke=\"{colour}\" stroke-width=\"2\""),
                             );
                             self.svg.text((letter_x, y + 4.0), letter, TEXT_COLOUR, 11, Anchor::Middle, " font-weight=\"600\"");
-                            letter_end = letter_x + 9.0;
+                            previous_letter_right = letter_x + 9.0;
                         }
                     }
                 }

@@ -39,7 +39,7 @@ impl Diagram<'_> {
     pub(super) fn draw_operations(&mut self) {
         let trace = self.trace;
         // Identical operations on the same lane share one label.
-        let mut labelled = BTreeSet::new();
+        let mut drawn_labels = BTreeSet::new();
         for operation in &trace.operations {
             let until = operation.completed.unwrap_or(self.trace.ended);
             let client = NodeId(self.trace.nodes + operation.client);
@@ -74,7 +74,7 @@ impl Diagram<'_> {
                 self.svg.end_titled();
                 if right - left > text_width(&label, 12) + 12.0 {
                     self.svg.text(((left + right) / 2.0, y + 4.0), &label, text_colour, 12, Anchor::Middle, "");
-                } else if labelled.insert((lane, label.clone())) {
+                } else if drawn_labels.insert((lane, label.clone())) {
                     self.add_label(&[(left, y - 13.0), (left, y - 26.0)], &label, text_colour);
                 }
                 continue;
@@ -92,7 +92,7 @@ impl Diagram<'_> {
             let above = y - height - 7.0;
             let mut positions: Vec<(f64, f64)> = label_xs_along(left + 8.0, right - left).map(|x| (x, above)).collect();
             positions.extend([(left + 8.0, y + 20.0), (left - text_width(&label, 12) - 8.0, above)]);
-            if labelled.insert((lane, label.clone())) {
+            if drawn_labels.insert((lane, label.clone())) {
                 self.add_label(&positions, &label, text_colour);
             }
         }

@@ -21,13 +21,13 @@ const FONT_SIZE: u32 = 12;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Role {
     /// Concurrent with the violation, but not part of it.
-    Other,
+    Context,
     Involved,
     /// The operation that contradicts the others.
-    Wrong,
+    Offending,
 }
 
-/// Draws the operations of a violation, and lists them. Empty if the facts name none.
+/// Draws and lists the operations of a violation. Returns an empty string if the facts name no operations.
 pub(super) fn draw(history: &History, facts: &Map<String, serde_json::Value>) -> String {
     let mut shown = choose_operations(history, facts);
     if shown.is_empty() {
@@ -37,7 +37,7 @@ pub(super) fn draw(history: &History, facts: &Map<String, serde_json::Value>) ->
     let shows_keys = shown.iter().map(|(operation, _)| operation.key).collect::<BTreeSet<Value>>().len() > 1;
     let svg = draw_bars(history, &shown, shows_keys);
     let item = |(operation, role): &(&Operation, Role)| {
-        let class = if *role == Role::Wrong { " class=\"wrong\"" } else { "" };
+        let class = if *role == Role::Offending { " class=\"wrong\"" } else { "" };
         format!("<li{class}>{}</li>\n", escape(&describe_operation(history, operation, shows_keys)))
     };
     format!("{svg}<ol>\n{}</ol>\n", shown.iter().map(item).collect::<String>())
@@ -46,19 +46,21 @@ pub(super) fn draw(history: &History, facts: &Map<String, serde_json::Value>) ->
 /// Selects the operations to draw: the minimal violating subset if the checker found one, otherwise the operations that led up to
 /// the violation. Adds a few concurrent operations as context.
 fn choose_operations<'a>(history: &'a History, facts: &Map<String, serde_json::Value>) -> Vec<(&'a Operation, Role)> {
-    let wrong_id = facts.get("unplaceable").and_then(serde_json::Value::as_i64);
+    let offending_id = facts.get("unplaceable").and_then(serde_json::Value::as_i64);
     let mut involved =
         ["minimal", "operations"].iter().map(|name| ids(facts, name)).find(|ids| !ids.is_empty()).unwrap_or_default();
     if involved.is_empty() {
         involved = ids(facts, "order").into_iter().chain(ids(facts, "open")).collect();
     }
-    involved.extend(wrong_id);
+    involved.extend(offending_id);
     let response_time = |operation: &Operation| operation.response.unwrap_or(i64::MAX);
     let mut shown: Vec<(&Operation, Role)> = involved
         .into_iter()
         .collect::<BTreeSet<i64>>()
         .into_iter()
-        .filter_map(|id| Some((find_operation(history, id)?, if Some(id) == wrong_id { Role::Wrong } else { Role::Involved })))
+        .filter_map(|id| {
+            Some((find_operation(history, id)?, if Some(id) == offending_id { Role::Offending } else { Role::Involved }))
+        })
         .collect();
     // Keep the offending operation and the latest ones, which say the most about the violation.
     shown.sort_by_key(|(operation, role)| Reverse((*role, response_time(operation))));
@@ -68,11 +70,11 @@ fn choose_operations<'a>(history: &'a History, facts: &Map<String, serde_json::V
     let is_concurrent =
         |operation: &&Operation| operation.invoke <= response_time(focus) && focus.invoke <= response_time(operation);
     let others = history.operations.iter().filter(is_concurrent).filter(|operation| !shown_ids.contains(&operation.id));
-    shown.extend(others.take(CONCURRENT_MAX).map(|operation| (operation, Role::Other)));
+    shown.extend(others.take(CONCURRENT_MAX).map(|operation| (operation, Role::Context)));
     shown
 }
 
-/// Maps times to horizontal positions. Periods much longer than the average are shortened.
+/// Maps times to horizontal positions, as sorted (time, x) pairs. Periods much longer than the average are shortened.
 struct Axis(Vec<(i64, f64)>);
 
 impl Axis {
@@ -120,9 +122,9 @@ fn draw_bars(history: &History, shown: &[(&Operation, Role)], shows_keys: bool) 
         let (from, to) = (axis.x(operation.invoke), operation.response.map_or(WIDTH - 4.0, |response| axis.x(response)));
         let top = row(operation.process) + (ROW_HEIGHT - BAR_HEIGHT) / 2.0;
         let mut class = match role {
-            Role::Other => "bar other",
+            Role::Context => "bar other",
             Role::Involved => "bar",
-            Role::Wrong => "bar wrong",
+            Role::Offending => "bar wrong",
         }
         .to_string();
         class += if operation.response.is_none() { " open" } else { "" };

@@ -3,7 +3,7 @@
 use super::key_spaces::KeySpaces;
 use super::pairing::{End, PairedOperation};
 use super::shape::{Parts, parse_pattern};
-use super::texts::Texts;
+use super::texts::TextArena;
 use super::workloads::{IGNORED, Part, find_notation};
 use crate::history::read::{LineError, ValueKind, ValueReader, ValueSource, list_alternatives, shorten};
 use crate::history::{Answer, Call, History, Model, Operation, Outcome, Value};
@@ -11,14 +11,13 @@ use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use std::borrow::Cow;
 
-/// Converts the operations of a history one by one. Errors are messages about the operation.
+/// Converts the operations of a history one by one. An error message describes the current operation, without its position.
 pub(super) struct Converter {
-    /// The history so far.
     pub(super) history: History,
-    /// Whether each value is a pair of a key and the value for its object.
+    /// Whether each event value is a `[key, value]` pair, as in Jepsen's tests of independent keys.
     pub(super) has_keys: bool,
     pub(super) value_kind: ValueKind,
-    /// The number of operations that have no events of their own.
+    /// The number of operations synthesized by [`Converter::add_each`], which have no events of their own.
     pub(super) added_count: i64,
     pub(super) key_spaces: KeySpaces,
 }
@@ -31,8 +30,8 @@ impl Converter {
         Ok(())
     }
 
-    /// Adds an operation with this name in the events.
-    pub(super) fn add(&mut self, paired: &PairedOperation, name: &str, texts: &Texts) -> Result<(), String> {
+    /// Converts and appends an operation. `name` is its `f` field in the events.
+    pub(super) fn add(&mut self, paired: &PairedOperation, name: &str, texts: &TextArena) -> Result<(), String> {
         if IGNORED.contains(&name) {
             return Ok(());
         }
@@ -79,8 +78,8 @@ impl Converter {
         Ok(())
     }
 
-    /// Adds an operation for each answer in a list, such as the elements of a drained queue. Their order is unknown, so each has a process
-    /// of its own. The ids and processes are negative, and thus different from all others.
+    /// Adds one operation for each answer in a list, such as the elements of a drained queue. Their order is unknown, so each
+    /// gets its own process. Negative ids and process numbers avoid collisions with the real ones.
     fn add_each(&mut self, paired: &PairedOperation, key: Value, call: &Call, response: i64, json: &str) -> Result<(), String> {
         let answers: Vec<&RawValue> =
             serde_json::from_str(json).map_err(|_| format!("\"value\" is {}; it must be a list", shorten(json)))?;
@@ -101,7 +100,7 @@ impl Converter {
         Ok(())
     }
 
-    /// Reads the key of an operation, which some models need.
+    /// Reads the key of an operation. Fails if the key is missing and the model requires one.
     fn read_key(&mut self, json: Option<&str>, name: &str, line_number: u64) -> Result<Value, String> {
         let model = self.history.model;
         match json {
@@ -119,7 +118,7 @@ impl Converter {
         answer.map_err(|message| message.replace("\"result\"", "the \"value\" of the answer"))
     }
 
-    /// Reads JSON of the event in this line.
+    /// Runs `read` with a [`ValueReader`] over `json`, a value of the event on line `line_number`.
     fn read<T>(
         &mut self,
         json: &str,
@@ -131,7 +130,7 @@ impl Converter {
         read(&mut reader).map_err(|error| error.message)
     }
 
-    /// Splits a value into the key, if there is one, and the value for its object.
+    /// Splits an event value into (key, value). The key is `None` if the history has no keys.
     fn split<'j>(&self, json: &'j str) -> Result<(Option<&'j str>, &'j str), String> {
         if !self.has_keys {
             return Ok((None, json));
@@ -141,8 +140,8 @@ impl Converter {
     }
 }
 
-/// Translates the value of an event to the argument or answer that `select` takes from its parts. Also returns the key if the value
-/// states one.
+/// Translates an event value to (key, JSON of the argument or answer). The key is `None` unless the value contains one. For a
+/// pattern, `select` picks the key and the wanted part.
 fn translate(
     part: Part,
     value: &str,
@@ -164,7 +163,7 @@ fn translate(
     }
 }
 
-/// The token that a value states: a number, or the field `fence` of a map, where Hazelcast's tests write 0 for none.
+/// Extracts a fencing token: either a number, or the field `fence` of a map. Hazelcast's tests write 0 there for "no token".
 fn fencing_token(value: &str) -> Json {
     match serde_json::from_str(value).unwrap_or_default() {
         Json::Number(token) => token.into(),
@@ -173,7 +172,7 @@ fn fencing_token(value: &str) -> Json {
     }
 }
 
-/// The two elements of a list of two.
+/// Returns the elements of a two-element JSON array.
 pub(super) fn split_pair(json: &str) -> Option<(&str, &str)> {
     if !json.starts_with('[') {
         return None;

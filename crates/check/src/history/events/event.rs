@@ -1,32 +1,32 @@
-//! One event: a line of `history.txt`, or a map of `history.edn` or JSON.
+//! Parses a single event: a line of `history.txt`, or a map in EDN or JSON.
 
 use super::notation::{Cursor, Stop};
 use std::ops::Range;
 
-/// The fields that matter here. The first four stand in this order in a line of `history.txt`.
+/// The event fields that the parser uses. A line of `history.txt` holds the first four, in this order.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Field {
     Process,
     Type,
     Operation,
     Value,
-    /// The position in the history.
+    /// The event's position in the history.
     Index,
-    /// The object, where it does not stand in the value.
+    /// The key, if the event gives it separately from the value.
     Key,
 }
 
 /// The names of the fields in maps, in the order of [`Field`].
-const NAMES: [&[u8]; 6] = [b"\"process\"", b"\"type\"", b"\"f\"", b"\"value\"", b"\"index\"", b"\"key\""];
+const FIELD_NAMES: [&[u8]; 6] = [b"\"process\"", b"\"type\"", b"\"f\"", b"\"value\"", b"\"index\"", b"\"key\""];
 
 /// The number of fields in a line of `history.txt`. An error may follow, in any notation.
-const LINE_FIELDS: usize = 4;
+const FIELDS_PER_LINE: usize = 4;
 
-/// An event, with its fields as JSON. Reused for all events of a history.
+/// An event with its fields as JSON. One instance is reused for all events to avoid allocations.
 #[derive(Default)]
 pub(super) struct Event {
     json: String,
-    fields: [Range<usize>; NAMES.len()],
+    fields: [Range<usize>; FIELD_NAMES.len()],
 }
 
 impl Event {
@@ -38,7 +38,7 @@ impl Event {
         }
     }
 
-    /// Whether the type is one of those that events have.
+    /// Whether the `type` field holds a valid event type.
     pub(super) fn has_type(&self) -> bool {
         ["\"invoke\"", "\"ok\"", "\"fail\"", "\"info\""].contains(&self.field(Field::Type))
     }
@@ -50,7 +50,7 @@ impl Event {
             while cursor.peek()? != b'}' {
                 let start = json.len();
                 cursor.write_value(json)?;
-                let field = NAMES.iter().position(|name| *name == &json[start..]);
+                let field = FIELD_NAMES.iter().position(|name| *name == &json[start..]);
                 json.truncate(start);
                 cursor.write_value(json)?;
                 match field {
@@ -66,7 +66,7 @@ impl Event {
     /// Reads a line such as `0  :invoke  :read  nil`.
     pub(super) fn read_line(&mut self, cursor: &mut Cursor<'_>) -> Result<(), Stop> {
         self.read(cursor, |cursor, json, fields| {
-            for field in &mut fields[..LINE_FIELDS] {
+            for field in &mut fields[..FIELDS_PER_LINE] {
                 let start = json.len();
                 cursor.write_value(json)?;
                 *field = start..json.len();
@@ -75,11 +75,11 @@ impl Event {
         })
     }
 
-    /// Replaces the event by the one that `read_fields` reads.
+    /// Clears the event and refills it with `read_fields`.
     fn read(
         &mut self,
         cursor: &mut Cursor<'_>,
-        read_fields: impl FnOnce(&mut Cursor<'_>, &mut Vec<u8>, &mut [Range<usize>; NAMES.len()]) -> Result<(), Stop>,
+        read_fields: impl FnOnce(&mut Cursor<'_>, &mut Vec<u8>, &mut [Range<usize>; FIELD_NAMES.len()]) -> Result<(), Stop>,
     ) -> Result<(), Stop> {
         let mut json = std::mem::take(&mut self.json).into_bytes();
         json.clear();

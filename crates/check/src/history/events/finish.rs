@@ -7,14 +7,14 @@ use super::workloads::{self, IGNORED};
 use crate::history::read::{Malformed, ReadError, ValueKind, shorten};
 use crate::history::{History, Init, Model, Operation, TimeUnit, Value, ValueTable};
 
-/// What was concluded from the operations of a history that does not name its model.
+/// The properties inferred from the operations of a history that does not name its model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Guess {
     /// The names of the operations.
     pub operations: Vec<String>,
-    /// Whether each key has an object of its own.
+    /// Whether the history acts on independent objects, one per key.
     pub has_keys: bool,
-    /// The check that is usual for such histories.
+    /// The default check for this kind of history.
     pub check: &'static str,
 }
 
@@ -29,13 +29,14 @@ impl Pairing {
             let read_note = read_answer.map_or(String::new(), |answer| format!(", where a read returns {}", shorten(answer)));
             format!("no model has the operations {}{read_note}; name the model", names.join(", "))
         })?;
-        // The same property as strict serializability, but its search takes each independent key by itself.
+        // Linearizability of transactions equals strict serializability, but its checker searches each independent key
+        // separately.
         let check = if model == Model::RwRegister && self.has_keys() { Some("linearizable") } else { check };
         let operations = names.into_iter().map(str::to_string).collect();
         Ok((model, Guess { operations, has_keys: self.has_keys(), check: check.unwrap_or(model.info().check) }))
     }
 
-    /// Converts all values, for this model or the one that fits the operations.
+    /// Converts the paired events to a history of `model`, or of the guessed model if `model` is `None`.
     pub(super) fn finish(
         mut self,
         model: Option<Model>,
@@ -43,7 +44,6 @@ impl Pairing {
         bytes_max: u64,
         is_late: &dyn Fn() -> bool,
     ) -> Result<(History, Option<Guess>), ReadError> {
-        // How often to look at the limits.
         const OPERATIONS_PER_LIMIT_CHECK: usize = 1 << 10;
         let malformed = |line, message| ReadError::Malformed(Malformed { line, column: 1, message });
         if self.operations.is_empty() {
@@ -82,7 +82,7 @@ impl Pairing {
                     return Err(ReadError::Memory { operations: count, bytes: bytes_max });
                 }
             }
-            // The arguments are in the order of the operations, and each answer stands behind the argument.
+            // Texts are stored in event order, so no remaining operation needs a text before this argument.
             self.texts.free_before(paired.argument);
             let first_new = converter.history.operations.len();
             let result = converter.add(&paired, self.name(paired.name), &self.texts);

@@ -1,5 +1,5 @@
-//! Transactions with independent keys, `[key [accesses]]`: each key has registers or lists of its own. They are renamed to
-//! `key/name`, so that checkers see one store in which transactions of different keys never meet.
+//! Supports transactions on independent keys, written `[key [accesses]]`, where each key has its own registers or lists. These
+//! are renamed to `key/name`, so that checkers see a single store in which transactions of different keys never conflict.
 
 use crate::history::{Access, Init, Scalar, Value, ValueTable};
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ impl KeySpaces {
         }
     }
 
-    /// Gives each space the initial values that `init` states by the old names.
+    /// Copies the initial values, which `init` may give under the original names, into every key space.
     pub(super) fn copy_initial_values(&self, init: &mut Init) {
         let Init::Keyed(pairs) = init else { return };
         if self.0.is_empty() {
@@ -39,7 +39,7 @@ fn text(names: &ValueTable, key: Value) -> &str {
     }
 }
 
-/// Quotes a space that contains the separator, so that different pairs never get the same name.
+/// Builds the name `space/name`. Quotes a `space` that contains the separator, so that different pairs never collide.
 fn join(space: &str, name: &str) -> String {
     if space.contains(['/', '"']) { format!("{space:?}/{name}") } else { format!("{space}/{name}") }
 }

@@ -1,45 +1,44 @@
-//! Recognises events by the beginning of a file.
+//! Detects the syntax of an event log from the beginning of a file.
 
 use super::event::{Event, Field};
 use super::notation::{Cursor, Stop};
 
-/// How events are written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::history) enum Layout {
-    /// Maps in EDN or JSON, perhaps within a list.
+    /// Maps in EDN or JSON, optionally enclosed in a list.
     Maps { is_json: bool },
     /// Lines of `history.txt`.
     Lines,
-    /// Lines of `history.txt` in a log, behind the name of the logger.
+    /// A log file in which each line of `history.txt` follows the logger's name.
     Log,
 }
 
-/// Why the beginning of a file does not look like events.
+/// The reason why no layout was detected.
 pub(in crate::history) enum NoEvents {
-    /// It may be `quorate/1`.
+    /// The file is not an event log, but may be in the native format `quorate/1`.
     Quorate,
     TooShort,
 }
 
-/// In a log, events follow this name.
+/// The name of the logger that prints events.
 const LOGGER: &[u8] = b"jepsen.util";
 
-/// The name of the logger occurs before this offset of a log.
+/// A file counts as a log only if the logger's name occurs within this many bytes.
 const LOG_HEAD_BYTES: usize = 1 << 20;
 
 impl Layout {
-    /// Finds out how the events of a file are written from its beginning. `is_end` tells that nothing follows.
-    pub(in crate::history) fn recognize(bytes: &[u8], is_end: bool) -> Result<Layout, NoEvents> {
-        // Brackets and the first quotation mark look the same in both notations.
-        let mut cursor = Cursor::new(bytes, 1, false, is_end);
+    /// Detects the layout from the first bytes of a file. `is_eof` is true if no more input follows.
+    pub(in crate::history) fn recognize(bytes: &[u8], is_eof: bool) -> Result<Layout, NoEvents> {
+        // Up to the first quotation mark, EDN and JSON look the same.
+        let mut cursor = Cursor::new(bytes, 1, false, is_eof);
         loop {
             match cursor.peek() {
                 Ok(b'[' | b'(') => cursor.skip(),
                 Ok(b'{') => break,
-                // A tag, or an empty list.
+                // An EDN tag or an empty list.
                 Ok(b'#' | b']' | b')') => return Ok(Layout::Maps { is_json: false }),
-                Ok(_) => return Layout::recognize_lines(bytes, is_end),
-                Err(_) if is_end => return Err(NoEvents::Quorate),
+                Ok(_) => return Layout::recognize_lines(bytes, is_eof),
+                Err(_) if is_eof => return Err(NoEvents::Quorate),
                 Err(_) => return Err(NoEvents::TooShort),
             }
         }
@@ -47,22 +46,22 @@ impl Layout {
         match map[1..].trim_ascii_start().first() {
             Some(b'"') => {}
             Some(_) => return Ok(Layout::Maps { is_json: false }),
-            None if is_end => return Err(NoEvents::Quorate),
+            None if is_eof => return Err(NoEvents::Quorate),
             None => return Err(NoEvents::TooShort),
         }
         let mut event = Event::default();
-        match event.read_map(&mut Cursor::new(map, 1, true, is_end)) {
+        match event.read_map(&mut Cursor::new(map, 1, true, is_eof)) {
             Ok(()) if event.field(Field::Type) != "null" => Ok(Layout::Maps { is_json: true }),
-            Err(Stop::Incomplete) if !is_end => Err(NoEvents::TooShort),
+            Err(Stop::Incomplete) if !is_eof => Err(NoEvents::TooShort),
             _ => Err(NoEvents::Quorate),
         }
     }
 
-    fn recognize_lines(bytes: &[u8], is_end: bool) -> Result<Layout, NoEvents> {
+    fn recognize_lines(bytes: &[u8], is_eof: bool) -> Result<Layout, NoEvents> {
         let text = bytes.trim_ascii_start();
         let first_line = match text.iter().position(|byte| *byte == b'\n') {
             Some(length) => &text[..length],
-            None if is_end => text,
+            None if is_eof => text,
             None => return Err(NoEvents::TooShort),
         };
         let mut event = Event::default();
@@ -71,7 +70,7 @@ impl Layout {
         }
         match text_after_logger(&bytes[..bytes.len().min(LOG_HEAD_BYTES)]) {
             Some(_) => Ok(Layout::Log),
-            None if is_end || bytes.len() >= LOG_HEAD_BYTES => Err(NoEvents::Quorate),
+            None if is_eof || bytes.len() >= LOG_HEAD_BYTES => Err(NoEvents::Quorate),
             None => Err(NoEvents::TooShort),
         }
     }

@@ -1,7 +1,7 @@
-//! Rewrites EDN as JSON, value by value and without trees. JSON stays what it is, so both notations have one reader.
+//! Translates EDN to JSON one value at a time, without building a tree. JSON input passes through, so one reader serves both.
 //!
-//! Keywords, symbols and characters become texts; vectors, lists and sets become arrays; tags are dropped. Map keys that are no
-//! texts become the text of their JSON.
+//! Keywords, symbols and characters become strings; vectors, lists and sets become arrays; tags are dropped. A map key that is
+//! not a string becomes a string that holds its JSON.
 
 use crate::history::read::Malformed;
 
@@ -9,14 +9,14 @@ use crate::history::read::Malformed;
 pub(super) struct Cursor<'a> {
     bytes: &'a [u8],
     at: usize,
-    /// The line at the offset `line_offset`. Lines are counted only where somebody asks.
+    /// The line number at `line_offset`. Lines are counted lazily, in [`Cursor::line`].
     line: u64,
     line_offset: usize,
     /// Whether a colon separates a key from its value. In EDN it begins a keyword.
     is_json: bool,
-    /// Whether nothing follows `bytes`, so that they may end with a number or a word.
-    is_whole: bool,
-    /// The number of values around the current one.
+    /// Whether no input follows `bytes`. If more may follow, a number or word at the end may be incomplete.
+    is_eof: bool,
+    /// The current nesting depth.
     depth: usize,
 }
 
@@ -25,20 +25,20 @@ pub(super) struct Cursor<'a> {
 pub(super) enum Stop {
     /// The text ends before the value does.
     Incomplete,
-    /// The text is invalid at a byte.
+    /// The text is invalid at the byte offset `at`.
     Invalid { at: usize, message: String },
 }
 
-/// The depth from which on nested values are refused, as in serde_json.
+/// The maximum nesting depth. Like serde_json's limit, it prevents a stack overflow.
 const DEPTH_MAX: usize = 120;
 
-/// A whole number with more digits may not fit into 64 bits, and becomes a text.
+/// An integer with more digits may not fit into 64 bits, so it becomes a string.
 const DIGITS_MAX: usize = 18;
 
 impl<'a> Cursor<'a> {
-    /// Starts before the first byte, which stands in this line of the file.
-    pub(super) fn new(bytes: &'a [u8], line: u64, is_json: bool, is_whole: bool) -> Cursor<'a> {
-        Cursor { bytes, at: 0, line, line_offset: 0, is_json, is_whole, depth: 0 }
+    /// Creates a cursor at the start of `bytes`, which begin on line `line` of the file.
+    pub(super) fn new(bytes: &'a [u8], line: u64, is_json: bool, is_eof: bool) -> Cursor<'a> {
+        Cursor { bytes, at: 0, line, line_offset: 0, is_json, is_eof, depth: 0 }
     }
 
     /// The offset of the next byte.
@@ -53,7 +53,7 @@ impl<'a> Cursor<'a> {
         self.line
     }
 
-    /// The error at an offset that is not before the last line for which somebody asked.
+    /// Builds an error for the offset `at`, which must not precede the position of the last call to [`Cursor::line`].
     pub(super) fn malformed(&self, at: usize, message: String) -> Malformed {
         let line = self.line + count_lines(&self.bytes[self.line_offset..at]);
         let line_start = self.bytes[..at].iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1);
@@ -151,7 +151,7 @@ impl<'a> Cursor<'a> {
             self.write_value(json)?;
             if json[key_start] != b'"' {
                 let key = json.split_off(key_start);
-                write_text(json, &key);
+                write_json_string(json, &key);
             }
             json.push(b':');
             self.write_value(json)?;
@@ -161,7 +161,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Appends a quoted text. The escapes of EDN and JSON are the same; only JSON wants control characters to be escaped.
+    /// Appends a quoted string. EDN and JSON share their escapes, but JSON also requires control characters to be escaped.
     fn write_quoted(&mut self, json: &mut Vec<u8>) -> Result<(), Stop> {
         self.skip();
         json.push(b'"');
@@ -187,7 +187,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Appends a number, or a word as text.
+    /// Appends an unquoted token: a number, `nil` or a boolean keeps its type, and any other token becomes a string.
     fn write_word(&mut self, json: &mut Vec<u8>) -> Result<(), Stop> {
         let word = self.take_word()?;
         let digits = word.strip_prefix(b"-").unwrap_or(word);
@@ -196,17 +196,17 @@ impl<'a> Cursor<'a> {
             _ if is_short_number && (digits[0] != b'0' || digits.len() == 1) => json.extend_from_slice(word),
             b"nil" | b"null" => json.extend(b"null"),
             b"true" | b"false" => json.extend_from_slice(word),
-            [b':' | b'\\', name @ ..] => write_text(json, name),
+            [b':' | b'\\', name @ ..] => write_json_string(json, name),
             _ if digits.first().is_some_and(u8::is_ascii_digit) => {
                 // 5N and 5.0M are a big integer and a big decimal.
                 let number = word.strip_suffix(b"N").or(word.strip_suffix(b"M")).unwrap_or(word);
                 let is_long = number.iter().all(|byte| byte.is_ascii_digit() || *byte == b'-') && number.len() > DIGITS_MAX;
                 match !is_long && serde_json::from_slice::<serde_json::Number>(number).is_ok() {
                     true => json.extend_from_slice(number),
-                    false => write_text(json, number),
+                    false => write_json_string(json, number),
                 }
             }
-            _ => write_text(json, word),
+            _ => write_json_string(json, word),
         }
         Ok(())
     }
@@ -215,7 +215,7 @@ impl<'a> Cursor<'a> {
     fn take_word(&mut self) -> Result<&'a [u8], Stop> {
         let start = self.at;
         if self.bytes.get(self.at) == Some(&b'\\') {
-            // A character may be a bracket.
+            // Skip the character literal unconditionally, because it may be a delimiter such as `\]`.
             self.at = (self.at + 2).min(self.bytes.len());
         }
         let is_json = self.is_json;
@@ -224,13 +224,13 @@ impl<'a> Cursor<'a> {
             b':' => is_json,
             _ => false,
         });
-        match self.at == self.bytes.len() && !self.is_whole {
+        match self.at == self.bytes.len() && !self.is_eof {
             true => Err(Stop::Incomplete),
             false => Ok(&self.bytes[start..self.at]),
         }
     }
 
-    /// The number of bytes before the next one of a kind, or before the end.
+    /// Returns the number of bytes before the first byte that satisfies `is_end`, or before the end of the input.
     fn length_until(&self, is_end: impl Fn(u8) -> bool) -> usize {
         let rest = &self.bytes[self.at..];
         rest.iter().position(|byte| is_end(*byte)).unwrap_or(rest.len())
@@ -245,8 +245,8 @@ fn count_lines(bytes: &[u8]) -> u64 {
     bytes.iter().map(|byte| u64::from(*byte == b'\n')).sum()
 }
 
-/// Appends a text that has no quotes yet.
-fn write_text(json: &mut Vec<u8>, text: &[u8]) {
+/// Appends `text` in quotes, with escapes.
+fn write_json_string(json: &mut Vec<u8>, text: &[u8]) {
     json.push(b'"');
     for byte in text {
         match byte {

@@ -1,10 +1,10 @@
-//! Finds an order of events that says the same as the times of a history: one operation precedes another exactly if its end stands
-//! before the beginning of the other.
+//! Orders the events of a history so that positions express the same precedence as times: one operation precedes another if and
+//! only if its completion comes before the other's invocation.
 
 use crate::history::History;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The beginning or end of an operation.
+/// The invocation or completion of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Moment {
     pub(super) time: i64,
@@ -13,8 +13,8 @@ pub(super) struct Moment {
     pub(super) is_end: bool,
 }
 
-/// The events of a history in order. Operations with an unknown outcome end after all others. The error names processes whose times no
-/// order can express.
+/// Returns the events of a history in order. Operations with an unknown outcome complete after all others. Fails if no order of
+/// events can express the times.
 pub(super) fn order(history: &History) -> Result<Vec<Moment>, String> {
     let mut moments = Vec::with_capacity(2 * history.operations.len());
     let mut unknown = Vec::new();
@@ -33,18 +33,18 @@ pub(super) fn order(history: &History) -> Result<Vec<Moment>, String> {
     Ok(moments)
 }
 
-/// Orders events of one time. Operations that touch are concurrent, so all begin before any ends. Only the operations of one process
-/// follow each other.
+/// Orders events with equal times. Operations that share an instant are concurrent, so all invocations precede all completions,
+/// except that the operations of one process stay in sequence.
 fn order_simultaneous(history: &History, moments: &mut [Moment]) -> Result<(), String> {
     let process = |moment: &Moment| history.operations[moment.operation].process;
-    // Processes that end an operation and begin another one.
-    let (mut operations, mut busy) = (BTreeMap::new(), BTreeSet::new());
+    // Find the processes that complete one operation and invoke the next at this instant.
+    let (mut first_operations, mut back_to_back_processes) = (BTreeMap::new(), BTreeSet::new());
     for moment in moments.iter() {
-        if *operations.entry(process(moment)).or_insert(moment.operation) != moment.operation {
-            busy.insert(process(moment));
+        if *first_operations.entry(process(moment)).or_insert(moment.operation) != moment.operation {
+            back_to_back_processes.insert(process(moment));
         }
     }
-    if let (Some(first), Some(second)) = (busy.first(), busy.iter().nth(1)) {
+    if let (Some(first), Some(second)) = (back_to_back_processes.first(), back_to_back_processes.iter().nth(1)) {
         return Err(format!(
             "processes {first} and {second} both end an operation and begin another one at {}, and in a list of events one of them would be \
              first; record times fine enough to differ",
@@ -52,7 +52,7 @@ fn order_simultaneous(history: &History, moments: &mut [Moment]) -> Result<(), S
         ));
     }
     // The sort is stable, so the operations of a process keep their order.
-    moments.sort_by_key(|moment| match busy.contains(&process(moment)) {
+    moments.sort_by_key(|moment| match back_to_back_processes.contains(&process(moment)) {
         false if moment.is_end => (2, 0),
         false => (0, 0),
         true => (1, moment.operation),
@@ -66,7 +66,7 @@ mod tests {
     use crate::history::{Answer, Call, Model, Outcome, Value};
     use crate::testing::{HistoryBuilder, Random};
 
-    /// A history of random reads with small times, so that many are equal.
+    /// Generates random reads within a short time span, so that many times are equal.
     fn random_history(random: &mut Random) -> History {
         let mut builder = HistoryBuilder::new(Model::Register);
         for process in 0..3 {

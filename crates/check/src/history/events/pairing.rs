@@ -1,8 +1,8 @@
-//! Pairs the events of each process to operations.
+//! Matches each invocation event with the completion event of the same process to form operations.
 
 use super::converter::split_pair;
 use super::event::{Event, Field};
-use super::texts::{TextId, Texts};
+use super::texts::{TextArena, TextId};
 use super::workloads::{self, ACCESSES, TRANSACTION};
 use crate::history::read::{continues_after_unknown, shorten, whole_number_in};
 use crate::history::{Scalar, ScalarRef, Value, ValueTable};
@@ -11,36 +11,36 @@ use std::collections::BTreeMap;
 /// The operations of a history, whose values are still JSON.
 pub(super) struct Pairing {
     pub(super) operations: Vec<PairedOperation>,
-    /// The latest operation of each process, by index.
+    /// The index in `operations` of each process's latest operation.
     latest: BTreeMap<i64, usize>,
     /// The position of the latest event.
     position: i64,
-    /// The names of the operations.
+    /// The interned names of the operations.
     pub(super) names: ValueTable,
-    /// The arguments and answers.
-    pub(super) texts: Texts,
-    /// Those accesses of [`ACCESSES`] that occur in transactions.
+    /// The JSON of the arguments and answers.
+    pub(super) texts: TextArena,
+    /// The access types from [`ACCESSES`] that have occurred in a transaction.
     pub(super) accesses: Vec<&'static str>,
-    keys: Keys,
-    /// An answer to an operation called `read`.
+    keys: KeyLocation,
+    /// A sample answer of a `read`, for guessing the model.
     read_answer: Option<TextId>,
-    /// An argument of an operation called `write`.
+    /// A sample argument of a `write`, for guessing the model.
     written_value: Option<TextId>,
 }
 
-/// Whether the operations act on many objects.
+/// Whether the operations have keys, and where the events give them.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Keys {
-    /// So far each value is a pair, which may be a key and the argument for its object.
-    Perhaps,
-    /// Events state the key in a field of its own.
-    Stated,
-    No,
+enum KeyLocation {
+    /// Every value so far was a pair, which may be `[key, argument]`.
+    MaybeInValue,
+    /// Events give the key in a separate field.
+    InKeyField,
+    Absent,
 }
 
 /// An operation whose values are JSON.
 pub(super) struct PairedOperation {
-    /// The line of its first event.
+    /// The line number of the invocation event.
     pub(super) line: u64,
     pub(super) process: i64,
     pub(super) invoke: i64,
@@ -64,9 +64,9 @@ impl Default for Pairing {
             latest: BTreeMap::new(),
             position: -1,
             names: ValueTable::default(),
-            texts: Texts::default(),
+            texts: TextArena::default(),
             accesses: Vec::new(),
-            keys: Keys::Perhaps,
+            keys: KeyLocation::MaybeInValue,
             read_answer: None,
             written_value: None,
         }
@@ -74,7 +74,6 @@ impl Default for Pairing {
 }
 
 impl Pairing {
-    /// The name of an operation.
     pub(super) fn name(&self, name: Value) -> &str {
         match self.names.scalar(name) {
             Scalar::Text(name) => name,
@@ -82,17 +81,17 @@ impl Pairing {
         }
     }
 
-    /// Whether each argument and answer is a pair of a key and the value for its object.
+    /// Whether each stored argument and answer is a `[key, value]` pair.
     pub(super) fn has_keys(&self) -> bool {
-        self.keys != Keys::No
+        self.keys != KeyLocation::Absent
     }
 
-    /// What the first read that returned something returned.
+    /// Returns the first non-null result of a read.
     pub(super) fn read_answer(&self) -> Option<&str> {
         self.without_key(self.read_answer?)
     }
 
-    /// What the first write wrote.
+    /// Returns the argument of the first write.
     pub(super) fn written_value(&self) -> Option<&str> {
         self.without_key(self.written_value?)
     }
@@ -107,16 +106,16 @@ impl Pairing {
         (self.operations.capacity() * size_of::<PairedOperation>()) as u64 + self.texts.bytes() + self.names.bytes()
     }
 
-    /// Adds an event of this line.
+    /// Adds an event, which is on line `line` of the file.
     pub(super) fn add(&mut self, event: &Event, line: u64) -> Result<(), String> {
         let index = whole_number_in(event.field(Field::Index)).filter(|index| *index > self.position);
         self.position = index.unwrap_or(self.position.saturating_add(1));
         let process = match event.field(Field::Process) {
-            // The history of a single client need not name it.
+            // The history of a single client may omit the process.
             "null" => 0,
             process => match whole_number_in(process) {
                 Some(process) => process,
-                // A nemesis.
+                // Ignore the events of a nemesis, whose process is not a number.
                 None => return Ok(()),
             },
         };
@@ -143,7 +142,9 @@ impl Pairing {
         }
         let value = event.field(Field::Value);
         let name = match event.field(Field::Operation) {
-            _ if workloads::is_transaction(value) || self.keys == Keys::Perhaps && is_keyed_transaction(value) => TRANSACTION,
+            _ if workloads::is_transaction(value) || self.keys == KeyLocation::MaybeInValue && is_keyed_transaction(value) => {
+                TRANSACTION
+            }
             "null" => return Err("the event does not name its operation; add its \"f\", such as :f :read".to_string()),
             name => name.trim_matches('"'),
         };
@@ -165,15 +166,15 @@ impl Pairing {
     /// Stores the argument of an operation, as a pair with its key if there is one.
     fn add_argument(&mut self, name: &str, key: &str, value: &str) -> Result<TextId, String> {
         match (key, self.keys) {
-            ("null", Keys::Stated) => return Err("the event has no \"key\", but earlier ones have".to_string()),
-            ("null", Keys::Perhaps) if !has_key(name, value) => self.keys = Keys::No,
-            ("null", _) | (_, Keys::Stated) => {}
-            _ if self.operations.is_empty() => self.keys = Keys::Stated,
+            ("null", KeyLocation::InKeyField) => return Err("the event has no \"key\", but earlier ones have".to_string()),
+            ("null", KeyLocation::MaybeInValue) if !has_key(name, value) => self.keys = KeyLocation::Absent,
+            ("null", _) | (_, KeyLocation::InKeyField) => {}
+            _ if self.operations.is_empty() => self.keys = KeyLocation::InKeyField,
             _ => return Err("the event has a \"key\", but earlier ones have none".to_string()),
         }
         Ok(match self.keys {
-            Keys::Stated => self.texts.add(&format!("[{key},{value}]")),
-            Keys::Perhaps | Keys::No => self.texts.add(value),
+            KeyLocation::InKeyField => self.texts.add(&format!("[{key},{value}]")),
+            KeyLocation::MaybeInValue | KeyLocation::Absent => self.texts.add(value),
         })
     }
 
@@ -182,7 +183,7 @@ impl Pairing {
         let kind = event.field(Field::Type);
         let Some(operation) = latest.filter(|operation| matches!(operation.end, End::Open)) else {
             return match kind {
-                // A remark.
+                // An `info` event without an invocation is only a log message.
                 "\"info\"" => Ok(()),
                 _ => Err(format!(
                     "process {process} ends an operation that it did not begin; an event of type \"invoke\" must precede"
@@ -195,8 +196,8 @@ impl Pairing {
             ("\"fail\"", _) => End::Fail { response },
             (_, value) => {
                 let answer = match self.keys {
-                    Keys::Stated => self.texts.add(&format!("[null,{value}]")),
-                    Keys::Perhaps | Keys::No => self.texts.add(value),
+                    KeyLocation::InKeyField => self.texts.add(&format!("[null,{value}]")),
+                    KeyLocation::MaybeInValue | KeyLocation::Absent => self.texts.add(value),
                 };
                 let is_read = self.names.find(ScalarRef::Text("read")) == Some(operation.name);
                 if is_read && self.read_answer.is_none() && !value.ends_with("null") && !value.ends_with("null]") {
@@ -214,7 +215,7 @@ fn is_keyed_transaction(value: &str) -> bool {
     value.ends_with("]]]") && split_pair(value).is_some_and(|(_, accesses)| workloads::is_transaction(accesses))
 }
 
-/// Whether the value of an operation may be a pair of a key and the argument for its object.
+/// Whether the value of an operation can be read as `[key, argument]`.
 fn has_key(name: &str, value: &str) -> bool {
     match split_pair(value) {
         Some((_, argument)) if name == "cas" => split_pair(argument).is_some(),

@@ -1,6 +1,6 @@
-//! Translates values by patterns: JSON in which texts such as `"$answer"` stand for parts.
+//! Matches event values against patterns, and builds values from them. A pattern is JSON with placeholder strings:
 //!
-//! | text | part |
+//! | placeholder | part |
 //! |---|---|
 //! | `$key` | the key of the operation |
 //! | `$argument` | its argument |
@@ -18,7 +18,7 @@ pub(super) struct Parts {
 }
 
 impl Parts {
-    /// The place of the part for which a text of a pattern stands. `None` if it is plain text.
+    /// Returns the slot that the placeholder `name` stands for, or `None` if `name` is not a placeholder.
     fn part(&mut self, name: &str) -> Option<&mut Json> {
         match name.strip_prefix('$')? {
             "key" => Some(&mut self.key),
@@ -36,7 +36,7 @@ impl Parts {
         }
     }
 
-    /// Takes the parts out of a value. Returns `false` if the value does not fit the pattern.
+    /// Fills the parts by matching `value` against `pattern`. Returns `false` if the value does not match.
     pub(super) fn extract(&mut self, pattern: &Json, value: Json) -> bool {
         match (pattern, value) {
             (Json::String(name), value) if self.part(name).is_some() => {
@@ -53,7 +53,7 @@ impl Parts {
         }
     }
 
-    /// Puts the parts into a pattern.
+    /// Substitutes the parts for the placeholders of `pattern`.
     pub(super) fn fill(&mut self, pattern: &Json) -> Json {
         match pattern {
             Json::String(name) => self.part(name).map_or(pattern.clone(), |part| part.clone()),
@@ -66,7 +66,7 @@ impl Parts {
     }
 }
 
-/// Parses a pattern of the table of operations.
+/// Parses a pattern from the table of operations in `workloads.rs`.
 pub(super) fn parse_pattern(pattern: &str) -> Json {
     serde_json::from_str(pattern).expect("a pattern is JSON")
 }

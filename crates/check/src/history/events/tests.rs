@@ -4,8 +4,8 @@ use crate::history::input::HistoryReader;
 use crate::history::write;
 use crate::testing::{Random, assert_verdict, read_history, unlimited_budget};
 
-/// Reads a history in pieces of this size.
-fn read_pieces(text: &[u8], model: Option<Model>, size: usize) -> Result<(History, Option<Guess>), String> {
+/// Reads a history in chunks of `size` bytes.
+fn read_in_chunks(text: &[u8], model: Option<Model>, size: usize) -> Result<(History, Option<Guess>), String> {
     let describe = |error| match error {
         ReadError::Malformed(malformed) => malformed.to_string(),
         other => format!("{other:?}"),
@@ -18,10 +18,10 @@ fn read_pieces(text: &[u8], model: Option<Model>, size: usize) -> Result<(Histor
 }
 
 fn read(text: &str) -> Result<(History, Option<Guess>), String> {
-    read_pieces(text.as_bytes(), None, usize::MAX)
+    read_in_chunks(text.as_bytes(), None, usize::MAX)
 }
 
-/// Reads events without a time, process or index: `invoke read nil` is the event of process 0, `3 ok read 5` that of process 3.
+/// Expands abbreviated events to EDN maps: `invoke read nil` is an event of process 0, and `3 ok read 5` an event of process 3.
 fn edn(events: &[&str]) -> String {
     let event = |line: &&str| {
         let (process, rest) = match line.split_once(' ') {
@@ -35,7 +35,7 @@ fn edn(events: &[&str]) -> String {
     events.iter().map(event).collect()
 }
 
-/// Asserts the model that is guessed for these events, and the verdict of the usual check.
+/// Asserts the model that is guessed for these events, and the verdict of its default check.
 fn check(events: &[&str], model: &str, verdict: &str) {
     let (history, guess) = read(&edn(events)).unwrap_or_else(|error| panic!("{error} in {events:?}"));
     let guess = guess.expect("events name no model");
@@ -46,7 +46,7 @@ fn check(events: &[&str], model: &str, verdict: &str) {
     assert_verdict(&(check.judge)(&history, &mut unlimited_budget()).verdict, verdict);
 }
 
-/// Asserts that the error of these events contains a text.
+/// Asserts that reading `text` fails with a message that contains `expected`.
 fn check_error(text: &str, expected: &str) {
     let error = read(text).expect_err(text);
     assert!(error.contains(expected), "{text}\n{error}\ndoes not contain\n{expected}");
@@ -116,13 +116,13 @@ fn the_model_is_guessed_for_other_tests_of_jepsen() {
     ];
     check(&bank, "bank, bank", "ok");
     check(&[&bank[..], &["invoke read nil", "ok read {0 5, 1 6}"]].concat(), "bank, bank", "violation");
-    // The long-fork test has transactions with other names.
+    // The long-fork test names its transactions `read` and `write`.
     check(
         &["invoke write [[:w 1 1]]", "ok write [[:w 1 1]]", "invoke read [[:r 1 nil]]", "ok read [[:r 1 1]]"],
         "rw-register, strict-serializable",
         "ok",
     );
-    // An old name of accesses.
+    // Older tests spell out the access names.
     check(&["invoke txn [[:write :x 1]]", "ok txn [[:write :x 1]]"], "rw-register, strict-serializable", "ok");
     let kv = "{:process 0, :type :invoke, :f :put, :key \"7\", :value \"x 0 y\"}\n{:process 0, :type :ok, :f :put, :key \"7\", :value \"x 0 y\"}\n\
               {:process 0, :type :invoke, :f :get, :key \"7\", :value nil}\n{:process 0, :type :ok, :f :get, :key \"7\", :value \"x 0 y\"}\n";
@@ -132,7 +132,7 @@ fn the_model_is_guessed_for_other_tests_of_jepsen() {
 }
 
 #[test]
-fn what_reads_return_tells_the_model() {
+fn the_model_is_guessed_from_read_results() {
     check(&["invoke read nil", "ok read {0 10, 1 0}", "invoke read nil", "ok read {0 4, 1 6}"], "bank, bank", "ok");
     for value in ["[1 2 3]", "{:a 1}"] {
         let [write, read] = ["write", "read"].map(|name| format!("{name} {value}"));
@@ -161,7 +161,7 @@ fn each_independent_key_has_its_own_set_or_bank() {
 }
 
 #[test]
-fn transactions_of_independent_keys_never_meet() {
+fn transactions_of_independent_keys_never_conflict() {
     let write = ["invoke write [7 [[:w :x 1] [:w :y 1]]]", "ok write [7 [[:w :x 1] [:w :y 1]]]"];
     let registers = "rw-register by key, linearizable";
     check(&[&write[..], &["invoke read [8 [[:r :x nil]]]", "ok read [8 [[:r :x nil]]]"]].concat(), registers, "ok");
@@ -209,16 +209,15 @@ fn fencing_tokens_are_read_and_written() {
         let (first, second) = (format!("ok acquire {first}"), format!("1 ok lock {second}"));
         let mut text = edn(&["invoke acquire nil", &first, "invoke release nil", "ok release nil", "1 invoke lock nil", &second]);
         for _ in ["as written", "after a conversion"] {
-            let (history, _) = read_pieces(text.as_bytes(), Some(Model::FencedMutex), usize::MAX).expect("a lock");
+            let (history, _) = read_in_chunks(text.as_bytes(), Some(Model::FencedMutex), usize::MAX).expect("a lock");
             assert_verdict(&crate::linearizable::judge(&history, &mut unlimited_budget()).verdict, expected);
             text = events(&history, EventFormat::Edn).expect("an order").text;
         }
     }
 }
 
-/// The same events in every layout.
 #[test]
-fn layouts_do_not_matter() {
+fn all_layouts_give_the_same_history() {
     let maps = [
         "{:index 0, :time 5, :type :invoke, :process 0, :f :write, :value [0 \"a\\n\"]}",
         "{:type :info, :process :nemesis, :f :start, :value {\"n1\" #{\"n2\" \\a}}, :error #error {:cause nil}, :index 1}",
@@ -266,7 +265,7 @@ fn layouts_do_not_matter() {
     assert!(expected.contains(r#""status":"unknown","invoke":5,"return":null}"#), "{expected}");
     for text in texts {
         for size in [1, 7, 100, usize::MAX] {
-            let history = read_pieces(text.as_bytes(), None, size).unwrap_or_else(|error| panic!("{error}\n{text}")).0;
+            let history = read_in_chunks(text.as_bytes(), None, size).unwrap_or_else(|error| panic!("{error}\n{text}")).0;
             assert_eq!(write::text(&history), expected, "{text}");
         }
     }
@@ -290,7 +289,7 @@ fn values_may_be_anything() {
     check(&events, "unique-ids, unique", "ok");
     let again = [&events[..], &["invoke generate nil", "ok generate {:a 2, :b 1}"]].concat();
     check(&again, "unique-ids, unique", "violation");
-    // Numbers as texts and as floats.
+    // Numbers may be written as strings or floats.
     check(&["invoke write 5", "ok write 5", "invoke read nil", "ok read \"5\""], "register, linearizable", "ok");
     check(&["invoke write \"5\"", "ok write \"5\"", "invoke read nil", "ok read 5.0"], "register, linearizable", "ok");
 }
@@ -298,9 +297,9 @@ fn values_may_be_anything() {
 #[test]
 fn a_chosen_model_overrides_the_guess() {
     let text = edn(&["invoke add 1", "ok add 1"]);
-    let (history, guess) = read_pieces(text.as_bytes(), Some(Model::Counter), 9).expect("a counter");
+    let (history, guess) = read_in_chunks(text.as_bytes(), Some(Model::Counter), 9).expect("a counter");
     assert_eq!((history.model, guess), (Model::Counter, None));
-    let error = read_pieces(text.as_bytes(), Some(Model::Queue), 9).expect_err("no queue");
+    let error = read_in_chunks(text.as_bytes(), Some(Model::Queue), 9).expect_err("no queue");
     assert!(
         error.contains("line 1, column 1: \"f\" is \"add\"; for model queue it may be \"enqueue\" or \"dequeue\""),
         "{error}"
@@ -353,7 +352,7 @@ fn errors_name_the_line_and_the_remedy() {
     check_error("hello\n", "line 1, column 1: the line begins with 'h'; a history begins with a header such as");
 }
 
-/// Changed files give an error or a history, and the size of the pieces makes no difference.
+/// A randomly mutated file must yield an error or a history, and the same result for every chunk size.
 #[test]
 fn damaged_files_are_read_or_rejected() {
     let lines = [
@@ -377,7 +376,7 @@ fn damaged_files_are_read_or_rejected() {
             }
         }
         let results = [1, 13, usize::MAX].map(|size| {
-            let result = read_pieces(&text, None, size);
+            let result = read_in_chunks(&text, None, size);
             result.map(|(history, _)| write::text(&history))
         });
         assert!(results.iter().all(|result| *result == results[0]), "seed {seed}: {results:?}");
@@ -386,9 +385,8 @@ fn damaged_files_are_read_or_rejected() {
     assert!((100..2_900).contains(&accepted_count), "{accepted_count}");
 }
 
-/// Converts a history of `quorate/1` to events and back.
 #[test]
-fn histories_survive_as_events() {
+fn histories_round_trip_through_events() {
     let header = |model: &str| format!("{{\"history\":\"quorate/1\",\"model\":\"{model}\",\"init\":null}}\n");
     let operation = |id: i64, key: &str, op: &str, value: &str, result: &str| {
         let (invoke, end) = (2 * id, 2 * id + 1);
@@ -444,7 +442,7 @@ fn histories_survive_as_events() {
 }
 
 #[test]
-fn losses_are_told() {
+fn information_lost_in_conversion_is_reported() {
     let text = "{\"history\":\"quorate/1\",\"model\":\"cas-register\",\"init\":5,\"time\":\"ps\"}\n\
                 {\"id\":0,\"process\":0,\"op\":\"cas\",\"value\":[1,2],\"result\":false,\"status\":\"ok\",\"invoke\":1000,\"return\":9000}\n\
                 {\"id\":1,\"process\":0,\"op\":\"write\",\"value\":\"a\",\"result\":null,\"status\":\"unknown\",\"invoke\":9000,\"return\":null}\n";

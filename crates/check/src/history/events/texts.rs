@@ -1,15 +1,14 @@
-//! Keeps many short texts in few allocations, and frees them in the order in which they were added.
+//! An arena that stores many short strings in few allocations, and frees them in insertion order.
 
-/// Texts in blocks.
 #[derive(Default)]
-pub(super) struct Texts {
+pub(super) struct TextArena {
     blocks: Vec<String>,
-    /// The blocks before this one are free.
+    /// The index of the first block that has not been freed.
     first_block: usize,
     bytes: u64,
 }
 
-/// The place of a text in [`Texts`].
+/// The location of a string in a [`TextArena`].
 #[derive(Clone, Copy, Default)]
 pub(super) struct TextId {
     block: u32,
@@ -20,7 +19,7 @@ pub(super) struct TextId {
 /// The size of a block, unless a single text is longer.
 const BLOCK_BYTES: usize = 1 << 20;
 
-impl Texts {
+impl TextArena {
     pub(super) fn add(&mut self, text: &str) -> TextId {
         if self.blocks.last().is_none_or(|block| block.len() + text.len() > block.capacity()) {
             let block = String::with_capacity(text.len().max(BLOCK_BYTES));
@@ -38,7 +37,7 @@ impl Texts {
         &self.blocks[id.block as usize][id.start as usize..][..id.length as usize]
     }
 
-    /// Frees the blocks before that of a text.
+    /// Frees all blocks before the block that holds `id`.
     pub(super) fn free_before(&mut self, id: TextId) {
         while self.first_block < id.block as usize {
             self.bytes -= self.blocks[self.first_block].capacity() as u64;
@@ -47,7 +46,6 @@ impl Texts {
         }
     }
 
-    /// The memory in use, in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -59,7 +57,7 @@ mod tests {
 
     #[test]
     fn texts_are_found_until_they_are_freed() {
-        let mut texts = Texts::default();
+        let mut texts = TextArena::default();
         let long_text = "x".repeat(BLOCK_BYTES + 1);
         let ids: Vec<TextId> = ["a", "bc", &long_text, "", "d"].iter().map(|text| texts.add(text)).collect();
         let lengths: Vec<usize> = ids.iter().map(|id| texts.get(*id).len()).collect();

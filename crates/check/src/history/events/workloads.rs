@@ -1,100 +1,101 @@
-//! The tests whose events can be read: what their operations mean, and which model describes them. To add a workload, add its row to
-//! [`WORKLOADS`], and a row to [`OPERATIONS`] for each operation whose events do not state argument and answer as `quorate/1` does.
+//! Lists the supported workloads of other test tools: what their operations mean, and which model describes them. To add a
+//! workload, add a row to [`WORKLOADS`]. Also add a row to [`OPERATIONS`] for each operation whose events encode the argument or
+//! answer differently from `quorate/1`.
 
 use crate::history::Model;
 
-/// How events state an operation.
+/// Describes how events encode an operation.
 pub(super) struct Notation {
     /// The name in events.
     pub(super) name: &'static str,
     /// The name in `quorate/1`.
     pub(super) operation: &'static str,
-    /// How the value of the invocation states the argument.
+    /// How the invocation's value encodes the argument.
     pub(super) argument: Part,
-    /// How the value of a successful completion states the answer.
+    /// How the value of a successful completion encodes the answer.
     pub(super) answer: Part,
 }
 
-/// How a value of an event states an argument or answer of `quorate/1`.
+/// How an event's value encodes an argument or answer of `quorate/1`.
 #[derive(Clone, Copy)]
 pub(super) enum Part {
-    /// The value is the same.
+    /// The value needs no translation.
     Value,
-    /// The value says nothing; the argument or answer is always this JSON.
+    /// The value is ignored; the argument or answer is always this JSON.
     Implied(&'static str),
-    /// The value is a list, and each element is the answer of an operation of its own.
+    /// The value is a list, and each element is the answer of a separate operation.
     Each,
-    /// The value is a fencing token, a map that has one, or says nothing.
+    /// The value is a fencing token or a map that contains one. Any other value means "no token".
     Token,
-    /// The value has this [`shape`](super::shape).
+    /// The value matches this pattern (see [`shape`](super::shape)).
     Shape(&'static str),
 }
 
-const fn returns(name: &'static str) -> Notation {
+const fn answer_only(name: &'static str) -> Notation {
     Notation { name, operation: name, argument: Part::Implied("null"), answer: Part::Value }
 }
 
-const fn accepts(name: &'static str) -> Notation {
+const fn argument_only(name: &'static str) -> Notation {
     Notation { name, operation: name, argument: Part::Value, answer: Part::Implied("null") }
 }
 
-const fn signals(name: &'static str, operation: &'static str) -> Notation {
+const fn without_values(name: &'static str, operation: &'static str) -> Notation {
     Notation { name, operation, argument: Part::Implied("null"), answer: Part::Implied("null") }
 }
 
-/// The operations whose values need a translation. The values of all others, such as `txn`, are argument and answer.
+/// The operations whose values need translation. For all others, such as `txn`, the values are the argument and the answer.
 const OPERATIONS: &[Notation] = &[
-    returns("read"),
-    returns("get"),
-    returns("dequeue"),
-    returns("pop"),
-    returns("generate"),
-    accepts("write"),
-    accepts("put"),
-    accepts("append"),
-    accepts("enqueue"),
-    accepts("push"),
-    accepts("add"),
-    accepts("remove"),
-    accepts("broadcast"),
-    accepts("assign"),
-    accepts("subscribe"),
-    signals("acquire", "acquire"),
-    signals("release", "release"),
-    signals("lock", "acquire"),
-    signals("unlock", "release"),
-    Notation { name: "drain", answer: Part::Each, ..returns("dequeue") },
-    // One that compared and lost is a failed operation.
-    Notation { answer: Part::Implied("true"), ..accepts("cas") },
-    Notation { argument: Part::Shape(r#"{"from":"$0","to":"$1","amount":"$2"}"#), ..accepts("transfer") },
+    answer_only("read"),
+    answer_only("get"),
+    answer_only("dequeue"),
+    answer_only("pop"),
+    answer_only("generate"),
+    argument_only("write"),
+    argument_only("put"),
+    argument_only("append"),
+    argument_only("enqueue"),
+    argument_only("push"),
+    argument_only("add"),
+    argument_only("remove"),
+    argument_only("broadcast"),
+    argument_only("assign"),
+    argument_only("subscribe"),
+    without_values("acquire", "acquire"),
+    without_values("release", "release"),
+    without_values("lock", "acquire"),
+    without_values("unlock", "release"),
+    Notation { name: "drain", answer: Part::Each, ..answer_only("dequeue") },
+    // A compare-and-set whose comparison fails is logged as a failed operation, so a successful one always returned true.
+    Notation { answer: Part::Implied("true"), ..argument_only("cas") },
+    Notation { argument: Part::Shape(r#"{"from":"$0","to":"$1","amount":"$2"}"#), ..argument_only("transfer") },
     Notation {
         argument: Part::Shape(r#"[["send","$key","$argument"]]"#),
         answer: Part::Shape(r#"[["send","$key",["$answer","$argument"]]]"#),
-        ..accepts("send")
+        ..argument_only("send")
     },
-    Notation { argument: Part::Shape(r#"[["poll"]]"#), answer: Part::Shape(r#"[["poll","$answer"]]"#), ..accepts("poll") },
+    Notation { argument: Part::Shape(r#"[["poll"]]"#), answer: Part::Shape(r#"[["poll","$answer"]]"#), ..argument_only("poll") },
     // Maelstrom records the whole message.
-    Notation { answer: Part::Shape(r#"{"echo":"$answer"}"#), ..accepts("echo") },
+    Notation { answer: Part::Shape(r#"{"echo":"$answer"}"#), ..argument_only("echo") },
 ];
 
-/// Operations that mean something else in one model.
+/// Notations that override [`OPERATIONS`] for one model.
 const MODEL_OPERATIONS: &[(Model, Notation)] = &[
     // Jepsen's causal-reverse test inserts rows.
-    (Model::Set, Notation { name: "write", ..accepts("add") }),
-    (Model::FencedMutex, Notation { answer: Part::Token, ..signals("acquire", "acquire") }),
-    (Model::FencedMutex, Notation { answer: Part::Token, ..signals("lock", "acquire") }),
+    (Model::Set, Notation { name: "write", ..argument_only("add") }),
+    (Model::FencedMutex, Notation { answer: Part::Token, ..without_values("acquire", "acquire") }),
+    (Model::FencedMutex, Notation { answer: Part::Token, ..without_values("lock", "acquire") }),
 ];
 
 fn notations(model: Model) -> impl Iterator<Item = &'static Notation> {
     MODEL_OPERATIONS.iter().filter(move |(other, _)| *other == model).map(|(_, notation)| notation).chain(OPERATIONS)
 }
 
-/// The notation of an operation with this name in events, if it needs a translation.
+/// Looks up an operation by its name in events. Returns `None` if it needs no translation.
 pub(super) fn find_notation(name: &str, model: Model) -> Option<&'static Notation> {
     notations(model).find(|notation| notation.name == name)
 }
 
-/// The notation of an operation with this name in `quorate/1`, if it needs a translation.
+/// Looks up an operation by its name in `quorate/1`. Returns `None` if it needs no translation.
 pub(super) fn find_notation_of(operation: &str, model: Model) -> Option<&'static Notation> {
     find_notation(operation, model).filter(|notation| notation.operation == operation)
 }
@@ -102,10 +103,10 @@ pub(super) fn find_notation_of(operation: &str, model: Model) -> Option<&'static
 /// Operations that act on the client or on the test, not on the object.
 pub(super) const IGNORED: &[&str] = &["crash", "debug-topic-partitions"];
 
-/// The name of transactions, which some tools leave out.
+/// The operation name of a transaction. Some tools omit it.
 pub(super) const TRANSACTION: &str = "txn";
 
-/// The accesses of transactions that tell which model a history has.
+/// The access types within transactions that help to identify the model.
 pub(super) const ACCESSES: &[&str] = &["append"];
 
 /// Whether a value is a list of accesses, such as `[["r","x",null]]`.
@@ -117,31 +118,31 @@ pub(super) fn is_transaction(value: &str) -> bool {
 /// What the reads of a history return.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum ReadKind {
-    /// A number, a text, nothing, or a value of the kind that writes have.
+    /// A scalar, null, or a value of the same shape as the written values.
     Single,
     /// A list or a set.
-    Several,
+    Collection,
     Map,
 }
 
 impl ReadKind {
     fn of(json: &str) -> ReadKind {
         match json.as_bytes().first() {
-            Some(b'[') => ReadKind::Several,
+            Some(b'[') => ReadKind::Collection,
             Some(b'{') => ReadKind::Map,
             _ => ReadKind::Single,
         }
     }
 }
 
-/// A test, recognised by its operations.
+/// A workload of another test tool, recognised by its operations.
 struct Workload {
     /// All operations of its clients, and the accesses of its transactions from [`ACCESSES`].
     operations: &'static [&'static str],
-    /// `None` if there are no reads other than those of transactions, or they do not matter.
+    /// What its reads return. `None` if it has no reads outside transactions, or if their results do not affect the model.
     reads: Option<ReadKind>,
     model: Model,
-    /// The property that the authors of such tests check, if it is not the usual one of the model.
+    /// The check that this workload normally uses, if it differs from the model's default.
     check: Option<&'static str>,
 }
 
@@ -149,19 +150,19 @@ const fn workload(operations: &'static [&'static str], reads: Option<ReadKind>, 
     Workload { operations, reads, model, check: None }
 }
 
-/// The first workload with all operations of a history determines the model.
+/// The first workload that includes all operations of a history determines the model.
 const WORKLOADS: &[Workload] = &[
     workload(&["read", "write"], Some(ReadKind::Single), Model::Register),
     workload(&["read", "write", "cas"], Some(ReadKind::Single), Model::CasRegister),
     workload(&["get", "put", "append"], None, Model::Kv),
     workload(&["txn"], None, Model::RwRegister),
     workload(&["txn", "append"], None, Model::ListAppend),
-    // Sets and counters of tests need not be up to date at once.
-    Workload { check: Some("nothing-lost"), ..workload(&["add", "read"], Some(ReadKind::Several), Model::Set) },
+    // These set and counter workloads require only eventual consistency.
+    Workload { check: Some("nothing-lost"), ..workload(&["add", "read"], Some(ReadKind::Collection), Model::Set) },
     Workload { check: Some("final-reads"), ..workload(&["add", "read"], Some(ReadKind::Single), Model::Counter) },
-    workload(&["add", "remove", "contains", "read"], Some(ReadKind::Several), Model::Set),
-    Workload { check: Some("causal-reverse"), ..workload(&["write", "read"], Some(ReadKind::Several), Model::Set) },
-    workload(&["broadcast", "read"], Some(ReadKind::Several), Model::Broadcast),
+    workload(&["add", "remove", "contains", "read"], Some(ReadKind::Collection), Model::Set),
+    Workload { check: Some("causal-reverse"), ..workload(&["write", "read"], Some(ReadKind::Collection), Model::Set) },
+    workload(&["broadcast", "read"], Some(ReadKind::Collection), Model::Broadcast),
     workload(&["generate"], None, Model::UniqueIds),
     workload(&["enqueue", "dequeue"], None, Model::Queue),
     Workload { check: Some("total-queue"), ..workload(&["enqueue", "dequeue", "drain"], None, Model::Queue) },
@@ -172,8 +173,8 @@ const WORKLOADS: &[Workload] = &[
     workload(&["echo"], None, Model::Echo),
 ];
 
-/// The model, and the check if it is not the usual one of the model, of a history with these operations and accesses. `read_answer` is
-/// the JSON that some read returned, `written_value` the JSON that some write wrote.
+/// Guesses the model of a history from its operations and access types. Also returns the workload's check if it differs from the
+/// model's default. `read_answer` and `written_value` are the JSON of a sample read result and a sample write.
 pub(super) fn guess(
     operations: &[&str],
     read_answer: Option<&str>,
@@ -181,9 +182,9 @@ pub(super) fn guess(
 ) -> Option<(Model, Option<&'static str>)> {
     let written_kind = written_value.map(ReadKind::of);
     let reads = read_answer.map(ReadKind::of).map(|kind| if written_kind == Some(kind) { ReadKind::Single } else { kind });
-    let fits = |workload: &&Workload| {
-        let has_reads = reads.is_none() || workload.reads.is_none() || workload.reads == reads;
-        has_reads && operations.iter().all(|operation| workload.operations.contains(operation))
+    let matches_history = |workload: &&Workload| {
+        let reads_match = reads.is_none() || workload.reads.is_none() || workload.reads == reads;
+        reads_match && operations.iter().all(|operation| workload.operations.contains(operation))
     };
-    WORKLOADS.iter().find(fits).map(|workload| (workload.model, workload.check))
+    WORKLOADS.iter().find(matches_history).map(|workload| (workload.model, workload.check))
 }

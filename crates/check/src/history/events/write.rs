@@ -7,29 +7,28 @@ use crate::history::write::{answer_json, call_json, header, name};
 use crate::history::{Answer, Call, History, Init, Operation, Outcome, TimeUnit, Value};
 use serde_json::{Value as Json, json};
 
-/// How to write events.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EventFormat {
     /// Maps in EDN, as in `history.edn`.
     Edn,
     /// The same maps as JSON Lines.
     Json,
-    /// Lines with tabs, as in `history.txt`.
+    /// Tab-separated lines, as in `history.txt`.
     Text,
-    /// The same lines as in the log of a test.
+    /// The same lines with a logger prefix, as in Jepsen's log file.
     Log,
 }
 
 /// A history as events.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Events {
-    /// The events.
+    /// The contents of the file.
     pub text: String,
-    /// What the events do not tell.
+    /// Describes each piece of information that the events cannot represent.
     pub losses: Vec<String>,
 }
 
-/// Writes a history as events. The error names operations whose times no order of events can express.
+/// Converts a history to events. Fails if no order of events can express the times of the operations.
 pub fn events(history: &History, format: EventFormat) -> Result<Events, String> {
     let mut text = String::new();
     for (moment, position) in order(history)?.iter().zip(0..) {
@@ -69,7 +68,7 @@ pub fn events(history: &History, format: EventFormat) -> Result<Events, String> 
     Ok(Events { text, losses: losses(history) })
 }
 
-/// The type, name and value of an event.
+/// Returns the (type, operation name, value) of an operation's invocation, or of its completion if `is_end`.
 fn describe(history: &History, operation: &Operation, is_end: bool) -> (&'static str, &'static str, Json) {
     let (names, model, call) = (&history.names, history.model, &operation.call);
     let name = name(model, call);
@@ -101,13 +100,13 @@ fn describe(history: &History, operation: &Operation, is_end: bool) -> (&'static
     (kind, event_name, value)
 }
 
-/// A key that consists of digits as a number, since numbers are the usual keys of Jepsen.
+/// Converts a numeric string to a number, because Jepsen's keys are usually numbers.
 fn number_key(key: Json) -> Json {
     let number = key.as_str().and_then(|text| text.parse::<i64>().ok().filter(|number| number.to_string() == text));
     number.map_or(key, Json::from)
 }
 
-/// The accesses of a transaction, with numbers as keys.
+/// Applies [`number_key`] to the key of each access of a transaction.
 fn with_number_keys(mut accesses: Json) -> Json {
     for access in accesses.as_array_mut().into_iter().flatten() {
         access[1] = number_key(access[1].take());
@@ -115,10 +114,10 @@ fn with_number_keys(mut accesses: Json) -> Json {
     accesses
 }
 
-/// The accesses of a transaction are lists at this depth, which begin with a keyword.
+/// The nesting depth of a transaction's accesses. A list at this depth begins with a keyword, such as `:r`.
 const ACCESS_DEPTH: usize = 1;
 
-/// Appends JSON at this depth as EDN.
+/// Appends `json`, which is nested `depth` levels deep, as EDN.
 fn write_edn(text: &mut String, json: &Json, depth: usize) {
     match json {
         Json::Null => text.push_str("nil"),
@@ -140,7 +139,7 @@ fn write_edn(text: &mut String, json: &Json, depth: usize) {
             for (index, (name, value)) in fields.iter().enumerate() {
                 text.push_str(if index > 0 { ", " } else { "" });
                 match number_key(name.as_str().into()) {
-                    Json::String(name) if is_word(&name) => text.extend([":", &name]),
+                    Json::String(name) if is_valid_keyword(&name) => text.extend([":", &name]),
                     key => write_edn(text, &key, depth + 1),
                 }
                 text.push(' ');
@@ -152,13 +151,12 @@ fn write_edn(text: &mut String, json: &Json, depth: usize) {
     }
 }
 
-/// Whether a text can be a keyword.
-fn is_word(text: &str) -> bool {
+fn is_valid_keyword(text: &str) -> bool {
     text.starts_with(|letter: char| letter.is_ascii_alphabetic())
         && text.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-')
 }
 
-/// What events do not tell about a history.
+/// Lists the information in a history that events cannot represent.
 fn losses(history: &History) -> Vec<String> {
     let mut losses = Vec::new();
     if history.init != Init::Default {
@@ -169,9 +167,9 @@ fn losses(history: &History) -> Vec<String> {
         let answers = history.operations.iter().filter_map(|operation| Some((&operation.call, operation.answer()?)));
         answers.filter(|(call, answer)| is_lost(call, answer)).count()
     };
-    let lost_count = count(|call, answer| matches!((call, answer), (Call::Cas { .. }, Answer::Flag(false))));
-    if lost_count > 0 {
-        losses.push(format!("that {lost_count} compare-and-sets found another value; they become failed operations"));
+    let failed_cas_count = count(|call, answer| matches!((call, answer), (Call::Cas { .. }, Answer::Flag(false))));
+    if failed_cas_count > 0 {
+        losses.push(format!("that {failed_cas_count} compare-and-sets found another value; they become failed operations"));
     }
     let change_count = count(|call, answer| matches!((call, answer), (Call::Add(_) | Call::Remove(_), Answer::Flag(_))));
     if change_count > 0 {

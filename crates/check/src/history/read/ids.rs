@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 /// The ids seen so far, as ranges of consecutive numbers. Most histories have a single range.
 #[derive(Default)]
 pub(super) struct IdSet {
-    /// From the first to the last id of each range.
+    /// Maps the first id of each range to its last id.
     ranges: BTreeMap<i64, i64>,
 }
 

@@ -24,8 +24,8 @@ fn operation_line(id: i64, op: &str, value: &str, result: &str, status: &str, in
     )
 }
 
-/// Reads one operation, given as (op, value, result, status). `expected` is a part of the line that is written back, or of the
-/// error.
+/// Reads and rewrites a history with one operation, given as (op, value, result, status). Asserts that the rewritten line, or
+/// else the error message, contains `expected`.
 fn check(model: &str, init: &str, operation: (&str, &str, &str, &str), expected: &str) {
     let (op, value, result, status) = operation;
     let end = if status == "unknown" { "null" } else { "5" };
@@ -167,7 +167,7 @@ fn floats_without_a_fraction_are_whole_numbers() {
     assert_eq!((read_back.id, read_back.process, read_back.invoke, read_back.response), (0, 0, 1, Some(5)));
 }
 
-/// pandas gives all lines the same fields, and turns numbers into floats or texts.
+/// pandas gives all lines the same fields, and turns numbers into floats or strings.
 #[test]
 fn files_that_pandas_wrote_again_can_be_read() {
     let header = r#"{"history":"quorate\/1","model":"register","init":null,"source":null,"ops":2.0,"id":null,"process":null,"op":null,"value":null,"result":null,"status":null,"invoke":null,"return":null}"#;

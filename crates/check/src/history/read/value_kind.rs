@@ -1,13 +1,13 @@
-//! All values of a history have one kind, so that a text in place of a number is found. Many tools write numbers as texts, though,
-//! or texts that look like numbers as numbers. Such values are converted.
+//! Enforces that all values of a history have the same type, to catch a string written in place of a number. Many tools write
+//! numbers as strings or numeric strings as numbers, so such values are converted instead of rejected.
 
 use super::whole_number::whole_number_in_text;
 use crate::history::Scalar;
 
-/// The kind of a history's values, which the first value determines.
+/// The type of a history's values, as determined by the first non-null value.
 #[derive(Default)]
 pub(in crate::history) struct ValueKind {
-    /// The kind, and the line of the first value.
+    /// The type and line number of the first non-null value.
     first: Option<(Kind, u64)>,
 }
 
@@ -19,8 +19,7 @@ enum Kind {
 }
 
 impl ValueKind {
-    /// Converts a value to the kind of the earlier ones. Returns the value itself as error if that is impossible. `null` has any
-    /// kind.
+    /// Converts a value to the type of the earlier values, or returns it unchanged as the error. `null` matches every type.
     pub(super) fn convert(&mut self, value: Scalar, line_number: u64) -> Result<Scalar, Scalar> {
         let kind = match &value {
             Scalar::Null => return Ok(value),

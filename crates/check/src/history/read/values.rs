@@ -22,7 +22,8 @@ pub(in crate::history) struct ValueReader<'a> {
 pub(in crate::history) enum ValueSource {
     /// The format `quorate/1`, which is strict so that errors are found.
     Quorate,
-    /// Events of other tools. Their values may be anything, `null` is an empty list, and requested reads may have results.
+    /// Event logs of other tools. Values may have any type, `null` counts as an empty list, and a read's request may carry a
+    /// result.
     Events,
 }
 
@@ -192,7 +193,7 @@ impl ValueReader<'_> {
         Ok(Answer::Messages(messages.into()))
     }
 
-    /// The name of an access in `quorate/1`.
+    /// Translates the name of an access to its name in `quorate/1`.
     fn access_name<'n>(&self, name: &'n str) -> &'n str {
         match (self.source, name) {
             (ValueSource::Events, "\"read\"") => "\"r\"",
@@ -233,7 +234,7 @@ impl ValueReader<'_> {
         Ok(accesses)
     }
 
-    /// Reads the results of a transaction: its accesses again, with the values that were read.
+    /// Reads the result of a transaction, which repeats its accesses with the values that were read filled in.
     fn read_results(&mut self, model: Model, accesses: &[Access], json: &str) -> Result<Answer> {
         const EXPECTED: &str = "the accesses of \"value\" again, with the values that were read";
         let line = self.line;

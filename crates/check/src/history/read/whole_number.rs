@@ -1,22 +1,21 @@
-//! Reads whole numbers, also those written as floats, such as `5.0`, or as texts. pandas converts a column to floats if one of its
-//! values is missing, and to texts if one of them is a text.
+//! Reads integers, including those written as floats (`5.0`) or strings. pandas converts a whole column to floats if one value is
+//! missing, and to strings if one value is a string.
 
 use serde::de::{Deserialize, Deserializer, Error, Unexpected, Visitor};
 use std::fmt;
 
-/// A 64-bit whole number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct WholeNumber(pub(super) i64);
 
-/// From this number on, a float may stand for several whole numbers.
-const INEXACT_FROM: f64 = (1u64 << 53) as f64;
+/// Floats of this magnitude or more cannot distinguish consecutive integers.
+const FIRST_INEXACT_FLOAT: f64 = (1u64 << 53) as f64;
 
 impl WholeNumber {
     /// Converts a float that stands for exactly one whole number.
     pub(super) fn integer_from_float<E: Error>(value: f64, expected: &dyn serde::de::Expected) -> Result<i64, E> {
         let integer = value as i64;
         match integer as f64 == value {
-            true if value.abs() < INEXACT_FROM => Ok(integer),
+            true if value.abs() < FIRST_INEXACT_FLOAT => Ok(integer),
             true => Err(E::custom(format!("{value} is a float and may have lost its last digits; write it as a whole number"))),
             false => Err(E::invalid_type(Unexpected::Float(value), expected)),
         }
@@ -37,12 +36,12 @@ pub(super) fn whole_number_or_null<'de, D: Deserializer<'de>>(deserializer: D) -
     Option::<WholeNumber>::deserialize(deserializer).map(|number| number.map(|number| number.0))
 }
 
-/// The whole number that a text such as `5` or `5.0` holds.
+/// Parses a string such as `5` or `5.0`.
 pub(super) fn whole_number_in_text(text: &str) -> Option<i64> {
     text.strip_suffix(".0").unwrap_or(text).parse().ok()
 }
 
-/// The whole number that JSON such as `5`, `5.0` or `"5"` holds.
+/// Parses JSON such as `5`, `5.0` or `"5"`.
 pub(in crate::history) fn whole_number_in(json: &str) -> Option<i64> {
     json.parse().ok().or_else(|| serde_json::from_str(json).ok().map(|number: WholeNumber| number.0))
 }

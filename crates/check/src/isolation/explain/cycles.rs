@@ -29,11 +29,11 @@ pub(super) struct CyclicSubgraph {
 /// The maximum number of edges that one search visits. At the limit, it returns the shortest cycle found so far.
 const EDGES_VISITED_MAX: u64 = 4_000_000;
 
-/// A search state is `node * FLAG_COMBINATIONS + flags`. `LAST_IS_RW` is set if the last dependency was rw, and `IS_SATISFIED`
+/// A search state is `node * FLAG_COMBINATIONS + flags`. `LAST_IS_RW` is set if the last dependency was rw, and `HAS_RW_PATTERN`
 /// once the path has the pattern of rw edges that the class requires.
 const FLAG_COMBINATIONS: usize = 4;
 const LAST_IS_RW: usize = 1;
-const IS_SATISFIED: usize = 2;
+const HAS_RW_PATTERN: usize = 2;
 
 /// The kinds of ordering edges that a cycle may use besides dependencies.
 const DEPENDENCIES_ONLY: &[EdgeKind] = &[];
@@ -171,14 +171,14 @@ impl<'c> CycleSearch<'c> {
 
     /// The flags after an edge. `None` if the class does not allow the edge.
     fn next_flags(&self, flags: usize, kind: EdgeKind) -> Option<usize> {
-        let satisfied = flags & IS_SATISFIED;
+        let satisfied = flags & HAS_RW_PATTERN;
         match kind {
             EdgeKind::Link => Some(flags),
             EdgeKind::Ww => Some(satisfied),
             EdgeKind::Wr => (self.class != CycleClass::G0).then_some(satisfied),
             EdgeKind::Rw => match self.class {
-                CycleClass::GNonadjacent if flags & LAST_IS_RW == 0 => Some(IS_SATISFIED | LAST_IS_RW),
-                CycleClass::G2 if flags & LAST_IS_RW != 0 => Some(IS_SATISFIED | LAST_IS_RW),
+                CycleClass::GNonadjacent if flags & LAST_IS_RW == 0 => Some(HAS_RW_PATTERN | LAST_IS_RW),
+                CycleClass::G2 if flags & LAST_IS_RW != 0 => Some(HAS_RW_PATTERN | LAST_IS_RW),
                 CycleClass::G2 => Some(satisfied | LAST_IS_RW),
                 _ => None,
             },
@@ -189,7 +189,7 @@ impl<'c> CycleSearch<'c> {
     /// Whether a path with these flags closes a cycle of the class.
     fn accepts(&self, flags: usize) -> bool {
         match self.class {
-            CycleClass::GNonadjacent => flags == IS_SATISFIED,
+            CycleClass::GNonadjacent => flags == HAS_RW_PATTERN,
             // The first edge is rw, so a path that ends in an rw edge also gives two adjacent rw edges.
             CycleClass::G2 => flags != 0,
             _ => true,

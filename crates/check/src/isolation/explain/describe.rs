@@ -61,7 +61,7 @@ impl Describer<'_> {
     fn describe_edge(&self, cycle_edge: &CycleEdge) -> String {
         let (from, to) = (self.operation(cycle_edge.from), self.operation(cycle_edge.to));
         let (from_id, to_id) = (from.id, to.id);
-        let certainty_note = match cycle_edge.certainty {
+        let justification = match cycle_edge.certainty {
             Certainty::Known => "",
             Certainty::Forced => ", because the opposite order leads to a cycle",
             Certainty::Assumed => ", by assumption",
@@ -76,7 +76,7 @@ impl Describer<'_> {
                     true => format!("appended {later} to {key_name}"),
                     false => format!("wrote {key_name} = {later}"),
                 };
-                format!("T{to_id} {action} after T{from_id}'s {earlier} (ww){certainty_note}")
+                format!("T{to_id} {action} after T{from_id}'s {earlier} (ww){justification}")
             }
             EdgeKind::Wr if self.is_list() => {
                 format!("T{to_id} saw T{from_id}'s append of {} to {key_name} (wr)", self.describe_last_seen(from, to, key))
@@ -90,7 +90,7 @@ impl Describer<'_> {
                     true => format!("T{from_id} did not see T{to_id}'s append of {write} to {key_name}: it read {read}"),
                     false => format!("T{from_id} read {key_name} = {read}, before T{to_id} wrote {write}"),
                 };
-                format!("{sentence} (rw){certainty_note}")
+                format!("{sentence} (rw){justification}")
             }
             EdgeKind::Process => format!("T{to_id} came after T{from_id} in process {} (process)", to.process),
             _ => {

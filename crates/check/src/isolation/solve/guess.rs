@@ -13,14 +13,14 @@ use std::collections::BinaryHeap;
 
 /// Returns the position of each graph node in a greedy schedule. Falls back to deadline order if the scheduler gives up.
 pub(super) fn initial_positions(
-    traced: &TracedHistory<'_>,
+    trace: &TracedHistory<'_>,
     versions: &Versions,
     graph: &Graph,
     layout: Layout,
     budget: &mut Budget<'_>,
 ) -> Result<Vec<u32>, Exhausted> {
-    let deadlines = find_deadlines(traced, graph, layout);
-    let schedule = Scheduler::new(traced, versions, graph, layout).run(&deadlines, budget)?;
+    let deadlines = find_deadlines(trace, graph, layout);
+    let schedule = Scheduler::new(trace, versions, graph, layout).run(&deadlines, budget)?;
     let order = schedule.or_else(|| graph.topological_order_by(|node| deadlines[node as usize]));
     let order = order.expect("a graph without cycles has an order");
     let mut positions = vec![0; order.len()];
@@ -31,9 +31,9 @@ pub(super) fn initial_positions(
 }
 
 /// Returns the position of each graph node in a topological order that prefers early deadlines; `None` if there is a cycle.
-pub(super) fn positions_by_time(traced: &TracedHistory<'_>, graph: &Graph, layout: Layout) -> Option<Vec<u32>> {
+pub(super) fn positions_by_time(trace: &TracedHistory<'_>, graph: &Graph, layout: Layout) -> Option<Vec<u32>> {
     graph.topological_order()?;
-    let deadlines = find_deadlines(traced, graph, layout);
+    let deadlines = find_deadlines(trace, graph, layout);
     let order = graph.topological_order_by(|node| deadlines[node as usize])?;
     let mut positions = vec![0; order.len()];
     order.into_iter().zip(0..).for_each(|(node, index)| positions[node as usize] = index);
@@ -42,9 +42,9 @@ pub(super) fn positions_by_time(traced: &TracedHistory<'_>, graph: &Graph, layou
 
 /// A node's deadline is the response time of its transaction (the invocation time for a start node), lowered to the earliest
 /// deadline of its successors.
-fn find_deadlines(traced: &TracedHistory<'_>, graph: &Graph, layout: Layout) -> Vec<i64> {
-    let transaction_count = traced.transactions.len() as u32;
-    let operation_of = |transaction: u32| &traced.history.operations[traced.transactions[transaction as usize] as usize];
+fn find_deadlines(trace: &TracedHistory<'_>, graph: &Graph, layout: Layout) -> Vec<i64> {
+    let transaction_count = trace.transactions.len() as u32;
+    let operation_of = |transaction: u32| &trace.history.operations[trace.transactions[transaction as usize] as usize];
     let response_of = |transaction: u32| operation_of(transaction).response.unwrap_or(i64::MAX);
     let own_deadline = |node: u32| match layout {
         Layout::PerTransaction if node < transaction_count => response_of(node),
@@ -52,7 +52,7 @@ fn find_deadlines(traced: &TracedHistory<'_>, graph: &Graph, layout: Layout) -> 
         Layout::StartAndCommit if node < 2 * transaction_count => response_of(node / 2),
         _ => i64::MAX,
     };
-    let mut deadlines: Vec<i64> = (0..graph.nodes()).map(own_deadline).collect();
+    let mut deadlines: Vec<i64> = (0..graph.node_count()).map(own_deadline).collect();
     for node in graph.topological_order().expect("a graph without cycles has an order").into_iter().rev() {
         let earliest_successor = graph.targets(node).iter().map(|target| deadlines[*target as usize]).min();
         deadlines[node as usize] = deadlines[node as usize].min(earliest_successor.unwrap_or(i64::MAX));
@@ -91,7 +91,7 @@ struct Scheduler<'s> {
 const VISITS_PER_NODE_MAX: u64 = 32;
 
 impl<'s> Scheduler<'s> {
-    fn new(traced: &TracedHistory<'_>, versions: &Versions, graph: &'s Graph, layout: Layout) -> Scheduler<'s> {
+    fn new(trace: &TracedHistory<'_>, versions: &Versions, graph: &'s Graph, layout: Layout) -> Scheduler<'s> {
         let chains: Vec<Chain> = versions.undecided_chains().flatten().copied().collect();
         let (mut head_writers, mut tail_writers, mut tail_readers) = (Vec::new(), Vec::new(), Vec::new());
         for (chain, index) in chains.iter().zip(0..) {
@@ -99,7 +99,7 @@ impl<'s> Scheduler<'s> {
             tail_writers.push((versions.writer[chain.tail as usize], index));
             tail_readers.extend(versions.readers(chain.tail).iter().map(|reader| (*reader, index)));
         }
-        let transaction_count = traced.transactions.len();
+        let transaction_count = trace.transactions.len();
         Scheduler {
             graph,
             layout,
@@ -110,8 +110,8 @@ impl<'s> Scheduler<'s> {
             pending_reads: chains.iter().map(|chain| versions.readers(chain.tail).len() as u32).collect(),
             is_written: vec![false; chains.len()],
             previous_chain: vec![NONE; chains.len()],
-            current_chain: vec![NONE; traced.keys.len()],
-            waiting: vec![Vec::new(); traced.keys.len()],
+            current_chain: vec![NONE; trace.keys.len()],
+            waiting: vec![Vec::new(); trace.keys.len()],
             ready_queue: BinaryHeap::new(),
             chains,
         }
@@ -119,13 +119,13 @@ impl<'s> Scheduler<'s> {
 
     /// Orders all nodes. Returns `None` if that takes more than [`VISITS_PER_NODE_MAX`] visits per node on average.
     fn run(mut self, deadlines: &[i64], budget: &mut Budget<'_>) -> Result<Option<Vec<u32>>, Exhausted> {
-        let nodes = self.graph.nodes();
+        let node_count = self.graph.node_count();
         let mut in_degrees = self.graph.in_degrees();
-        let mut order = Vec::with_capacity(nodes as usize);
-        let ready = (0..nodes).filter(|node| in_degrees[*node as usize] == 0);
+        let mut order = Vec::with_capacity(node_count as usize);
+        let ready = (0..node_count).filter(|node| in_degrees[*node as usize] == 0);
         self.ready_queue = ready.map(|node| Reverse((deadlines[node as usize], node))).collect();
         let mut visits = 0;
-        while order.len() < nodes as usize {
+        while order.len() < node_count as usize {
             let (node, is_forced) = match self.ready_queue.pop() {
                 Some(Reverse((_, node))) => (node, false),
                 None => {
@@ -137,7 +137,7 @@ impl<'s> Scheduler<'s> {
             };
             budget.spend(1)?;
             visits += 1;
-            if visits > VISITS_PER_NODE_MAX * u64::from(nodes) {
+            if visits > VISITS_PER_NODE_MAX * u64::from(node_count) {
                 return Ok(None);
             }
             if !is_forced && let Some(key) = self.blocking_key(node) {

@@ -21,7 +21,7 @@ pub(super) fn solve(
     edges: &Edges,
     budget: &mut Budget<'_>,
 ) -> Result<Solution, Exhausted> {
-    let mut search = Search { trace, chains, node_count: edges.node_count, edges: edges.list.clone() };
+    let mut search = PairOrderSearch { trace, chains, node_count: edges.node_count, edges: edges.list.clone() };
     if !search.has_no_forbidden_cycle(budget)? {
         return Ok(Solution::Refuted(Refutation::default()));
     }
@@ -75,14 +75,14 @@ pub(super) fn without_anti_dependencies(edges: &[Edge]) -> Vec<Edge> {
 }
 
 /// A search for an order of pairs of chains.
-struct Search<'v> {
+struct PairOrderSearch<'v> {
     trace: &'v TracedHistory<'v>,
     chains: Chains<'v>,
     node_count: u32,
     edges: Vec<Edge>,
 }
 
-impl Search<'_> {
+impl PairOrderSearch<'_> {
     /// Whether all pairs can be ordered, given the edges so far.
     fn can_order(&mut self, pairs: &[(Chain, Chain)], budget: &mut Budget<'_>) -> Result<bool, Exhausted> {
         let Some(((first, second), others)) = pairs.split_first() else { return Ok(true) };

@@ -15,7 +15,7 @@ pub(super) type Literal = u32;
 /// The number of conflicts before the first restart. The threshold grows by half at each restart.
 const CONFLICTS_BEFORE_RESTART: u64 = 256;
 
-/// The state of the search, with the usual names of a SAT solver.
+/// The solver's state. The field names follow the usual terminology of SAT solvers.
 pub(super) struct Search {
     graph: AcyclicGraph,
     /// The edges that each literal adds.

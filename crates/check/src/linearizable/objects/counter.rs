@@ -4,7 +4,7 @@ use crate::history::{Answer, Call, ValueTable};
 use crate::linearizable::fingerprint::{HashDomain, zobrist};
 use crate::linearizable::object::Object;
 
-/// A counter. 128 bits cannot overflow from a history of 64-bit increments.
+/// A counter. It has 128 bits, so that no history of 64-bit increments can overflow it.
 pub(in crate::linearizable) struct Counter(pub(in crate::linearizable) i128);
 
 /// An operation with its answer.

@@ -1,11 +1,12 @@
-//! Sequential locks that know their holders, and semaphores.
+//! Sequential models of semaphores, and of locks that track their holder (owned, reentrant and fenced locks).
 
 use crate::history::{Answer, Call, History, Init, Model, Operation, ValueTable};
 use crate::linearizable::fingerprint::{HashDomain, salt_fingerprint, zobrist};
 use crate::linearizable::object::Object;
 use std::collections::BTreeMap;
 
-/// A number of permits and the processes that hold them. A lock has one permit, which its holder may be able to acquire again.
+/// A number of permits and the processes that hold them. A lock has one permit; a reentrant lock lets its holder acquire it
+/// again.
 pub(in crate::linearizable) struct Lock {
     /// For a lock, the maximum number of holders (one). For a semaphore, the number of permits.
     permits: i64,

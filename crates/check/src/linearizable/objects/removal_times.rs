@@ -1,6 +1,6 @@
-//! Prunes the search for queues and stacks by the times at which elements are taken. Suppose that every element is inserted and
-//! taken at most once, and that the removal of `a` ended before that of `b` began. Then a queue must insert `a` before `b`, and a
-//! stack cannot have `a` below `b`.
+//! Prunes the search for queues and stacks by the times at which elements are removed. Suppose that every element is inserted and
+//! removed at most once, and that the removal of `a` ended before the removal of `b` began. Then a queue must insert `a` before
+//! `b`, and a stack cannot have `a` below `b`.
 
 use crate::history::Value;
 
@@ -64,7 +64,6 @@ impl RemovalTimes {
         first_to_remove != head && self.elements[first_to_remove].latest < earliest
     }
 
-    /// Records an insertion.
     pub(super) fn insert(&mut self, element: Value) {
         if self.is_stack {
             self.push_deadline(element);

@@ -7,7 +7,7 @@ use crate::linearizable::fingerprint::{Power, RollingHash};
 use crate::linearizable::object::{Footprint, Object};
 use std::marker::PhantomData;
 
-/// A text with its hash. Its operations borrow their texts from the history.
+/// A string with its rolling hash. The operations borrow their strings from the history.
 pub(in crate::linearizable) struct Text<'a> {
     text: String,
     hash: RollingHash,

@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-/// The texts that were put and appended under a key.
+/// The strings that were put and appended under one key.
 pub(in crate::linearizable) struct TextOrigins<'a> {
-    /// The number of each text that was put. The initial text has the number [`INITIAL`].
+    /// The number assigned to each string that was put. The initial string has the number [`INITIAL`].
     puts: BTreeMap<&'a [u8], u32>,
     appended: BTreeMap<&'a [u8], ()>,
 }
 
-/// The put that a text begins with.
+/// Identifies the put that wrote the beginning of a string.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::linearizable) enum Origin {
     /// The number of the text that was put. If no put matches, this is an unused number, which no operation writes.

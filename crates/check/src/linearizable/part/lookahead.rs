@@ -75,7 +75,7 @@ pub(super) fn removal_times(part: &Part<'_>, operations: &[u32], cutoff: Option<
     for (element, removal) in removals {
         if let Ok(position) = times.binary_search_by_key(&element, |time| time.element) {
             let time = &mut times[position];
-            // If an element was taken twice there is no order, so either time will do.
+            // If an element was removed twice, no valid order exists, so either removal's times will do.
             (time.earliest, time.latest) = (removal.invoke, removal.response.unwrap_or(i64::MAX));
         }
     }

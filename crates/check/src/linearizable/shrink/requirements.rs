@@ -112,7 +112,7 @@ struct RequirementRules<'a> {
     overwrites: BTreeMap<Value, Vec<(i64, i64)>>,
 }
 
-/// No operation.
+/// Marks the absence of an operation.
 const NONE: u32 = u32::MAX;
 
 impl<'a> RequirementRules<'a> {
@@ -316,7 +316,7 @@ impl<'a> RequirementRules<'a> {
         ended_count.checked_sub(1).map_or(i64::MIN, |last| overwrites[last].1)
     }
 
-    /// The operations that may have written a part of a text.
+    /// The puts and appends that may have contributed to the string that `operation` read.
     fn writers_of_text(&self, operation: &Operation, read_value: Value) -> Vec<u32> {
         let names = &self.part.history.names;
         let read_text = text(names, read_value);
