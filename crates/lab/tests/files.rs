@@ -53,7 +53,7 @@ fn required_files_lists_all_files() {
 }
 
 #[test]
-fn the_plan_has_the_contents_of_files() {
+fn included_files_are_inlined_into_the_plan() {
     let plan = parse_with_samples(include_bytes!("data/latency.csv")).unwrap();
     assert_eq!(plan.network.link.latency, Distribution::empirical(vec![412_000, 398_000, 1_500_000, 12_000_000]));
     for text in ["412us\n398us\r\n1.5ms\n12ms", "# x\n  0.398ms\n\n412us # y\n1500us\n12ms\n", "rtt [us]\n412\n398\n1500\n12000"]
@@ -185,7 +185,7 @@ fn common_formats_of_samples_are_accepted() {
 }
 
 /// Parses a five-node scenario whose edge list is in a file that holds `contents`. `options` is appended to the scenario.
-fn parse_with_links(contents: &str, options: &str) -> Result<Plan, String> {
+fn parse_five_nodes_with_edges(contents: &str, options: &str) -> Result<Plan, String> {
     let text = format!(
         "schema = 1\nname = \"five\"\nduration = \"1s\"\nnodes = 5\n[protocol.gossip]\n[network.topology.edge-list]\nfile = \"links\"\n{options}\n"
     );
@@ -194,24 +194,28 @@ fn parse_with_links(contents: &str, options: &str) -> Result<Plan, String> {
 
 #[test]
 fn an_edge_list_can_number_nodes_from_one() {
-    let plan = parse_with_links("0 1\n1 2\n2 3\n3 4\n", "").unwrap();
+    let plan = parse_five_nodes_with_edges("0 1\n1 2\n2 3\n3 4\n", "").unwrap();
     assert_eq!(plan.network.unlinked_warning(5), None);
     for contents in ["1 2\n2 3\n3 4\n4 5\n", "graph { 1 -- 2 -- 3 -- 4 -- 5 }"] {
-        assert_eq!(parse_with_links(contents, "first = 1").as_ref(), Ok(&plan), "{contents}");
+        assert_eq!(parse_five_nodes_with_edges(contents, "first = 1").as_ref(), Ok(&plan), "{contents}");
     }
     let invalid =
         [("1 2\n4 5\n", ""), ("1 2\n0 1\n", "first = 1"), ("1 2\n5 6\n", "first = 1"), ("5 4\n0 1\n1 2\n2 3\n3 4\n", "")];
-    check_errors("edge-numbers", invalid.map(|(contents, options)| (contents.to_string(), parse_with_links(contents, options))));
+    check_errors(
+        "edge-numbers",
+        invalid.map(|(contents, options)| (contents.to_string(), parse_five_nodes_with_edges(contents, options))),
+    );
 }
 
 #[test]
 fn nodes_without_links_give_a_warning() {
     let incomplete_lists = ["1 2\n2 3\n3 4\n", "4 3\n1 2\n1 3\n1 4\n", "0 1\n1 2\n"];
     // `check_errors` expects errors, so turn the warning into one.
-    let warning = |contents: &str| parse_with_links(contents, "").unwrap().network.unlinked_warning(5).map_or(Ok(()), Err);
+    let warning =
+        |contents: &str| parse_five_nodes_with_edges(contents, "").unwrap().network.unlinked_warning(5).map_or(Ok(()), Err);
     check_errors("unlinked", incomplete_lists.map(|contents| (contents.to_string(), warning(contents))));
     let added_links = "[[network.changes]]\nat = \"100ms\"\nadd = [[0, 1], [3, 4]]";
-    assert_eq!(parse_with_links("1 2\n2 3\n", added_links).unwrap().network.unlinked_warning(5), None);
+    assert_eq!(parse_five_nodes_with_edges("1 2\n2 3\n", added_links).unwrap().network.unlinked_warning(5), None);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::f64::consts::FRAC_PI_2;
 /// of freedom.
 pub(super) fn t_quantile(tails: f64, degrees_of_freedom: f64) -> f64 {
     if degrees_of_freedom < 1.5 {
-        // cot(tails * pi / 2)
+        // With one degree of freedom, t = cot(tails * pi / 2).
         let angle = tails * FRAC_PI_2;
         return libm::cos(angle) / libm::sin(angle);
     }

@@ -36,7 +36,7 @@ pub(super) struct Edge {
 /// Parses an edge list, or a graph in Graphviz's DOT format. Edges have no direction: `0 1` and `1 0` together give one edge.
 ///
 /// # Errors
-/// If a line is not an edge, links a node to itself or repeats an edge, or if there are no edges.
+/// Fails if a line is not an edge, links a node to itself or repeats an edge, or if the text has no edges.
 pub fn parse_edge_list(text: &str) -> Result<Vec<(u32, u32)>, EdgeListError> {
     Ok(parse_edges(text)?.into_iter().map(|edge| edge.ends).collect())
 }
