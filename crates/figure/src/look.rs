@@ -1,16 +1,18 @@
 //! Colours, dash patterns and markers. The colours are the colour-blind-safe palette of Okabe and Ito. Dashes and markers keep
 //! series distinguishable in greyscale. In dark mode, CSS swaps each colour for a dark-mode equivalent.
 
-use plotters::style::RGBColor;
+/// An sRGB colour as (red, green, blue).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Colour(pub(crate) u8, pub(crate) u8, pub(crate) u8);
 
 /// A colour on light pages with its replacement on dark pages.
 struct ThemedColour {
-    light: RGBColor,
+    light: Colour,
     dark: &'static str,
 }
 
 const fn themed(red: u8, green: u8, blue: u8, dark: &'static str) -> ThemedColour {
-    ThemedColour { light: RGBColor(red, green, blue), dark }
+    ThemedColour { light: Colour(red, green, blue), dark }
 }
 
 /// The colours of series: blue, vermilion, bluish green, reddish purple, orange, sky blue.
@@ -32,18 +34,16 @@ const OTHER_COLOURS: [ThemedColour; 6] = [
     themed(0x8c, 0x8c, 0x8c, "#808A96"),
 ];
 
-/// The background.
-pub(crate) const PAGE: RGBColor = OTHER_COLOURS[0].light;
-/// Text and axes.
-pub(crate) const INK: RGBColor = OTHER_COLOURS[1].light;
-/// Secondary text.
-pub(crate) const FAINT: RGBColor = OTHER_COLOURS[2].light;
-/// Grid lines behind the data.
-pub(crate) const GRID: RGBColor = OTHER_COLOURS[3].light;
-/// Shaded periods.
-pub(crate) const SHADE: RGBColor = OTHER_COLOURS[4].light;
-/// The bars of lanes above the axes.
-pub(crate) const LANE: RGBColor = OTHER_COLOURS[5].light;
+pub(crate) const BACKGROUND_COLOUR: Colour = OTHER_COLOURS[0].light;
+/// The colour of text and axes.
+pub(crate) const TEXT_COLOUR: Colour = OTHER_COLOURS[1].light;
+/// The colour of secondary text.
+pub(crate) const MUTED_COLOUR: Colour = OTHER_COLOURS[2].light;
+pub(crate) const GRID_COLOUR: Colour = OTHER_COLOURS[3].light;
+/// The fill of shaded periods within the plot area.
+pub(crate) const SHADE_COLOUR: Colour = OTHER_COLOURS[4].light;
+/// The fill of the bars that mark the same periods above the plot area.
+pub(crate) const LANE_COLOUR: Colour = OTHER_COLOURS[5].light;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Marker {
@@ -61,9 +61,9 @@ const DASHES: [&str; 5] = ["", "110 45", "35 35", "150 40 30 40", "60 30"];
 /// The style of legend entries that explain a kind of marker instead of a series.
 pub const NEUTRAL: usize = usize::MAX;
 
-pub(crate) fn colour(series_style: usize) -> RGBColor {
+pub(crate) fn colour(series_style: usize) -> Colour {
     if series_style == NEUTRAL {
-        return INK;
+        return TEXT_COLOUR;
     }
     SERIES_COLOURS[series_style % SERIES_COLOURS.len()].light
 }
@@ -83,7 +83,7 @@ pub(crate) fn dashes(series_style: usize) -> &'static str {
 /// Returns CSS that swaps in the dark-mode colours for figures within `selector`, or for all figures if `selector` is empty.
 /// Viewers without CSS support show the light colours.
 pub(crate) fn dark_page_css(selector: &str) -> String {
-    let rule = |ThemedColour { light: RGBColor(red, green, blue), dark }: &ThemedColour| {
+    let rule = |ThemedColour { light: Colour(red, green, blue), dark }: &ThemedColour| {
         let light = format!("#{red:02X}{green:02X}{blue:02X}");
         format!("{selector}[fill=\"{light}\"]{{fill:{dark}}}{selector}[stroke=\"{light}\"]{{stroke:{dark}}}")
     };

@@ -3,7 +3,8 @@
 use super::measure::{Estimate, unit_of};
 use super::museum;
 use super::plan::{CellScope, Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
-use super::{ClaimedValue, SourceKind};
+use super::scenarios::NoRuns;
+use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
 use crate::expect::{VerdictStatus, in_unit};
 use crate::metrics::Unit;
 use crate::report::text::numbers::format_count;
@@ -16,6 +17,9 @@ use quorate_engine::outcome::Digest;
 pub struct TableReport {
     pub name: String,
     pub summary: String,
+    pub question: Option<String>,
+    /// `None` if the file has no answer, or if flags changed or left out runs that it depends on.
+    pub answer: Option<String>,
     pub source: String,
     pub source_kind: SourceKind,
     pub note: Option<String>,
@@ -23,6 +27,7 @@ pub struct TableReport {
     pub rows: Vec<RowReport>,
     /// Whether the rows are the bugs of a museum.
     pub is_museum: bool,
+    pub comparison: Option<ComparisonReport>,
     /// Total number of runs. A run shared by several cells counts once.
     pub runs: u64,
 }
@@ -35,6 +40,7 @@ pub struct RowReport {
     pub measure: String,
     pub note: Option<String>,
     pub cells: Vec<Cell>,
+    pub growth: Option<GrowthFit>,
 }
 
 /// The results of a cell. Values are in `unit`.
@@ -47,6 +53,8 @@ pub struct Cell {
     pub closed_form: Option<f64>,
     /// The result of the runs; `None` if nothing ran or no run has a value.
     pub measured: Option<f64>,
+    /// The result of the runs if it is not a number, such as `works` or `linearizable`. Only comparisons have words.
+    pub word: Option<String>,
     /// The 95 % confidence interval of `measured`. An end may be infinite.
     pub interval: Option<Interval>,
     /// `None` if nothing ran and nothing is claimed.
@@ -108,7 +116,18 @@ impl CellVerdict {
 
 impl TableReport {
     pub fn count(&self, verdict: CellVerdict) -> usize {
-        self.rows.iter().flat_map(|row| &row.cells).filter(|cell| cell.verdict == Some(verdict)).count()
+        self.rows.iter().flat_map(|row| self.named_cells(row)).filter(|(_, cell)| cell.verdict == Some(verdict)).count()
+    }
+
+    /// Whether some row has a fitted exponent.
+    pub fn has_growth(&self) -> bool {
+        self.rows.iter().any(|row| row.growth.is_some())
+    }
+
+    /// The cells of a row with the names of their columns, followed by the row's fitted exponent, if it has one.
+    pub(super) fn named_cells<'a>(&'a self, row: &'a RowReport) -> impl Iterator<Item = (&'a str, &'a Cell)> {
+        let exponent = row.growth.iter().map(|fit| (EXPONENT_COLUMN, &fit.cell));
+        self.columns.iter().map(String::as_str).zip(&row.cells).chain(exponent)
     }
 }
 
@@ -117,16 +136,20 @@ impl TablePlan {
     pub fn report(&self, results: &[SeedResult]) -> TableReport {
         let table = &self.table;
         let runs_by_scenario = self.runs_by_scenario(results);
-        let rows = table.rows.iter().zip(&self.cells).map(|(row, planned)| {
+        let rows = table.rows.iter().zip(&self.cells).enumerate().map(|(row_index, (row, planned))| {
             let cells = planned.iter().zip(&row.claimed).map(|(cell, claim)| match cell {
-                PlannedCell::NotBuilt(reason) => not_built_cell(claim.as_ref(), reason),
+                PlannedCell::NoRuns(NoRuns::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
+                PlannedCell::NoRuns(NoRuns::LeftOut) => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
                     measured_cell(self, cell, claim.as_ref(), runs)
                 }
             });
+            let cells: Vec<Cell> = cells.collect();
+            let measurement = |(column, cell): (usize, &Cell)| Some((f64::from(self.nodes(row_index, column)?), cell.measured?));
+            let growth = row.growth.map(|order| order.fit(&cells.iter().enumerate().filter_map(measurement).collect::<Vec<_>>()));
             let (name, measure) = (row.name.clone(), row.measure().to_string());
-            RowReport { name, measure, note: row.note.clone(), cells: cells.collect() }
+            RowReport { name, measure, note: row.note.clone(), cells, growth }
         });
         let bugs = table.bugs.iter().zip(&self.bugs).map(|(bug, runs)| self.bug_row(bug, runs, &runs_by_scenario));
         let is_museum = !table.bugs.is_empty();
@@ -134,17 +157,23 @@ impl TablePlan {
             true => museum::COLUMNS.iter().map(|(name, _)| name.to_string()).collect(),
             false => table.columns.iter().map(|column| column.name.clone()).collect(),
         };
-        TableReport {
+        let mut report = TableReport {
             name: table.name.clone(),
             summary: table.summary.clone(),
+            question: table.question.clone(),
+            answer: None,
             source: table.source.clone(),
             source_kind: table.source_kind,
             note: table.note.clone(),
             columns,
             rows: rows.chain(bugs).collect(),
             is_museum,
+            comparison: None,
             runs: results.len() as u64,
-        }
+        };
+        table.comparison.iter().for_each(|comparison| comparison.fill_report(self, &runs_by_scenario, &mut report));
+        report.answer = table.answer.as_ref().and_then(|answer| answer.fill(|row, column| report.cell(row, column).cloned()));
+        report
     }
 
     /// Splits the results of [`TablePlan::jobs`] by scenario.

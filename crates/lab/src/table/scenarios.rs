@@ -10,15 +10,24 @@ use quorate_harness::registry::Registry;
 #[derive(Debug)]
 pub struct TableScenarios {
     pub(super) table: Table,
-    /// Indexed by row, then by column. `Err` explains that the cell's protocol does not exist.
-    pub(super) cells: Vec<Vec<Result<CellRuns, String>>>,
+    /// Indexed by row, then by column.
+    pub(super) cells: Vec<Vec<Result<CellRuns, NoRuns>>>,
     pub(super) bugs: Vec<BugRuns>,
     pub(super) scenarios: Vec<TableScenario>,
 }
 
+/// Why a cell has no runs.
+#[derive(Clone, Debug)]
+pub(super) enum NoRuns {
+    /// The cell's protocol is not in the registry. Holds the explanation for the report.
+    NotBuilt(String),
+    /// The row leaves out this column.
+    LeftOut,
+}
+
 /// The runs behind a cell.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct CellRuns {
+pub(crate) struct CellRuns {
     /// The index of the scenario.
     pub(super) scenario: usize,
     /// Number of seeds to run, which `--seeds` may override.
@@ -47,16 +56,26 @@ impl Table {
     ///
     /// # Errors
     /// Fails if neither the table, the column nor the row names a scenario for some cell.
-    pub fn scenarios(self, registry: &Registry, flags: &[Override], seeds: Option<u32>) -> Result<TableScenarios, Errors> {
+    pub fn scenarios(mut self, registry: &Registry, flags: &[Override], seeds: Option<u32>) -> Result<TableScenarios, Errors> {
         let mut scenarios: Vec<TableScenario> = Vec::new();
+        if let Some(mut comparison) = self.comparison.take() {
+            let planned = comparison.scenarios(&self, registry, flags, seeds);
+            scenarios = planned.map_err(|problem| Errors::new(&self.file, vec![*problem]))?;
+            self.answer = self.answer.filter(|_| !comparison.has_fewer_seeds());
+            self.comparison = Some(comparison);
+        }
         let mut problems = Vec::new();
-        let mut cells = Vec::new();
+        let mut cells: Vec<Vec<Result<CellRuns, NoRuns>>> = Vec::new();
         for row in &self.rows {
             let mut row_runs = Vec::new();
             for column in &self.columns {
+                if row.without.contains(&column.name) {
+                    row_runs.push(Err(NoRuns::LeftOut));
+                    continue;
+                }
                 let levels = [&self.settings, &column.settings, &row.settings];
                 if let Some(missing) = unknown_protocol(registry, &overrides(&merge_changes(&levels, flags), flags)) {
-                    row_runs.push(Err(missing));
+                    row_runs.push(Err(NoRuns::NotBuilt(missing)));
                     continue;
                 }
                 let Some(runs) = self.add_runs(&mut scenarios, &levels, flags, seeds) else {
@@ -74,7 +93,13 @@ impl Table {
         if !problems.is_empty() {
             return Err(Errors::new(&self.file, problems));
         }
-        let bugs = self.bugs.iter().map(|bug| BugRuns::add(&self, bug, &mut scenarios, flags, seeds)).collect();
+        let bugs: Vec<BugRuns> = self.bugs.iter().map(|bug| BugRuns::add(&self, bug, &mut scenarios, flags, seeds)).collect();
+        // The wording of the answer was written for the file's own runs, and may be false for others.
+        let has_fewer_seeds = |runs: &CellRuns| runs.seeds < runs.seeds_wanted;
+        let mut all_runs = cells.iter().flatten().flatten().chain(bugs.iter().map(|bug| &bug.planted));
+        if !flags.is_empty() || all_runs.any(has_fewer_seeds) {
+            self.answer = None;
+        }
         Ok(TableScenarios { table: self, cells, bugs, scenarios })
     }
 
@@ -89,7 +114,7 @@ impl Table {
     ) -> Option<CellRuns> {
         let scenario_source = most_specific(levels, |level| level.scenario.clone())?;
         let seeds_wanted = most_specific(levels, |level| level.seeds).unwrap_or(1);
-        let seeds = seeds.unwrap_or(seeds_wanted);
+        let seeds = seeds.unwrap_or(seeds_wanted.min(self.seeds_max));
         let settings = merge_changes(levels, flags);
         let overrides = overrides(&settings, flags);
         let is_same = |existing: &TableScenario| existing.path == scenario_source.text() && existing.overrides == overrides;

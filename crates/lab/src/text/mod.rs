@@ -15,6 +15,7 @@ mod cells;
 mod check_keys;
 mod clients;
 mod clocks;
+mod comparison;
 mod disks;
 mod editing_session;
 mod error;
@@ -32,6 +33,7 @@ mod network;
 mod nodes;
 mod overrides;
 mod parameters;
+mod prices;
 mod protocol;
 mod regions;
 mod samples;
@@ -41,6 +43,7 @@ pub mod schema;
 pub(crate) mod sends;
 mod spanned_value;
 mod table;
+mod table_references;
 mod targets;
 mod timeline;
 mod topology;
@@ -51,6 +54,7 @@ pub(crate) use clients::NO_BACKOFF;
 pub use editing_session::{EditingSession, SessionTransaction};
 pub use error::{Errors, Origin, Problem, line_column};
 pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
+pub(crate) use prices::parse_price_file;
 pub(crate) use protocol::RIGHT_VARIANT;
 pub(crate) use table::UnparsedValue;
 pub use table::{is_table, parse_table_file};
@@ -59,6 +63,7 @@ pub use topology::{EdgeListError, parse_edge_list};
 
 use crate::arithmetic::Parameters;
 use crate::plan::Plan;
+use crate::report::escape::one_line;
 pub(crate) use crate::suggest::did_you_mean;
 use error::{ParseResult, Problems};
 use quorate_harness::registry::Registry;
@@ -68,7 +73,7 @@ use tree::SyntaxNode;
 /// Maximum length of a scenario: 16 MiB.
 pub const SOURCE_BYTES_MAX: usize = 16 << 20;
 
-/// A scenario as written.
+/// The unparsed text of a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Source<'a> {
     /// The scenario's name in error messages, usually the path as typed.
@@ -97,7 +102,7 @@ impl Override {
 /// Lists the files that a scenario refers to, without duplicates.
 ///
 /// # Errors
-/// If the syntax or the overrides are invalid. Invalid keys are left to [`parse`].
+/// Fails if the syntax or an override is invalid. Unknown keys are reported only by [`parse`].
 pub fn required_files(source: &Source<'_>, overrides: &[Override]) -> Result<Vec<RequiredFile>, Errors> {
     let root = parse_tree(source, overrides)?;
     Ok(with_empty_context(&root, files::collect_required_files))
@@ -171,6 +176,19 @@ fn problem_at_path(root: &SpannedValue<'_>, path: &str, message: &str) -> Option
     Some(value.problem(format!("{missing_key_prefix}{message}")))
 }
 
+/// Warns about expectations that can never fail, and about nodes without any link. Each warning is one line.
+pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
+    let warning = |section: &str, key: &str, reason: String| {
+        let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
+        format!("{}{line}: warning: {section}.{}: {reason}", source.name, one_line(key))
+    };
+    let expectations = plan.expectations.iter();
+    let never_failing =
+        expectations.filter_map(|expectation| Some(warning("expect", &expectation.name, expectation.never_fails()?)));
+    let unlinked = plan.network.unlinked_warning(plan.nodes).map(|reason| warning("network", "topology", reason));
+    never_failing.chain(unlinked).collect()
+}
+
 /// Returns the line on which the file sets `section.key`, or `None` if the key is unset or comes from an override.
 pub fn line_of(source: &Source<'_>, overrides: &[Override], section: &str, key: &str) -> Option<usize> {
     let root = parse_tree(source, overrides).ok()?;
@@ -179,10 +197,10 @@ pub fn line_of(source: &Source<'_>, overrides: &[Override], section: &str, key: 
     Some(line_column(source.bytes, span.start).0)
 }
 
-/// Calls `run` on the root of a tree, in a context without parameters, files or protocols.
-fn with_empty_context<T>(root: &SyntaxNode, run: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
+/// Calls `visit` on the root of a tree, in a context without parameters, files or protocols.
+fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
     let context = ValueContext { parameters: &Parameters::default(), files: &Files::default(), registry: &Registry::new() };
-    run(&SpannedValue::root(root, context))
+    visit(&SpannedValue::root(root, context))
 }
 
 /// Parses the syntax and applies the overrides.
@@ -224,7 +242,7 @@ fn decode_utf8(bytes: &[u8]) -> ParseResult<&str> {
     })
 }
 
-/// Whether a name is not empty and has only a-z, 0-9 and -.
+/// Whether `name` is non-empty and consists only of `a-z`, `0-9` and `-`.
 fn is_plain_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(is_plain_name_character)
 }

@@ -27,41 +27,64 @@ const CURVE_POINTS_MIN: usize = 4;
 struct Finding {
     /// Name of the check, or `None` for an expectation.
     check: Option<&'static str>,
-    /// For example `linearizable is violated`.
+    /// A short statement of the problem, such as `linearizable is violated`.
     problem: String,
     /// The operations or values that demonstrate the problem. May span several lines and include a drawing.
     evidence: String,
 }
 
+/// The content of the short report, for front ends with a layout of their own.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Overview {
+    /// The reason for the verdict, such as `linearizable is violated`.
+    pub reason: String,
+    /// The evidence of the failures, as indented lines. Empty if there is none.
+    pub evidence: String,
+    /// One `(label, sentence)` pair each for the protocol, convergence, operations and faults.
+    pub facts: Vec<(&'static str, String)>,
+    /// The most informative metrics. For several runs, the values are medians.
+    pub metrics: Vec<KeyMetric>,
+}
+
+impl Overview {
+    /// Renders the headline, the evidence and the facts, but not the metrics.
+    fn to_text(&self, style: Style, verdict: VerdictStatus, subject: &str) -> String {
+        let facts: String = self.facts.iter().map(|(label, content)| paragraph_with_label(label, content)).collect();
+        format!("{}{}\n{facts}", headline(style, verdict, subject, &self.reason), self.evidence)
+    }
+}
+
 impl RunReport<'_> {
-    /// The report on one screen.
+    /// Renders the short report, which fits on one screen.
     pub fn to_summary(&self, style: Style) -> String {
+        let overview = self.overview();
+        let mut text = overview.to_text(style, self.verdict, &format!("{}, seed {}", self.plan.name, self.seed));
+        text += &self.spread_chart();
+        if !overview.metrics.is_empty() {
+            text.push('\n');
+            text += &grid(&overview.metrics);
+        }
+        text
+    }
+
+    /// Collects the content of the short report without laying it out.
+    pub fn overview(&self) -> Overview {
         let findings = self.findings();
-        let subject = format!("{}, seed {}", self.plan.name, self.seed);
         let reason = describe_findings(&findings)
             .unwrap_or_else(|| describe_held(self.plan, 1, &describe_held_counts(&self.expectations, &self.check_results())));
-        let mut text = headline(style, self.verdict, &subject, &reason);
-        text += &describe_evidence(&findings);
-        text.push('\n');
-        text += &paragraph_with_label("Protocol", &describe_protocol(self.plan));
+        let mut facts = vec![("Protocol", describe_protocol(self.plan))];
         // If `converges` failed, its evidence already describes the replicas' states in more detail.
         let is_convergence_violated = findings.iter().any(|finding| finding.check == Some("converges"));
         let convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
-        text += &convergence.iter().map(|content| paragraph_with_label("Convergence", content)).collect::<String>();
+        let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
+        facts.extend(convergence.map(|content| ("Convergence", content)));
         let counts = OperationCounts::of(&self.outcome.operations);
         if counts.total > 1 || counts.ok < counts.total {
-            text += &paragraph_with_label("Operations", &super::availability::operation_counts(&counts));
+            facts.push(("Operations", super::availability::operation_counts(&counts)));
         }
-        text += &faults::summary(self.plan, &self.outcome)
-            .map_or_else(String::new, |content| paragraph_with_label("Faults", &content));
-        text += &self.spread_chart();
-        let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
+        facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         let metrics = key_metrics(self.plan, shown_elsewhere, |name| self.metric(name));
-        if !metrics.is_empty() {
-            text.push('\n');
-            text += &grid(&metrics);
-        }
-        text
+        Overview { reason, evidence: describe_evidence(&findings), facts, metrics }
     }
 
     /// Returns the causes of the verdict in this order: checks other than `converges`, then `converges`, then expectations.
@@ -89,25 +112,26 @@ impl RunReport<'_> {
     fn describe_convergence(&self) -> Option<String> {
         let convergence = &self.outcome.convergence;
         let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
-        let live = count_with_noun(convergence.live.into(), "live replica");
+        let live_replicas = count_with_noun(convergence.live.into(), "live replica");
         let (Some(time), true) = (convergence.time, convergence.since.is_some()) else {
             let guarantee_note = self.no_guarantee_note();
             return Some(match convergence.states {
                 0 | 1 => {
                     format!(
-                        "never{guarantee_note}: {live} lack {}",
+                        "never{guarantee_note}: {live_replicas} lack {}",
                         count_with_noun(convergence.missing.into(), "acknowledged update")
                     )
                 }
-                states => format!("never{guarantee_note}: {live} ended in {states} different states"),
+                states => format!("never{guarantee_note}: {live_replicas} ended in {states} different states"),
             });
         };
-        let mut text = format!("{live} agreed {} after the last update", format_nanos(time));
-        if let (Some(after_heal), Some(heal)) = (convergence.after_heal, convergence.last_heal.filter(|heal| *heal > last_update))
+        let mut text = format!("{live_replicas} agreed {} after the last update", format_nanos(time));
+        if let (Some(after_heal), Some(healed_at)) =
+            (convergence.after_heal, convergence.last_heal.filter(|healed_at| *healed_at > last_update))
         {
             let ends_outage = |fault: &Fault| matches!(fault, Fault::Heal(_) | Fault::Restart(_) | Fault::Resume(_));
             let was_last_heal = |record: &&FaultRecord| {
-                ends_outage(&record.planned.fault) && record.applications.iter().any(|(at, _)| *at == heal)
+                ends_outage(&record.planned.fault) && record.applications.iter().any(|(at, _)| *at == healed_at)
             };
             if after_heal > 0 {
                 let last_heal = self.outcome.strikes.iter().rfind(was_last_heal);
@@ -135,32 +159,17 @@ impl RunReport<'_> {
 }
 
 impl MultiRunReport<'_> {
-    /// The report on one screen.
+    /// Renders the short report, which fits on one screen.
     pub fn to_summary(&self, style: Style) -> String {
-        let findings = self.findings();
-        let reason = describe_findings(&findings).unwrap_or_else(|| {
-            describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results()))
-        });
-        let mut text = headline(style, self.verdict, &self.subject(), &reason);
-        text += &describe_evidence(&findings);
-        text.push('\n');
-        text += &paragraph_with_label("Protocol", &describe_protocol(self.plan));
-        let bounds = self.checks.iter().filter_map(|check| check.failures_below);
-        let never_failed_count = bounds.clone().count();
-        if let Some(highest_bound) = bounds.reduce(f64::max) {
-            let percent = numbers::format_number(libm::ceil(highest_bound * 1e4) / 100.0);
-            let bound = format!("each fails with a probability below {percent}% (95% confidence)");
-            text += &paragraph_with_label("Checks", &format!("{never_failed_count} never failed: {bound}"));
-        }
+        let overview = self.overview();
+        let mut text = overview.to_text(style, self.verdict, &self.subject());
         text += &self.expectation_lines(style);
-        let median = |name: &str| self.summary_of(name).map(|summary| summary.p50);
-        let metrics = key_metrics(self.plan, &[], median);
         let row = |metric: &KeyMetric| {
             let summary = self.summary_of(&metric.name)?;
             let values = [summary.mean, summary.p50, summary.p99].map(|value| numbers::format_value(value, metric.unit));
             Some([metric.name.clone()].into_iter().chain(values).collect())
         };
-        let mut rows: Vec<Vec<String>> = metrics.iter().filter_map(row).collect();
+        let mut rows: Vec<Vec<String>> = overview.metrics.iter().filter_map(row).collect();
         if !rows.is_empty() {
             rows.insert(0, ["Metrics", "mean", "median", "p99"].map(String::from).to_vec());
             text.push('\n');
@@ -169,7 +178,25 @@ impl MultiRunReport<'_> {
         text
     }
 
-    /// The summary of a metric, or of a filtered message count, over the runs.
+    /// Collects the content of the short report, except for the list of expectations.
+    pub fn overview(&self) -> Overview {
+        let findings = self.findings();
+        let reason = describe_findings(&findings).unwrap_or_else(|| {
+            describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results()))
+        });
+        let mut facts = vec![("Protocol", describe_protocol(self.plan))];
+        let bounds = self.checks.iter().filter_map(|check| check.failures_below);
+        let never_failed_count = bounds.clone().count();
+        if let Some(highest_bound) = bounds.reduce(f64::max) {
+            let percent = numbers::format_number(libm::ceil(highest_bound * 1e4) / 100.0);
+            let bound = format!("each fails with a probability below {percent}% (95% confidence)");
+            facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
+        }
+        let metrics = key_metrics(self.plan, &[], |name| self.summary_of(name).map(|summary| summary.p50));
+        Overview { reason, evidence: describe_evidence(&findings), facts, metrics }
+    }
+
+    /// Looks up the statistics of a metric or of a filtered message count by name.
     fn summary_of(&self, name: &str) -> Option<&Summary> {
         let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
         let slices = self.plan.message_counts.iter().map(|slice| &*slice.name).zip(&self.slices);
@@ -217,7 +244,11 @@ impl MultiRunReport<'_> {
                     Claim::Compare(Comparison { subject: subject @ (Subject::Statistic(..) | Subject::Operations(_)), .. }),
                 ) => result.value.map(|value| numbers::format_value(value, subject.unit())),
                 (VerdictStatus::Held, _) => None,
-                _ => result.observed.split("; in the first: ").next().map(|observed| shorten(observed, EVIDENCE_CHARS_MAX[1])),
+                _ => result
+                    .observed
+                    .split("; in the first: ")
+                    .next()
+                    .map(|observed| truncate_at_word(observed, EVIDENCE_CHARS_MAX[1])),
             };
             let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
             let line = format!("{}{observation}", one_line(expectation.text.trim()));
@@ -230,7 +261,7 @@ impl MultiRunReport<'_> {
     }
 }
 
-/// Completes a sentence about a check or expectation that did not hold.
+/// Returns the verb phrase for a check or expectation that did not hold.
 fn describe_status(verdict: VerdictStatus) -> &'static str {
     match verdict {
         VerdictStatus::Undecided => "is undecided",
@@ -269,7 +300,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
     if !first.evidence.is_empty() {
         text.push('\n');
         let mut evidence_lines = first.evidence.lines();
-        text += &paragraph("  ", &shorten(evidence_lines.next().unwrap_or_default(), EVIDENCE_CHARS_MAX[0]));
+        text += &paragraph("  ", &truncate_at_word(evidence_lines.next().unwrap_or_default(), EVIDENCE_CHARS_MAX[0]));
         // The first line of the evidence states the problem. If an indented drawing follows, show the drawing and the caption
         // line above it. Otherwise show only the second line.
         let rest: Vec<&str> = evidence_lines.collect();
@@ -278,7 +309,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
             let caption = rest[drawing_start.saturating_sub(1)..drawing_start].iter();
             text += &caption.chain(drawn).map(|line| format_drawing_line(line)).collect::<String>();
         } else if let Some(line) = rest.first() {
-            text += &paragraph("  ", &shorten(line, EVIDENCE_CHARS_MAX[0]));
+            text += &paragraph("  ", &truncate_at_word(line, EVIDENCE_CHARS_MAX[0]));
         }
     }
     if !further_findings.is_empty() {
@@ -289,7 +320,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
             Some(line) => format!("{}: {line}", finding.problem),
             None => finding.problem.clone(),
         };
-        text += &paragraph("  - ", &shorten(&content, EVIDENCE_CHARS_MAX[1]));
+        text += &paragraph("  - ", &truncate_at_word(&content, EVIDENCE_CHARS_MAX[1]));
     }
     match further_findings.len().saturating_sub(FURTHER_FAILURES_MAX) {
         0 => text,
@@ -303,13 +334,13 @@ fn format_drawing_line(line: &str) -> String {
 }
 
 /// Truncates text at a word boundary to at most `chars_max` characters, and appends an ellipsis.
-fn shorten(text: &str, chars_max: usize) -> String {
+fn truncate_at_word(text: &str, chars_max: usize) -> String {
     let Some((end, _)) = text.char_indices().nth(chars_max) else { return text.to_string() };
     let cut = if text[end..].starts_with(' ') { end } else { text[..end].rfind(' ').unwrap_or(end) };
     format!("{} …", text[..cut].trim_end_matches([',', ' ']))
 }
 
-/// The protocol, its planted mistake if one is enabled, and the size of the run.
+/// Describes the protocol, its planted bug if one is enabled, and the size of the run.
 fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");
@@ -348,8 +379,8 @@ mod tests {
 
     #[test]
     fn long_texts_are_cut_between_words() {
-        assert_eq!(shorten("one, two, three", 9), "one, two …");
-        assert_eq!(shorten("one, two", 9), "one, two");
-        assert_eq!(shorten("ééééé", 3), "ééé …");
+        assert_eq!(truncate_at_word("one, two, three", 9), "one, two …");
+        assert_eq!(truncate_at_word("one, two", 9), "one, two");
+        assert_eq!(truncate_at_word("ééééé", 3), "ééé …");
     }
 }
