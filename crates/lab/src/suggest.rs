@@ -2,7 +2,7 @@
 
 /// Returns the candidate with the smallest edit distance from `typed`, if that distance is small enough for a typo.
 pub(crate) fn nearest<'a>(typed: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    // Edit distance takes quadratic time, and such a long name is no typo anyway.
+    // Edit distance takes quadratic time, and such a long input is not a typo of any name.
     if typed.len() > 64 {
         return None;
     }

@@ -1,5 +1,5 @@
-//! Finds out which faults cause a failure. Removes each fault in turn and reruns the scenario, with the failing seed and with
-//! other seeds.
+//! Determines which faults cause a failure. Removes each fault in turn and reruns the scenario, both with the failing seed and
+//! with other seeds.
 
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::report::fault_text::describe_planned;
@@ -37,7 +37,7 @@ pub struct Influence {
     pub at: Time,
     pub duration: Option<Nanos>,
     pub fault: String,
-    /// `None` if the fault cannot be removed on its own.
+    /// The failures when this fault is omitted, or `None` if the fault cannot be removed on its own.
     pub failures_without: Option<Failures>,
 }
 
@@ -49,7 +49,7 @@ pub struct Influences {
     /// Number of seeds that ran in addition to `seed`.
     pub seeds: u64,
     pub failures: Failures,
-    /// Sorted by time.
+    /// One entry per fault, sorted by time.
     pub faults: Vec<Influence>,
 }
 
@@ -58,7 +58,7 @@ impl Removals {
     /// failure. The `other_seed_count` additional seeds vary only what is still random: messages, timers and disks.
     ///
     /// # Errors
-    /// If the run cannot finish, or the property does not fail in it.
+    /// Fails if the run cannot finish, or if the property holds in it.
     pub fn new(plan: &Plan, seed: u64, property: Option<&str>, other_seed_count: u64) -> Result<Removals, RunFailure> {
         let property = failing_property(plan, seed, property)?;
         let mut all_faults = write_out(plan, seed, WrittenPart::Plan)?;
@@ -72,7 +72,7 @@ impl Removals {
         Ok(Removals { property, seed, other_seed_count, all_faults, leave_one_out })
     }
 
-    /// The total number of runs.
+    /// Returns the total number of runs in the experiment.
     pub fn len(&self) -> u64 {
         (self.leave_one_out.len() as u64 + 1) * (self.other_seed_count + 1)
     }
@@ -112,7 +112,8 @@ impl Removals {
     }
 }
 
-/// Converts the start of an entry to the form that reports can describe.
+/// Converts an entry to a [`ScheduledFault`], the form that `describe_planned` takes. The IDs of `Heal` and `Mend` are
+/// placeholders.
 fn to_scheduled_fault(entry: &FaultEntry) -> ScheduledFault {
     let fault = match &entry.action {
         FaultAction::Single(fault) => fault.clone(),

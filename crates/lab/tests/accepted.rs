@@ -91,8 +91,8 @@ fn replace_value(text: &str, line: usize, choice: usize) -> String {
     let (index, old_value) = &values[line % values.len()];
     let index = *index;
     // Seven times out of eight, keep the value's type: a scenario that the parser rejects never runs.
-    let other_values = values.iter().map(|(_, value)| value.as_str()).chain(REPLACEMENT_VALUES.iter().copied());
-    let candidates: Vec<&str> = other_values
+    let all_values = values.iter().map(|(_, value)| value.as_str()).chain(REPLACEMENT_VALUES.iter().copied());
+    let candidates: Vec<&str> = all_values
         .filter(|candidate| choice.is_multiple_of(8) || approximate_type(candidate) == approximate_type(old_value))
         .collect();
     let value = candidates[choice / 8 % candidates.len()];

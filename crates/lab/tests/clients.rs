@@ -26,7 +26,7 @@ fn parse_population(lines: &str) -> Population {
     plan.populations.remove(0).population
 }
 
-fn check(lines: &str, expected: &Population) {
+fn check_population(lines: &str, expected: &Population) {
     assert_eq!(parse_population(lines), *expected, "{lines}");
 }
 
@@ -42,7 +42,7 @@ fn closed_loop() -> Population {
 
 #[test]
 fn the_load_is_set_by_a_rate_an_interval_or_a_think_time() {
-    check("think = \"1s\"", &closed_loop());
+    check_population("think = \"1s\"", &closed_loop());
     let poisson = |mean_ns| default_population(LoadModel::Open { interval: Distribution::Exponential { mean_ns }.into() });
     for (rate, mean_ns) in [
         ("500/s", 2 * MILLISECOND),
@@ -53,14 +53,14 @@ fn the_load_is_set_by_a_rate_an_interval_or_a_think_time() {
         ("1000000000/s", 1),
     ] {
         // Without `operations`, the highest rate would exceed the limit of ten million operations per run.
-        check(&format!("operations = 9\nrate = \"{rate}\""), &Population { operations: Some(9), ..poisson(mean_ns) });
+        check_population(&format!("operations = 9\nrate = \"{rate}\""), &Population { operations: Some(9), ..poisson(mean_ns) });
     }
     let every = Distribution::Uniform { low_ns: 0, high_ns: SECOND };
-    check("every = { uniform = [\"0s\", \"1s\"] }", &default_population(LoadModel::Open { interval: every.into() }));
+    check_population("every = { uniform = [\"0s\", \"1s\"] }", &default_population(LoadModel::Open { interval: every.into() }));
 }
 
 #[test]
-fn every_key_sets_its_option() {
+fn every_key_sets_its_population_field() {
     let base = closed_loop();
     for (lines, expected) in [
         ("count = 7", Population { clients: 7, ..base.clone() }),
@@ -95,7 +95,7 @@ fn every_key_sets_its_option() {
             },
         ),
     ] {
-        check(&format!("think = \"1s\"\n{lines}"), &expected);
+        check_population(&format!("think = \"1s\"\n{lines}"), &expected);
     }
 }
 
@@ -119,16 +119,16 @@ fn retry_and_backoff_keys_set_the_retry_policy() {
         };
         let lines = "think = \"1s\"\nretries.attempts = 3\nretries.patience = \"1s\"\n";
         let lines = if backoff_line.is_empty() { lines.to_string() } else { format!("{lines}retries.{backoff_line}\n") };
-        check(&lines, &Population { retries: Some(retries), ..closed_loop() });
+        check_population(&lines, &Population { retries: Some(retries), ..closed_loop() });
         let all_options =
             RetryPolicy { use_next_replica: true, retry_refused: true, budget: Probability::from_f64(0.25).ok(), ..retries };
         let lines = format!("{lines}retries.elsewhere = true\nretries.refusals = true\nretries.budget = 0.25\n");
-        check(&lines, &Population { retries: Some(all_options), ..closed_loop() });
+        check_population(&lines, &Population { retries: Some(all_options), ..closed_loop() });
     }
 }
 
 #[test]
-fn the_number_of_a_named_population_does_not_depend_on_others() {
+fn the_id_of_a_named_population_is_independent_of_other_entries() {
     let numbers =
         |lines: &str| -> Vec<u32> { parse_plan(lines).populations.iter().map(|entry| entry.population.number).collect() };
     let entry = |name: &str| format!("[[workload.clients]]\n{name}\nthink = \"1s\"\n");

@@ -1,5 +1,5 @@
-//! The checks, metrics, JSON fields and text of a report must not contradict each other. Every protocol runs a few seeds of one
-//! scenario, and one seed of each planted variant.
+//! Tests that the checks, metrics, JSON fields and text of a report never contradict each other. Each protocol runs one scenario,
+//! with a few seeds for the correct variant and one seed for each planted bug.
 
 use crate::common::{parse_with_files, read_included_files, scenarios_folder};
 use quorate_lab::expect::VerdictStatus;
@@ -12,7 +12,7 @@ use serde_json::Value;
 /// Number of seeds to run for the correct variant of each protocol.
 const SEED_COUNT: u64 = 3;
 
-/// Scenarios whose reports once contradicted themselves.
+/// These scenarios once produced contradictory reports.
 const REGRESSION_SCENARIOS: [&str; 5] = [
     "crdt/alice-and-bob.toml",
     "crdt/merkle.toml",
@@ -118,7 +118,7 @@ fn reports_have_no_contradictions() {
 }
 
 #[test]
-fn a_report_counts_the_nodes_that_wait_for_a_crashed_one() {
+fn a_report_counts_the_nodes_blocked_by_a_crashed_node() {
     let plan = load_plan("order/mutex-lamport-crash.toml", "right");
     let text = run_seed(&plan, 1, Verify::IfExpected).unwrap().to_text(Style::Plain, "replay");
     let unwrapped_text = text.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -71,7 +71,7 @@ fn parse_example(bytes: &[u8], name: &str) -> Plan {
 }
 
 #[test]
-fn every_example_of_the_pages_runs() {
+fn every_documented_example_runs() {
     let blocks = code_blocks();
     assert!(blocks.len() > 30, "{} blocks", blocks.len());
     let first_block = blocks[0].2.clone();
@@ -114,7 +114,7 @@ fn child_keys(key: &Key) -> Option<&'static [Key]> {
     }
 }
 
-/// Removes the keys that occur in a value from `unused`.
+/// Walks `value` along the schema `table`, and removes every key that occurs in the value from `unused`.
 fn remove_used(value: &Value, table: &'static [Key], unused: &mut BTreeSet<KeyId>) {
     match value {
         Value::Array(items) => items.iter().for_each(|item| remove_used(item, table, unused)),

@@ -2,7 +2,7 @@
 
 use crate::common::{Case, TYPICAL, check_error_cases, check_errors, parse_scenario};
 
-// Parts of the example that several cases replace.
+// Several cases replace these parts of the example.
 const LATENCY: &str = "{ lognormal = { median = \"5ms\", p99 = \"40ms\" } }";
 const FAULT_TIME: &str = "at = \"5s\"\n";
 const FAULT: &str = "partition = { groups = [\"0..60\", \"60..100\"] }";

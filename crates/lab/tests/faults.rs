@@ -19,7 +19,7 @@ fn parse_timeline(lines: &str) -> Vec<ScheduledFault> {
 }
 
 /// Asserts that `lines` produce the expected timeline, written as in `5s crash {3}`.
-fn check(lines: &str, expected: &[&str]) {
+fn check_timeline(lines: &str, expected: &[&str]) {
     let faults: Vec<_> = parse_timeline(lines).iter().map(describe).collect();
     assert_eq!(faults, expected, "{lines}");
 }
@@ -33,7 +33,7 @@ fn describe(scheduled: &ScheduledFault) -> String {
 
 #[test]
 fn a_fault_with_a_duration_schedules_its_own_end() {
-    check(
+    check_timeline(
         "[hosts]\nservice = \"1ms\"\n[[faults]]\nat = \"1s\"\nfor = \"2s\"\nslow = { nodes = \"0..3\", factor = 2.5 }\n",
         &["1s hosts of {0..3} 2.5 times as slow", "3s hosts of {0..3} as fast as usual"],
     );
@@ -47,12 +47,12 @@ fn a_fault_with_a_duration_schedules_its_own_end() {
         ("byzantine = { nodes = 3, behaviour = { forging = 0.5 } }", "{3} byzantine: forging", "{3} honest again"),
     ] {
         let lines = format!("[disks]\nsync = \"2ms\"\n[[faults]]\nat = \"1s\"\nfor = \"2s\"\n{fault}\n");
-        check(&lines, &[&format!("1s {start}"), &format!("3s {end}")]);
+        check_timeline(&lines, &[&format!("1s {start}"), &format!("3s {end}")]);
     }
 }
 
 #[test]
-fn all_kinds_of_partitions_become_groups() {
+fn partition_shorthands_expand_to_groups() {
     for (shorthand, groups) in [
         ("bridge = 4", "[[\"0..6\"], [\"6..10\", 4]]"),
         ("bridge = 0", "[[\"0..6\"], [\"6..10\", 0]]"),
@@ -193,13 +193,13 @@ fn triggers_apply_to_the_fault_and_its_end() {
 }
 
 #[test]
-fn all_means_the_nodes_to_which_the_fault_applies() {
-    check(
+fn a_fault_on_all_nodes_skips_ineligible_nodes() {
+    check_timeline(
         "[[faults]]\nat = \"1s\"\ncrash = \"all\"\n[[faults]]\nat = \"2s\"\nrestart = \"all\"\n\
          [[faults]]\nat = \"3s\"\njoin = 9\n[[faults]]\nat = \"4s\"\npause = \"all\"\n",
         &["1s crash {0..9}", "2s restart {0..9}", "3s {9} join", "4s pause {0..10}"],
     );
-    check(
+    check_timeline(
         "[[faults]]\nat = \"1s\"\nleave = [2, 3]\n[[faults]]\nat = \"2s\"\nfor = \"3s\"\nleave = 5\n\
          [[faults]]\nat = \"4s\"\nwipe = \"all\"\n[[faults]]\nat = \"6s\"\njoin = \"all\"\n",
         &["1s {2..4} leave", "2s {5} leave", "4s wipe the disks of {0..2, 4, 6..10}", "5s {5} join", "6s {2..4} join"],
@@ -247,7 +247,7 @@ fn every_fault_parses_and_round_trips() {
         Fault::Partition(2, Partition::Groups(groups)) => Some(groups),
         _ => None,
     });
-    // In a ring of seven, each node reaches two neighbours on either side, so it belongs to three groups.
+    // In a ring of seven nodes, each node reaches two neighbours on either side, so it belongs to three groups.
     let groups = ring_groups.unwrap();
     let membership_count = |node: u32| groups.iter().filter(|group| group.contains(NodeId(node))).count();
     assert!((groups.len(), (0..7).all(|node| membership_count(node) == 3)) == (7, true), "{groups:?}");

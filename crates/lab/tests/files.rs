@@ -53,7 +53,7 @@ fn required_files_lists_all_files() {
 }
 
 #[test]
-fn the_plan_has_the_contents_of_files() {
+fn included_files_are_inlined_into_the_plan() {
     let plan = parse_with_samples(include_bytes!("data/latency.csv")).unwrap();
     assert_eq!(plan.network.link.latency, Distribution::empirical(vec![412_000, 398_000, 1_500_000, 12_000_000]));
     for text in ["412us\n398us\r\n1.5ms\n12ms", "# x\n  0.398ms\n\n412us # y\n1500us\n12ms\n", "rtt [us]\n412\n398\n1500\n12000"]

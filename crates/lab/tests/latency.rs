@@ -6,7 +6,6 @@ use quorate_engine::time::MILLISECOND;
 
 const LATENCY: &str = "{ lognormal = { median = \"5ms\", p99 = \"40ms\" } }";
 
-/// Converts milliseconds to nanoseconds.
 fn ms(count: u64) -> u64 {
     count * MILLISECOND
 }

@@ -50,7 +50,7 @@ const TOKENS: &[&str] = &[
     "overflow = \"crash\"", "bound = \"18446744073709551615ns\"",
 ];
 
-/// A random edit of a file. Byte positions and indices into [`TOKENS`] wrap around. [`apply`] names the fields.
+/// A random edit of a file. Byte positions and indices into [`TOKENS`] wrap around. See [`apply`] for the meaning of the fields.
 #[derive(Clone, Debug)]
 enum Mutation {
     Delete(usize, usize),
@@ -207,7 +207,7 @@ proptest! {
 }
 
 #[test]
-fn no_token_as_the_value_of_any_key_panics() {
+fn parsing_never_panics_for_any_key_and_token() {
     let mut accepted = 0;
     for example in [TYPICAL, EVERYTHING, FAULTS, DISK_FAULTS, NEMESIS, PARAMETERS, WORLD] {
         for (index, line) in example.lines().enumerate() {

@@ -32,7 +32,7 @@ fn every_pattern_parses_and_round_trips() {
 }
 
 #[test]
-fn a_run_has_the_faults_of_the_timeline_and_of_the_nemesis() {
+fn a_run_combines_scheduled_and_nemesis_faults() {
     let plan = parse_valid(NEMESIS);
     let setup = plan.setup(7);
     assert_eq!(setup.faults, plan.setup(7).faults);
@@ -108,10 +108,10 @@ fn a_pattern_can_have_a_dynamic_target() {
 }
 
 #[test]
-fn all_patterns_of_single_nodes_accept_a_dynamic_target() {
-    // `pattern` is a nemesis line without its closing brace. Completes the line with a dynamic target, substitutes it for the
-    // `pause` line, and drops any other line for the same pattern. Returns the parse errors, or asserts that the plan has the
-    // target.
+fn single_node_patterns_accept_a_dynamic_target() {
+    // `pattern` is a nemesis line without its closing brace. This closure adds a dynamic target to the line and substitutes the
+    // result for the `pause` line, dropping any other line of the same pattern. It returns the parse errors, if any, and
+    // otherwise asserts that the plan has the target.
     let check_target = |pattern: &str| {
         let name = pattern.split(' ').next().unwrap();
         let sections = "[hosts]\nservice = \"1ms\"\n[disks]\nsync = \"1ms\"\n[nemesis]\nfrom = \"5s\"";

@@ -38,7 +38,7 @@ fn every_type_of_value_can_be_an_expression() {
 }
 
 #[test]
-fn the_plan_has_the_values_of_parameters() {
+fn the_serialised_plan_contains_evaluated_parameters() {
     let plan = parse_valid(PARAMETERS);
     let resolved = plan.to_json();
     let expected = r#"{"f":2,"rtt":"50ms","p":0.1,"third":"1/3","size":"1KB","pace":"2/min","line-speed":"10MB/s"}"#;

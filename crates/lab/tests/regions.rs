@@ -23,14 +23,14 @@ fn link(network: &Network, from: u32, to: u32) -> (u64, &str) {
 }
 
 #[test]
-fn each_pair_of_many_regions_has_its_own_link() {
+fn links_are_assigned_and_shared_among_hundreds_of_regions() {
     let regions: String = (0..250).map(|node| format!("r{node} = {node}\n")).collect();
     let slow = "[[network.links]]\nname = \"slow\"\nbetween = [0, 1]\nlatency = \"3s\"\n";
     let network = parse_network(&format!("nodes = 250\n[regions]\n{regions}{slow}"));
     assert!(network.links.len() <= 4, "equal links must be shared: {}", network.links.len());
     for from in 0..250 {
         for to in (0..250).filter(|to| *to != from) {
-            // Only the pair of nodes 0 and 1 has the sum 1.
+            // The sum is 1 only for the link between nodes 0 and 1.
             let expected = if from + to == 1 { (3_000, "slow") } else { (1, "between-regions") };
             assert_eq!(link(&network, from, to), expected, "{from} to {to}");
         }
@@ -52,7 +52,7 @@ fn a_matrix_value_for_a_region_applies_to_its_zones() {
 }
 
 #[test]
-fn the_first_matching_entry_of_links_applies() {
+fn the_first_matching_link_entry_wins() {
     let network = parse_network(
         "nodes = 6\n[regions]\neu = \"0..3\"\nus = \"3..6\"\n[network]\nlatency = \"2ms\"\nloss = 0.5\n\
          [[network.links]]\nname = \"one\"\nfrom = 0\nto = \"region:us\"\nlatency = \"7ms\"\n\

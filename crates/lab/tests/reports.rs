@@ -93,8 +93,8 @@ fn a_dynamic_target_is_shown_with_the_node_that_it_resolved_to() {
     assert_eq!(injected.matches("heal").count(), 1, "all end at the same time: {injected}");
 }
 
-/// Returns one line for each period, with `answered/asked` for each side, and the totals `[majority answered, majority asked,
-/// minority answered, minority asked]`.
+/// Returns one line per period, with `answered/asked` for each side. Also returns the totals as `[majority answered, majority
+/// asked, minority answered, minority asked]`.
 fn availability_by_side(json: &Value) -> (Vec<String>, [u64; 4]) {
     let format_side = |side: &Value| {
         let text = |key: &str| side[key].as_str().unwrap_or_default().to_string();
@@ -113,7 +113,7 @@ fn availability_by_side(json: &Value) -> (Vec<String>, [u64; 4]) {
 #[test]
 fn availability_is_counted_by_side_for_all_kinds_of_faults() {
     for (faults, expected_periods, expected_totals) in [
-        // Gossip answers on both sides.
+        // Gossip keeps answering clients on both sides of a partition.
         (
             "at = \"4500ms\"\nfor = \"2s\"\npartition = { isolate = [0, 1] }",
             &["4.5-6.5 x1: minority {0..2} 4/4, majority {2..5} 6/6"][..],

@@ -18,15 +18,15 @@ fn load_plan(path: &Path) -> Plan {
     parse_with_files(&text, &[], &files).unwrap_or_else(|errors| panic!("{}: {errors}", path.display()))
 }
 
-/// Loads every swarm scenario. Swarms have the widest range of faults and clients.
-fn swarms() -> Vec<Plan> {
-    let swarms = scenario_paths(&scenarios_folder()).into_iter().filter(|path| path.to_string_lossy().ends_with("swarm.toml"));
-    swarms.map(|path| load_plan(&path)).collect()
+/// Loads every swarm scenario, because these have the widest range of faults and clients.
+fn swarm_plans() -> Vec<Plan> {
+    let paths = scenario_paths(&scenarios_folder()).into_iter().filter(|path| path.to_string_lossy().ends_with("swarm.toml"));
+    paths.map(|path| load_plan(&path)).collect()
 }
 
 #[test]
-fn a_schedule_gives_the_recorded_run() {
-    for plan in swarms() {
+fn a_schedule_reproduces_the_recorded_run() {
+    for plan in swarm_plans() {
         for seed in 1..3 {
             let digest = simulate(&plan, seed).unwrap().digest;
             for part in [WrittenPart::Plan, WrittenPart::Run] {
@@ -37,7 +37,7 @@ fn a_schedule_gives_the_recorded_run() {
     }
 }
 
-/// Returns what two equivalent runs have in common: the event count and the outcome of every operation.
+/// Returns the event count and the outcome of every operation, which are equal in equivalent runs.
 fn fingerprint(outcome: &Outcome) -> (u64, Vec<String>) {
     (outcome.events, outcome.operations.iter().map(|operation| format!("{operation:?}")).collect())
 }
@@ -83,7 +83,7 @@ const INVALID: &[Case] = &[
 ];
 
 #[test]
-fn errors_say_what_to_write() {
+fn invalid_schedules_are_reported() {
     check_error_cases("schedule", SCHEDULE, INVALID);
     // The file parses, but its protocol does not support the clients' operations.
     let error = check_with_protocol(&parse_valid(SCHEDULE)).unwrap_err();

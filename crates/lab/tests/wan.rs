@@ -61,7 +61,7 @@ impl Message for CommitMessage {
     }
 }
 
-/// Selects the proposer and the quorum size.
+/// The configuration of the test protocol: who proposes, and how many nodes must accept.
 #[derive(Clone, Copy)]
 struct CommitRule {
     /// The node that proposes every operation. With `None`, each node proposes the operations that it receives.
@@ -70,17 +70,17 @@ struct CommitRule {
     quorum: u32,
 }
 
-/// Sends each request to all nodes, and responds when a quorum has accepted it.
+/// A minimal commit protocol that sends each request to all nodes and responds once a quorum has accepted it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Proposer {
-    /// For each proposal: `(operation, node that received the client's request, number of accepts so far)`.
-    accepted: Vec<(OpId, NodeId, u32)>,
+    /// One entry per proposal: `(operation, node that received the client's request, number of accepts so far)`.
+    proposals: Vec<(OpId, NodeId, u32)>,
 }
 
 impl Proposer {
     /// Proposes an operation. The proposer counts as the first accept.
     fn propose(&mut self, ctx: &mut Context<'_, Proposer>, operation: OpId, received_by: NodeId) {
-        self.accepted.push((operation, received_by, 1));
+        self.proposals.push((operation, received_by, 1));
         ctx.broadcast(CommitMessage::Propose(operation));
     }
 }
@@ -96,7 +96,7 @@ impl Actor for Proposer {
     type Monitor = ();
 
     fn new(_: NodeId, _: u32, _: &CommitRule) -> Proposer {
-        Proposer { accepted: Vec::new() }
+        Proposer { proposals: Vec::new() }
     }
 
     fn recover(&mut self, _: &mut Context<'_, Proposer>, _: &[u32]) {}
@@ -107,7 +107,7 @@ impl Actor for Proposer {
             CommitMessage::Propose(operation) => ctx.send(from, CommitMessage::Accept(operation)),
             CommitMessage::Accept(operation) => {
                 let (_, received_by, accept_count) =
-                    self.accepted.iter_mut().find(|(proposed, ..)| *proposed == operation).expect("the operation was proposed");
+                    self.proposals.iter_mut().find(|(proposed, ..)| *proposed == operation).expect("the operation was proposed");
                 *accept_count += 1;
                 if *accept_count != ctx.options().quorum {
                     return;
@@ -163,7 +163,7 @@ fn commit_latencies_match_those_published_in_2021() {
     check(EC2_2021, None, 3, [135.9, 135.9, 175.7, 78.6, 173.2]);
     // The published values for a leader in Ireland match a quorum of two, not a majority.
     check(EC2_2021, Some(0), 2, [72.2, 208.1, 248.0, 144.5, 252.8]);
-    // The same leader with a majority quorum.
+    // With a majority quorum, the same leader is slower.
     check(EC2_2021, Some(0), 3, [135.9, 271.8, 311.6, 208.1, 316.5]);
 }
 
@@ -174,7 +174,8 @@ fn commit_latencies_match_those_published_in_2020() {
 }
 
 /// Runs `scenarios/raft/client-distance.toml`, modified by `edit`, with the leader at node `leader` and the client at node
-/// `home`. Returns the latencies in ns: first of the operator's leadership change, then of the client's updates.
+/// `home`. Returns the latencies in nanoseconds. The first is that of the operator's leadership change, and the rest are those of
+/// the client's updates.
 fn raft_latencies(leader: u32, home: u32, edit: impl Fn(&str) -> String) -> Vec<u64> {
     let path = scenarios_folder().join("raft/client-distance.toml");
     let text = edit(&std::fs::read_to_string(&path).unwrap());
@@ -212,7 +213,8 @@ fn raft_latency_includes_the_distance_from_client_to_leader() {
 
 #[test]
 fn operators_have_the_latency_of_their_region() {
-    // The operator in São Paulo asks for the leader that is already in Ireland. The request takes one round trip plus one commit.
+    // An operator in São Paulo asks to transfer leadership to Ireland, which already leads. The request takes one round trip plus
+    // one commit.
     let second_change = "[[workload.changes]]\nat = \"8s\"\nfrom = 4\nlead = 0\n\n[[workload.clients]]";
     let latencies = raft_latencies(0, 0, |text| text.replace("[[workload.clients]]", second_change));
     assert_eq!(latencies[1], 316_450_000);

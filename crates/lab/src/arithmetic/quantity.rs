@@ -1,4 +1,5 @@
-//! Values with a dimension, such as a time or a size. A product or quotient is valid only if it has a [`Dimension`] again.
+//! Defines values with a dimension, such as a time or a size. A product or quotient is valid only if its dimension is one of the
+//! supported [`Dimension`]s.
 
 use super::rational::Rational;
 use crate::units;

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// A reduced fraction. Invariant: the denominator is positive, and the numerator is not `i128::MIN`, so it can be negated.
+/// A reduced fraction. The denominator is always positive. The numerator carries the sign and is never `i128::MIN`, so negation
+/// cannot overflow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rational {
     numerator: i128,
@@ -32,12 +33,10 @@ impl Rational {
         (self.denominator == 1).then_some(self.numerator)
     }
 
-    /// The numerator carries the sign of the fraction.
     pub fn numerator(self) -> i128 {
         self.numerator
     }
 
-    /// The denominator is always positive.
     pub fn denominator(self) -> i128 {
         self.denominator
     }
@@ -134,7 +133,7 @@ impl fmt::Display for Rational {
     }
 }
 
-/// Euclid's algorithm. At least one argument must be non-zero.
+/// Uses Euclid's algorithm. At least one argument must be non-zero.
 fn greatest_common_divisor(a: i128, b: i128) -> i128 {
     let (mut a, mut b) = (a.unsigned_abs(), b.unsigned_abs());
     while b != 0 {

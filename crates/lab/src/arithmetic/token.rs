@@ -80,15 +80,18 @@ fn reversed_operator_error(rest: &str, position: usize) -> Option<ExpressionErro
 }
 
 /// Builds the error for a character that cannot start a token.
-fn unexpected_character_error(c: char, position: usize) -> ExpressionError {
-    let hint = match c {
+fn unexpected_character_error(character: char, position: usize) -> ExpressionError {
+    let hint = match character {
         '≤' => "; write <=",
         '≥' => "; write >=",
         '^' => "; write powers as products",
         '!' | '&' | '|' => "; write each comparison as its own expectation",
         _ => "",
     };
-    ExpressionError::new(format!("unexpected {}{hint}", quoted(&c.to_string())), position..position + c.len_utf8())
+    ExpressionError::new(
+        format!("unexpected {}{hint}", quoted(&character.to_string())),
+        position..position + character.len_utf8(),
+    )
 }
 
 /// Returns the length of the name at the start of `rest`. A hyphen continues the name only if a letter follows.
@@ -135,34 +138,31 @@ impl<'t, 'a> Cursor<'t, 'a> {
         Cursor { tokens, next_index: 0 }
     }
 
-    /// Returns the next token without consuming it.
     pub(crate) fn peek(&self) -> &'t Token<'a> {
         &self.tokens[self.next_index]
     }
 
-    /// The number of tokens taken so far, for [`Cursor::taken_since`].
     pub(crate) fn position(&self) -> usize {
         self.next_index
     }
 
-    /// The tokens taken since an earlier [`Cursor::position`].
+    /// Returns the tokens consumed since the cursor was at [`Cursor::position`] `start`.
     pub(crate) fn taken_since(&self, start: usize) -> &'t [Token<'a>] {
         &self.tokens[start..self.next_index]
     }
 
-    /// The token after the next one.
+    /// Returns the token after the next one without consuming either.
     pub(crate) fn peek_second(&self) -> &'t Token<'a> {
         &self.tokens[(self.next_index + 1).min(self.tokens.len() - 1)]
     }
 
-    /// Returns the next token and moves past it.
     pub(crate) fn take(&mut self) -> &'t Token<'a> {
         let token = self.peek();
         self.next_index = (self.next_index + 1).min(self.tokens.len() - 1);
         token
     }
 
-    /// Takes the next token if it has this text.
+    /// Consumes the next token only if its text equals `text`.
     pub(crate) fn take_if(&mut self, text: &str) -> Option<&'t Token<'a>> {
         let token = self.peek();
         (token.kind != TokenKind::End && token.text == text).then(|| self.take())

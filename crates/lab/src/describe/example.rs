@@ -8,39 +8,39 @@ use crate::text::schema::{FAULT, Key, ValueShape};
 use crate::text::{Files, Source, parse_with};
 use quorate_harness::registry::Registry;
 
-/// Number of nodes of the scenario in which examples are checked.
+/// The size of the cluster in the scenario that validates the examples.
 const NODE_COUNT: u32 = 20;
 
 /// Returns a `[[faults]]` entry for the named fault, or `None` if no candidate is valid. A fault that ends another fault is
 /// preceded by that fault.
 pub fn fault_example(registry: &Registry, name: &str) -> Option<String> {
-    let entry = |name: &str, at: &str, duration_line: &str| {
+    let fault_entry = |name: &str, at: &str, duration_line: &str| {
         let key = FAULT.iter().find(|key| key.name == name)?;
         Some(format!("[[faults]]\nat = \"{at}\"\n{duration_line}{name} = {}\n", example_value(key)?))
     };
-    let with_duration = entry(name, "5s", "for = \"10s\"\n");
-    let without_duration = entry(name, "5s", "");
+    let with_duration = fault_entry(name, "5s", "for = \"10s\"\n");
+    let without_duration = fault_entry(name, "5s", "");
     // Some faults have a prerequisite: a restart, for example, must follow a crash.
     let with_prerequisite = FAULT.iter().filter(|key| key.name != name).filter_map(|prerequisite| {
-        let [prerequisite, second] = [entry(prerequisite.name, "5s", "")?, entry(name, "15s", "")?];
-        Some(format!("{prerequisite}\n{second}"))
+        let [prerequisite, dependent] = [fault_entry(prerequisite.name, "5s", "")?, fault_entry(name, "15s", "")?];
+        Some(format!("{prerequisite}\n{dependent}"))
     });
     let mut examples = with_duration.into_iter().chain(without_duration).chain(with_prerequisite);
     examples.find(|text| is_valid(registry, text)).map(wrap_long_lines)
 }
 
-/// A `[nemesis]` with this pattern, or `None` if no valid one was found.
+/// Returns a `[nemesis]` section that uses the pattern `key`, or `None` if the generated example is invalid.
 pub fn nemesis_example(registry: &Registry, key: &Key) -> Option<String> {
     let text = format!("[nemesis]\nquiet = \"20s\"\n{} = {}\n", key.name, example_value(key)?);
     is_valid(registry, &text).then(|| wrap_long_lines(text))
 }
 
-/// A `[network]` with this latency distribution, or `None` if no valid one was found.
+/// Returns a `[network]` section that uses the latency distribution `key`, or `None` if the generated example is invalid.
 pub fn latency_example(registry: &Registry, key: &Key) -> Option<String> {
     network_with_table(registry, "latency", key)
 }
 
-/// A `[network]` with this topology, as a table with its options if possible.
+/// Returns a `[network]` section that uses the topology `name`. Prefers the form with options and falls back to the bare name.
 pub fn topology_example(registry: &Registry, name: &str, key: Option<&Key>) -> Option<String> {
     let options = key.filter(|key| key.takes.starts_with('{'));
     options.and_then(|key| network_with_table(registry, "topology", key)).or_else(|| {
@@ -76,7 +76,7 @@ fn is_valid(registry: &Registry, text: &str) -> bool {
     parse_with(registry, &Source { name: "example".to_string(), bytes: scenario.as_bytes() }, &[], &Files::default()).is_ok()
 }
 
-/// An example value for the key, or `None` if the key's description does not imply one.
+/// Derives an example value from the key's `takes` text. Returns `None` if no value can be derived.
 fn example_value(key: &Key) -> Option<String> {
     let form = first_form(key.takes);
     if form.starts_with(['{', '[']) && (form.contains('=') || matches!(key.shape, ValueShape::Value)) {
@@ -90,7 +90,7 @@ fn example_value(key: &Key) -> Option<String> {
     }
 }
 
-/// An inline table with only the required keys.
+/// Builds an inline table that contains only the required keys.
 fn example_table(keys: &[Key]) -> Option<String> {
     let required = keys.iter().filter(|key| key.required);
     let pairs = required.map(|key| Some(format!("{} = {}", key.name, example_value(key)?))).collect::<Option<Vec<_>>>()?;
@@ -107,7 +107,7 @@ fn fill_placeholders(example: &str) -> String {
     text
 }
 
-/// An example of a value of this form, or `None` for a table.
+/// Returns a TOML value of the given form, or `None` if the form is a table.
 fn example_of_form(form: &ValueForm) -> Option<String> {
     Some(match form {
         ValueForm::Text(text) => format!("\"{text}\""),
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_ends_another_comes_after_it() {
+    fn the_example_of_a_repair_includes_its_fault() {
         assert!(fault_example(&builtin(), "restart").unwrap().contains("\ncrash = "));
         let partition = fault_example(&builtin(), "partition").unwrap();
         assert!(partition.contains("for = \"10s\"\npartition = { groups = [\"0..3\", \"3..5\"] }"));

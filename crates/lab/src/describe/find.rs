@@ -31,7 +31,7 @@ fn without_list_indices(name: &str) -> String {
     path + rest.trim_end_matches(']')
 }
 
-/// Known names similar to `typed`, the most similar first.
+/// Suggests known names that resemble `typed`, best match first.
 pub fn nearest(registry: &Registry, typed: &str) -> Vec<String> {
     const SUGGESTIONS_MAX: usize = 5;
     // Edit distance takes quadratic time, and such a long input is not a typo of any name.

@@ -1,4 +1,4 @@
-//! Topics as JSON, for other programs.
+//! Serializes topics as JSON for use by other programs.
 
 use super::example::{fault_example, latency_example, nemesis_example, topology_example};
 use super::keys::{self, child_keys, meaning_and_default};
@@ -12,7 +12,7 @@ use quorate_harness::registry::{CheckInfo, MetricInfo, Protocol, Registry, Varia
 use serde_json::{Value, json};
 
 impl Topic {
-    /// The topic with all its details.
+    /// Returns the topic's name, summary and kind, followed by the fields specific to that kind.
     pub fn to_json(&self, registry: &Registry) -> Value {
         let mut topic = json!({ "name": self.name(), "summary": self.summary(), "kind": self.kind().name() });
         if let (Value::Object(topic), Value::Object(details)) = (&mut topic, self.details(registry)) {
@@ -21,7 +21,6 @@ impl Topic {
         topic
     }
 
-    /// The fields that depend on the kind of topic.
     fn details(&self, registry: &Registry) -> Value {
         match self {
             Topic::Protocol(protocol) => protocol_json(protocol),

@@ -2,7 +2,6 @@
 
 use crate::text::schema::{Key, SCENARIO, ValueShape};
 
-/// A key of the format with its path.
 #[derive(Clone, Debug)]
 pub struct KeyEntry {
     /// Path from the top level, without list indices: `faults.at`.
@@ -26,7 +25,7 @@ pub fn child_keys(key: &Key) -> &'static [Key] {
 /// occurrence.
 pub fn keys() -> Vec<KeyEntry> {
     let mut entries = Vec::new();
-    collect("", SCENARIO, &mut Vec::new(), &mut entries);
+    collect_entries("", SCENARIO, &mut Vec::new(), &mut entries);
     entries
 }
 
@@ -36,14 +35,14 @@ pub(super) fn table_identity(keys: &'static [Key]) -> Vec<&'static str> {
 }
 
 /// Adds `keys` and their descendants to `entries`. `listed_tables` identifies the tables that are already expanded.
-fn collect(path: &str, keys: &'static [Key], listed_tables: &mut Vec<Vec<&'static str>>, entries: &mut Vec<KeyEntry>) {
+fn collect_entries(path: &str, keys: &'static [Key], listed_tables: &mut Vec<Vec<&'static str>>, entries: &mut Vec<KeyEntry>) {
     for key in keys {
         let path = child_path(path, key.name);
         entries.push(KeyEntry { path: path.clone(), key });
         let identity = table_identity(child_keys(key));
         if !identity.is_empty() && !listed_tables.contains(&identity) {
             listed_tables.push(identity);
-            collect(&path, child_keys(key), listed_tables, entries);
+            collect_entries(&path, child_keys(key), listed_tables, entries);
         }
     }
 }
@@ -59,13 +58,12 @@ pub(super) fn find_key(path: &str) -> Option<KeyEntry> {
     last_key.map(|key| KeyEntry { path: path.to_string(), key })
 }
 
-/// The path of a key in the table at `path`.
 pub(super) fn child_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_string() } else { format!("{path}.{name}") }
 }
 
 impl KeyEntry {
-    /// The key's default, as its description states it.
+    /// Returns the default value stated in the key's description, if any.
     pub fn default(&self) -> Option<&'static str> {
         meaning_and_default(self.key).1
     }

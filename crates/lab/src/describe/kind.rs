@@ -12,7 +12,7 @@ use quorate_engine::nemesis::PATTERNS;
 use quorate_harness::options::Field;
 use quorate_harness::registry::{MetricInfo, Protocol, Registry};
 
-/// A kind of topic, in the order of `quorate list`.
+/// A category of topics. The variants are in the order in which `quorate list` prints them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TopicKind {
     Protocol,

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 /// inline tables become sections.
 pub(super) const LINE_WIDTH: usize = 78;
 
-/// The plan as a scenario file with all defaults filled in. Parsing it gives the same plan.
+/// Formats the plan as a scenario file with all defaults filled in. The text parses back to the same plan.
 pub fn plan_to_toml(plan: &Plan) -> String {
     match plan.to_json() {
         Value::Object(scenario) => format_scenario(&scenario),
@@ -17,7 +17,7 @@ pub fn plan_to_toml(plan: &Plan) -> String {
     }
 }
 
-/// A scenario, or a part of one, as TOML.
+/// Formats a whole scenario or a fragment as TOML.
 pub(crate) fn format_scenario(scenario: &Map<String, Value>) -> String {
     let mut text = String::new();
     write_section(&mut text, &[], scenario);
@@ -117,7 +117,7 @@ fn format_list(items: &[Value], indent: usize) -> String {
     text + &format!("\n{}]", " ".repeat(indent))
 }
 
-/// A value on one line.
+/// Formats a value on a single line.
 fn format_inline(value: &Value) -> String {
     match value {
         Value::String(text) => format_text(text),
@@ -132,7 +132,7 @@ fn format_inline(value: &Value) -> String {
     }
 }
 
-/// The key, in quotes only if TOML requires them.
+/// Quotes the key only if TOML requires it.
 fn format_key(key: &str) -> String {
     let is_bare = !key.is_empty() && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
     if is_bare { key.to_string() } else { format_text(key) }

@@ -3,7 +3,7 @@
 use quorate_engine::time::format_duration;
 use quorate_harness::options::{Field, FieldKind};
 
-/// The values that an option takes, as in [`crate::text::schema::Key::takes`].
+/// Describes the values that an option accepts, in the notation of [`crate::text::schema::Key::takes`].
 pub fn option_takes(field: &Field) -> String {
     match field.kind {
         FieldKind::Integer(low, high) if high == u64::MAX => format!("whole number from {low}"),
@@ -20,7 +20,7 @@ pub fn option_takes(field: &Field) -> String {
     }
 }
 
-/// The default of an option, as a scenario would write it.
+/// Formats the option's default as a TOML value.
 pub fn option_default(field: &Field) -> String {
     let value = field.default.value().to_string();
     match field.kind {

@@ -3,7 +3,6 @@
 
 use crate::units;
 
-/// One of the forms that a key's value can have.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum ValueForm {
     Typed(ValueType),
@@ -11,15 +10,14 @@ pub(crate) enum ValueForm {
     Text(String),
     /// A literal number.
     Number(String),
-    /// A list of exactly these forms, in this order.
+    /// A fixed-length list with one item of each form, in order.
     Tuple(Vec<ValueForm>),
-    /// A list of any number of these forms.
+    /// A list of any length whose items may have any of these forms.
     List(Vec<ValueForm>),
     /// A table, whose keys are declared in the schema.
     Table,
 }
 
-/// A type of plain values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ValueType {
     Duration,
@@ -35,16 +33,17 @@ pub(crate) enum ValueType {
     Text,
     Name,
     Set,
-    /// A node that is looked up during the run.
+    /// A node, such as the leader, that is resolved during the run.
     Target,
-    /// A set of nodes, some of which may be looked up during the run.
+    /// A set of nodes that may include targets resolved during the run.
     Nodes,
     /// A number or a duration, depending on the quantity that the table describes.
     NumberOrDuration,
     Variant,
 }
 
-/// `(name in takes, type, explanation for users)`. The first match wins, so a name must precede any name that is its prefix.
+/// Each entry is `(name in takes, type, explanation for users)`. The first match wins, so a name must precede any name that is
+/// its prefix.
 const TYPES: &[(&str, ValueType, &str)] = &[
     ("duration, negative allowed", ValueType::SignedDuration, "a duration, which may be negative: \"-50ms\""),
     ("duration", ValueType::Duration, "a number with a unit (ns, us, ms, s, m or h): \"1.5s\""),
@@ -111,7 +110,7 @@ pub(crate) fn parse_forms(takes: &str) -> Option<Vec<ValueForm>> {
     split_forms(takes).into_iter().map(|part| parse_form(part, false)).collect()
 }
 
-/// The text of the first form in `takes`.
+/// Returns the text of the first alternative in `takes`.
 pub(crate) fn first_form(takes: &str) -> &str {
     split_forms(takes).first().copied().unwrap_or_default()
 }

@@ -27,7 +27,7 @@ const SEEDS_TRIED: u64 = 5;
 /// Generates the text of the scenario. Checks that hold in the trial runs become expectations; the others are commented out.
 ///
 /// # Errors
-/// If the name is not valid.
+/// Fails if `template.name` is not a valid scenario name.
 pub fn template(template: &Template<'_>) -> Result<String, Errors> {
     let checks: Vec<&str> = template.protocol.checks.iter().map(|check| check.name).collect();
     let mut last_errors = None;
@@ -46,7 +46,7 @@ pub fn template(template: &Template<'_>) -> Result<String, Errors> {
     last_errors.map_or_else(|| Ok(render(template, "", &[], &checks)), Err)
 }
 
-/// Whether the expectation with this text holds for all seeds tried.
+/// Whether the expectation whose text is `check` holds for [`SEEDS_TRIED`] consecutive seeds.
 fn holds_for_all_seeds(plan: &Plan, check: &str) -> bool {
     (plan.seed..plan.seed + SEEDS_TRIED).all(|seed| {
         let Ok(report) = run_seed(plan, seed, Verify::IfExpected) else { return false };
@@ -112,7 +112,7 @@ fn render(template: &Template<'_>, workload: &str, held: &[&str], not_held: &[&s
     text
 }
 
-/// An option with its default, commented out.
+/// Formats an option as a commented-out assignment of its default, preceded by its documentation.
 fn format_option(field: &Field) -> String {
     let mut text = String::new();
     write_comment(&mut text, "", &format!("{} Takes {}.", field.doc, option_takes(field)));
@@ -131,7 +131,7 @@ fn write_expectation(text: &mut String, protocol: &Protocol, check: &str, line_p
     let _ = writeln!(text, "{line_prefix}{check} = \"{check}\"");
 }
 
-/// Writes words as comment lines of at most 80 columns.
+/// Writes `description` as a TOML comment, wrapped at 80 columns.
 fn write_comment(text: &mut String, indent: &str, description: &str) {
     let mut line = format!("# {indent}");
     let prefix_length = line.len();

@@ -13,18 +13,18 @@ use quorate_harness::registry::{MetricInfo, Protocol, Variant};
 #[derive(Clone)]
 pub enum Topic {
     Protocol(&'static Protocol),
-    /// A planted variant, with the protocols that have it.
+    /// A variant with a deliberately planted bug, and the protocols that offer it.
     Variant(&'static Variant, Vec<&'static str>),
     /// A fault: its name, summary and key.
     Fault(&'static str, &'static str, &'static Key),
-    /// A pattern of a nemesis: its name, summary and key.
+    /// A random fault pattern of the nemesis: its name, summary and key.
     Nemesis(&'static str, &'static str, &'static Key),
     /// A topology: its name, summary, and its key if it has options.
     Topology(String, &'static str, Option<&'static Key>),
     Latency(&'static Key),
     /// The name of a check, with all its meanings.
     Check(&'static str, Vec<CheckMeaning>),
-    /// A metric, with the protocols that have it. The list is empty for metrics of every run.
+    /// A metric and the protocols that report it. The list is empty for metrics common to all protocols.
     Metric(&'static MetricInfo, Vec<&'static str>),
     Model(&'static ModelInfo),
     HistoryCheck(&'static checks::Check),
@@ -58,7 +58,7 @@ impl Topic {
         }
     }
 
-    /// The name as written in a scenario. For a key, its path.
+    /// Returns the name as written in a scenario, or the dotted path for a key.
     pub fn name(&self) -> &str {
         match self {
             Topic::Protocol(protocol) => protocol.name,
@@ -81,11 +81,11 @@ impl Topic {
                 protocols.iter().map(|protocol| format!("protocol.{protocol}.{}", field.name)).collect()
             }
             Topic::Protocol(protocol) => vec![protocol.name.to_string(), format!("protocol.{}", protocol.name)],
-            // Fault and nemesis topics also answer to the path of their key, so those keys get no name of their own.
+            // Fault and nemesis topics are also found by the path of their key, so the key itself is not listed a second time.
             Topic::Fault(name, ..) => vec![name.to_string(), format!("faults.{name}")],
             Topic::Nemesis(name, ..) => vec![name.to_string(), format!("nemesis.{name}")],
             Topic::Key(entry)
-                if is_key_of_registry("faults.", FAULTS, entry) || is_key_of_registry("nemesis.", PATTERNS, entry) =>
+                if is_registered_key("faults.", FAULTS, entry) || is_registered_key("nemesis.", PATTERNS, entry) =>
             {
                 Vec::new()
             }
@@ -93,7 +93,7 @@ impl Topic {
         }
     }
 
-    /// The description in one line.
+    /// Returns a one-line description.
     pub fn summary(&self) -> String {
         let summary: &str = match self {
             Topic::Protocol(protocol) => protocol.summary,
@@ -111,7 +111,7 @@ impl Topic {
     }
 }
 
-/// Whether the key is directly below `section` and named after an entry of the registry.
-fn is_key_of_registry(section: &str, registry: &[(&str, &str)], entry: &KeyEntry) -> bool {
+/// Whether `entry` is a direct child of `section` whose name appears in `registry`, a list of `(name, summary)` pairs.
+fn is_registered_key(section: &str, registry: &[(&str, &str)], entry: &KeyEntry) -> bool {
     entry.path.strip_prefix(section).is_some_and(|name| registry.iter().any(|(registered, _)| *registered == name))
 }

@@ -21,10 +21,10 @@ impl Comparison {
         per_run: ExpectationVerdict,
     ) -> ExpectationVerdict {
         let values: Vec<f64> = runs.iter().map(|run| self.value_of(run)).collect();
-        let (worst, worst_value) = self.worst_run(&values);
+        let (worst, worst_run_value) = self.worst_run(&values);
         let estimate = match &self.subject {
-            Subject::EachRun(_) => return ExpectationVerdict { value: Some(worst_value), worst: Some(worst), ..per_run },
-            // All runs that count against a rate are equally bad, so `per_run.worst` needs no update.
+            Subject::EachRun(_) => return ExpectationVerdict { value: Some(worst_run_value), worst: Some(worst), ..per_run },
+            // A run either counts against a rate or does not, so the first failed run in `per_run.worst` is already the worst.
             Subject::Rate(_) => return self.judge_rate(runs.len() as u64, rule, per_run),
             Subject::Operations(quantile) => self.judge_operations(*quantile, runs),
             Subject::Statistic(statistic, metric) => {
@@ -123,7 +123,7 @@ impl Comparison {
         verdict.with_run_counts(per_run)
     }
 
-    /// The confidence level: the one that the expectation states, or 95 % by default.
+    /// Returns the confidence level that the expectation states, or 95 % by default.
     pub(super) fn level(&self) -> f64 {
         self.confidence.unwrap_or(0.95)
     }

@@ -28,7 +28,7 @@ pub(super) fn format_value(value: f64, unit: Unit) -> String {
     }
 }
 
-/// At most six decimal places, without trailing zeros.
+/// Formats a number with at most six decimal places and no trailing zeros.
 pub(super) fn format_number(value: f64) -> String {
     let text = format!("{value:.6}");
     text.trim_end_matches('0').trim_end_matches('.').to_string()

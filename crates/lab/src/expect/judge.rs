@@ -14,7 +14,6 @@ use crate::metrics::Unit;
 use quorate_check::Verdict;
 
 impl Expectation {
-    /// Judges a single run.
     pub fn judge_one(&self, run: &impl RunResults) -> ExpectationVerdict {
         let value = match &self.claim {
             Claim::Check(_) => None,
@@ -143,7 +142,7 @@ impl Comparison {
         value.unwrap_or(self.worst_value())
     }
 
-    /// The infinity that fails this comparison whatever its bound.
+    /// Returns the infinity, positive or negative, that violates any bound of this comparison.
     pub(super) fn worst_value(&self) -> f64 {
         match self.comparator {
             Comparator::Less | Comparator::AtMost | Comparator::Equal => f64::INFINITY,
@@ -151,7 +150,6 @@ impl Comparison {
         }
     }
 
-    /// Whether the value satisfies the bound.
     pub(super) fn accepts(&self, value: f64) -> bool {
         self.comparator.holds(value, self.bound)
     }
@@ -159,7 +157,7 @@ impl Comparison {
 
 pub(super) const NO_ANSWERED_OPERATION: &str = "no operation was answered, which counts as a failure";
 
-/// The status of a check in a run, with its evidence or reason.
+/// Returns the status of a check in a run, together with the evidence for a violation or the reason why it is undecided.
 fn judge_check(name: &str, run: &impl RunResults) -> (VerdictStatus, String) {
     match run.check(name) {
         Some(Verdict::Ok) => (VerdictStatus::Held, "ok".to_string()),

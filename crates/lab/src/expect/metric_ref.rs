@@ -1,4 +1,4 @@
-//! References to metrics: either a registered metric or a filtered message count.
+//! Defines how an expectation refers to a registered metric or to a filtered message count.
 
 use crate::metrics::Unit;
 use quorate_engine::actor::MessagePurpose;

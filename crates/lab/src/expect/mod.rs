@@ -103,7 +103,7 @@ pub enum Comparator {
 #[derive(Clone, Copy)]
 pub struct Scope<'a> {
     pub protocol: &'static Protocol,
-    /// Options of the protocol. Bounds may use whole numbers and durations.
+    /// The protocol's options. Bounds may refer to those that are integers or durations.
     pub options: &'a Values,
     /// Available in bounds as `nodes`.
     pub nodes: u32,
@@ -116,13 +116,13 @@ impl Expectation {
     /// Parses the text of an expectation.
     ///
     /// # Errors
-    /// The first error, with its position in the text.
+    /// Returns the first error, with its position in the text.
     pub fn parse(name: &str, text: &str, scope: &Scope<'_>) -> Result<Expectation, ExpressionError> {
         let claim = parse::parse_claim(text, scope)?;
         Ok(Expectation { name: name.to_string(), text: text.to_string(), claim })
     }
 
-    /// The metric that the expectation refers to; `None` for a check.
+    /// Returns the metric that the expectation refers to, or `None` for a check.
     pub fn reading(&self) -> Option<&MetricRef> {
         self.claim.metric()
     }
@@ -137,7 +137,7 @@ impl Expectation {
 }
 
 impl Claim {
-    /// The metric that the claim refers to; `None` for a check.
+    /// Returns the metric that the claim refers to, or `None` for a check.
     pub fn metric(&self) -> Option<&MetricRef> {
         match self {
             Claim::Check(_) => None,
@@ -149,7 +149,7 @@ impl Claim {
         }
     }
 
-    /// The check that must hold, or whose rate is bounded.
+    /// Returns the name of the check that must hold or whose rate is bounded, if any.
     pub fn check(&self) -> Option<&'static str> {
         match self {
             Claim::Check(name) => Some(name),

@@ -24,7 +24,6 @@ use crate::units::quoted;
 use quorate_engine::actor::MessagePurpose;
 use quorate_harness::registry::MetricInfo;
 
-/// Parses the text of an expectation.
 pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, ExpressionError> {
     let whole_text_error = |message: String| ExpressionError::new(message, 0..text.len());
     if text.len() > LENGTH_MAX {
@@ -57,7 +56,7 @@ fn is_known(name: &str, scope: &Scope<'_>) -> bool {
     scope.is_known(name) || find_metric(name, scope).is_some() || checks(scope).any(|check| check == name) || is_message_kind()
 }
 
-/// The error for a single word that is not the name of a check.
+/// Builds the error for an expectation that consists of one word, which is not the name of a check.
 fn single_word_error(token: &Token<'_>, scope: &Scope<'_>) -> ExpressionError {
     if find_metric(token.text, scope).is_some() {
         return token.error(format!("{0} is a metric; compare it with something: {0} <= …", token.text));
@@ -68,20 +67,20 @@ fn single_word_error(token: &Token<'_>, scope: &Scope<'_>) -> ExpressionError {
     error.with_help(format!("checks are: {}; a comparison looks like messages.total <= 1000", checks.join(", ")))
 }
 
-/// Parses `p99(convergence.time) <= 30s with 99% confidence`.
+/// Parses a comparison such as `p99(convergence.time) <= 30s with 99% confidence`.
 fn parse_comparison(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result<Comparison, ExpressionError> {
-    let first = cursor.take();
+    let first_token = cursor.take();
     let has_parenthesis = cursor.peek().text == "(";
-    let subject = if has_parenthesis && first.text == RATE {
+    let subject = if has_parenthesis && first_token.text == RATE {
         cursor.expect("(")?;
         let condition = parse_run_condition(cursor, scope)?;
         cursor.expect(")")?;
         Subject::Rate(Box::new(condition))
-    } else if has_parenthesis && !FILTERABLE.contains(&first.text) {
+    } else if has_parenthesis && !FILTERABLE.contains(&first_token.text) {
         cursor.expect("(")?;
-        let statistic = parse_statistic(first)?;
-        let first = cursor.take();
-        let metric = parse_metric(first, cursor, scope)?;
+        let statistic = parse_statistic(first_token)?;
+        let first_token = cursor.take();
+        let metric = parse_metric(first_token, cursor, scope)?;
         let subject = match cursor.take_if(",") {
             Some(_) => Subject::Operations(parse_over_operations(statistic, &metric, cursor)?),
             None => Subject::Statistic(statistic, metric),
@@ -89,7 +88,7 @@ fn parse_comparison(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result<Co
         cursor.expect(")")?;
         subject
     } else {
-        Subject::EachRun(parse_metric(first, cursor, scope)?)
+        Subject::EachRun(parse_metric(first_token, cursor, scope)?)
     };
     let (comparator, bound) = parse_comparator_and_bound(&subject, cursor, scope)?;
     let confidence = parse_confidence(cursor, &subject)?;
@@ -107,13 +106,13 @@ fn parse_comparator_and_bound(
     scope: &Scope<'_>,
 ) -> Result<(Comparator, f64), ExpressionError> {
     let comparator = parse_comparator(cursor.take())?;
-    let (first, start) = (cursor.peek(), cursor.position());
+    let (first_token, start) = (cursor.peek(), cursor.position());
     let bound = bound::parse_bound(cursor, subject.name(), subject.unit(), scope)?;
     if matches!(subject, Subject::Rate(_)) && !(0.0..=1.0).contains(&bound) {
-        return Err(first.error("a rate lies between 0 and 1; write for instance \"99%\""));
+        return Err(first_token.error("a rate lies between 0 and 1; write for instance \"99%\""));
     }
     let bound_tokens = cursor.taken_since(start);
-    let span = first.span.start..bound_tokens.last().unwrap_or(first).span.end;
+    let span = first_token.span.start..bound_tokens.last().unwrap_or(first_token).span.end;
     range::check_bound(subject, comparator, bound, bound_tokens, span)?;
     Ok((comparator, bound))
 }
@@ -143,19 +142,19 @@ pub(crate) fn parse_over_operations(
 }
 
 fn parse_run_condition(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result<Claim, ExpressionError> {
-    let first = cursor.take();
-    if let Some(check) = checks(scope).find(|check| *check == first.text) {
+    let first_token = cursor.take();
+    if let Some(check) = checks(scope).find(|check| *check == first_token.text) {
         return Ok(Claim::Check(check));
     }
-    let is_metric = find_metric(first.text, scope).is_some() || FILTERABLE.contains(&first.text);
+    let is_metric = find_metric(first_token.text, scope).is_some() || FILTERABLE.contains(&first_token.text);
     if cursor.peek().text == ")" {
         if !is_metric {
-            return Err(single_word_error(first, scope));
+            return Err(single_word_error(first_token, scope));
         }
-        let example = format!("write a condition on a run: rate({} > 0)", first.text);
-        return Err(first.error(format!("a rate is the share of the runs in which a condition holds; {example}")));
+        let example = format!("write a condition on a run: rate({} > 0)", first_token.text);
+        return Err(first_token.error(format!("a rate is the share of the runs in which a condition holds; {example}")));
     }
-    let subject = Subject::EachRun(parse_metric(first, cursor, scope)?);
+    let subject = Subject::EachRun(parse_metric(first_token, cursor, scope)?);
     let (comparator, bound) = parse_comparator_and_bound(&subject, cursor, scope)?;
     Ok(Claim::Compare(Comparison { subject, comparator, bound, confidence: None }))
 }
@@ -212,7 +211,7 @@ fn parse_filtered_availability(
     scope: &Scope<'_>,
 ) -> Result<&'static MetricInfo, ExpressionError> {
     let mut filter = cursor.take();
-    let (allowed, complaint) = if metric_name != AVAILABILITY {
+    let (allowed, problem) = if metric_name != AVAILABILITY {
         (ACCESSES.to_vec(), "not a kind of operation; write reads or writes")
     } else if filter.text == "side" && cursor.take_if("=").is_some() {
         filter = cursor.take();
@@ -227,7 +226,7 @@ fn parse_filtered_availability(
     let metric = allowed.contains(&filter.text).then(|| find_metric(&name, scope)).flatten();
     let found = metric.ok_or_else(|| {
         let suggestion = did_you_mean(filter.text, allowed.iter().copied());
-        filter.error(format!("{} is {complaint}{suggestion}", filter.describe()))
+        filter.error(format!("{} is {problem}{suggestion}", filter.describe()))
     })?;
     cursor.expect(")")?;
     Ok(found)
@@ -270,7 +269,7 @@ fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Resul
 const ROLES: [MessagePurpose; 4] =
     [MessagePurpose::Protocol, MessagePurpose::Heartbeat, MessagePurpose::Retry, MessagePurpose::Recovery];
 
-/// Parses `= append`, after the key of a filter. `names` are the possible values.
+/// Parses the `= VALUE` that follows the key of a filter. The value must be one of `names`.
 fn parse_filter_value(key: &str, cursor: &mut Cursor<'_, '_>, names: &[&'static str]) -> Result<&'static str, ExpressionError> {
     cursor.expect("=")?;
     let token = cursor.take();
@@ -316,7 +315,7 @@ fn parse_comparator(token: &Token<'_>) -> Result<Comparator, ExpressionError> {
     })
 }
 
-/// Parses `with 99% confidence`, if it is there.
+/// Parses an optional suffix such as `with 99% confidence` and returns the level as a fraction.
 fn parse_confidence(cursor: &mut Cursor<'_, '_>, subject: &Subject) -> Result<Option<f64>, ExpressionError> {
     let Some(with_token) = cursor.take_if("with") else { return Ok(None) };
     let level = cursor.take();

@@ -47,7 +47,7 @@ impl Comparison {
         })
     }
 
-    /// If every run so far was favourable, says how many such runs it takes to establish the bound on a rate.
+    /// If no run so far counts against a rate, returns a remark with the number of such runs needed to establish the bound.
     pub(super) fn runs_needed_for_share(&self, share: f64, rule: StoppingRule) -> Option<String> {
         let (best_share, required_share) =
             if self.comparator.is_upper_bound() { (0.0, 1.0 - self.bound) } else { (1.0, self.bound) };
@@ -71,11 +71,11 @@ impl Comparison {
         standing: VerdictStatus,
     ) -> Option<String> {
         let level = self.level();
-        // The end of the interval that faces the nearer tail needs the most runs.
-        let larger_side = quantile.to_f64().max(1.0 - quantile.to_f64());
+        // The more extreme the quantile, the more runs are needed to bound its interval on the side of the tail.
+        let larger_share = quantile.to_f64().max(1.0 - quantile.to_f64());
         let (planned_runs, needed_runs) = match rule {
-            StoppingRule::FixedSample => (runs, runs_to_bound(larger_side, level)),
-            StoppingRule::Sequential { budget } => (budget, sequential_runs_to_bound(larger_side, level)),
+            StoppingRule::FixedSample => (runs, runs_to_bound(larger_share, level)),
+            StoppingRule::Sequential { budget } => (budget, sequential_runs_to_bound(larger_share, level)),
         };
         let advice = format!("a bounded {} % interval needs {} seeds", percent(level), format_count(needed_runs));
         let extreme = match quantile.rank(planned_runs) {

@@ -18,7 +18,8 @@ pub struct SequentialTest<'p> {
     claim: &'p Claim,
     budget: u64,
     runs: u64,
-    /// Number of runs that held when judged individually. For a rate, the runs that do not count against it.
+    /// Number of runs that held when judged individually. For a rate, this is the number of runs that do not count against the
+    /// rate.
     held: u64,
     failed: u64,
     is_decided: bool,
@@ -47,9 +48,9 @@ impl<'p> SequentialTest<'p> {
     fn can_stop(&self) -> bool {
         let Claim::Compare(comparison) = self.claim else { return self.failed > 0 };
         let is_upper_bound = comparison.comparator.is_upper_bound();
-        let remaining = self.budget - self.runs;
-        // The numerator of a rate. Undecided runs are counted on whichever side is worse for the expectation.
-        let hits = if is_upper_bound { self.runs - self.held } else { self.held };
+        let remaining_runs = self.budget - self.runs;
+        // `matching_runs` is the numerator of a rate. An undecided run is counted in whichever way is worse for the expectation.
+        let matching_runs = if is_upper_bound { self.runs - self.held } else { self.held };
         match (&comparison.subject, comparison.confidence) {
             (Subject::EachRun(_), _) => self.failed > 0,
             (_, _) if comparison.comparator == Comparator::Equal => false,
@@ -67,18 +68,19 @@ impl<'p> SequentialTest<'p> {
                     Statistic::Quantile(quantile) => quantile.rank(self.budget),
                     _ => self.budget,
                 };
-                // The number of runs that must satisfy the bound.
-                let needed = if is_upper_bound { rank } else { self.budget - rank + 1 };
-                self.held >= needed || self.held + remaining < needed
+                let required_runs = if is_upper_bound { rank } else { self.budget - rank + 1 };
+                self.held >= required_runs || self.held + remaining_runs < required_runs
             }
             (Subject::Rate(_), Some(level)) => {
-                // For bounds of 0 and 1, the interval may include the bound although the sequence excludes it.
+                // If the bound is 0 or 1, the reported interval may still contain it after the confidence sequence has ruled it
+                // out.
                 let share = comparison.bound;
-                (0.0..=1.0).contains(&share) && ConfidenceSequence::tuned_for(share).rules_out(share, hits, self.runs, level)
+                (0.0..=1.0).contains(&share)
+                    && ConfidenceSequence::tuned_for(share).rules_out(share, matching_runs, self.runs, level)
             }
             (Subject::Rate(_), None) => {
-                let accepts = |hits: u64| comparison.accepts(hits as f64 / self.budget as f64);
-                accepts(hits) == accepts(hits + remaining)
+                let accepts = |matching_runs: u64| comparison.accepts(matching_runs as f64 / self.budget as f64);
+                accepts(matching_runs) == accepts(matching_runs + remaining_runs)
             }
         }
     }
@@ -114,7 +116,7 @@ mod tests {
 
     #[test]
     fn stops_as_soon_as_the_verdict_is_final() {
-        // 1, 2, 3, … 9, 0, 1, …: a tenth of the runs take 9 s.
+        // The times cycle through 1, 2, …, 9, 0, so a tenth of the runs take 9 s.
         let times: Vec<f64> = (1..=100).map(|index| f64::from(index % 10)).collect();
         for (text, expected) in [
             ("converges", (9, "failed")),
@@ -140,7 +142,7 @@ mod tests {
         }
     }
 
-    /// Without a confidence, the verdict after stopping early equals that over all runs.
+    /// Unless a confidence level is stated, stopping early must give the same verdict as judging all runs.
     #[test]
     fn stopping_early_does_not_change_the_verdict() {
         for seed in 0..300 {

@@ -95,7 +95,7 @@ fn failed_runs_are_those_that_count_against_a_rate() {
     let runs = runs_with_times((1..=100).map(f64::from));
     for (text, failed, first, value) in [
         ("rate(convergence.time <= 98s) >= 99%", 2, 98, 0.98),
-        // The runs that satisfy this condition are the ones to report.
+        // The rate has an upper bound, so the runs that satisfy the condition count as failed.
         ("rate(convergence.time > 98s) <= 1%", 2, 98, 0.02),
         ("rate(convergence.time > 3s) < 50%", 97, 3, 0.97),
     ] {
@@ -110,28 +110,28 @@ fn failed_runs_are_those_that_count_against_a_rate() {
 
 #[test]
 fn equal_runs_bound_the_mean_only_by_the_range_of_the_metric() {
-    let few = |value: f64| runs_with_times([value; 10]);
-    let many = |value: f64| runs_with_times([value; 200]);
+    let few_runs = |value: f64| runs_with_times([value; 10]);
+    let many_runs = |value: f64| runs_with_times([value; 200]);
     let others_may_differ = "all runs are equal, but up to 31 % of other runs may differ";
     for (text, runs, standing, remark) in [
-        ("mean(convergence.time) <= 2s", few(1.0), "held", others_may_differ),
-        ("stddev(convergence.time) <= 2s", few(1.0), "held", others_may_differ),
-        ("mean(convergence.time) <= 2s", many(1.0), "held", ""),
+        ("mean(convergence.time) <= 2s", few_runs(1.0), "held", others_may_differ),
+        ("stddev(convergence.time) <= 2s", few_runs(1.0), "held", others_may_differ),
+        ("mean(convergence.time) <= 2s", many_runs(1.0), "held", ""),
         (
             "mean(convergence.time) <= 2s with 99% confidence",
-            many(1.0),
+            many_runs(1.0),
             "undecided",
             "undecided: all runs are equal, which does not bound the mean of others; write rate(convergence.time <= 2s) >= 99% instead",
         ),
-        ("mean(convergence.time) >= 900ms with 99% confidence", many(1.0), "held", ""),
-        ("mean(convergence.time) <= 900ms with 99% confidence", many(1.0), "failed", ""),
-        // A mean of shares is bounded, like a share of runs.
-        ("mean(availability) <= 0.0001 with 99% confidence", many(0.0), "undecided", "needs 52,981 runs"),
-        ("mean(availability) <= 3% with 99% confidence", many(0.0), "held", ""),
-        ("mean(availability) >= 97% with 99% confidence", many(1.0), "held", ""),
-        ("mean(availability) >= 98% with 99% confidence", many(1.0), "undecided", "needs 263 runs"),
-        ("mean(availability) >= 48% with 99% confidence", many(0.5), "undecided", ""),
-        ("rate(convergence.time <= 2s) >= 99% with 99% confidence", many(1.0), "undecided", "needs 528 runs"),
+        ("mean(convergence.time) >= 900ms with 99% confidence", many_runs(1.0), "held", ""),
+        ("mean(convergence.time) <= 900ms with 99% confidence", many_runs(1.0), "failed", ""),
+        // A ratio lies between 0 and 1, so even identical runs bound its mean.
+        ("mean(availability) <= 0.0001 with 99% confidence", many_runs(0.0), "undecided", "needs 52,981 runs"),
+        ("mean(availability) <= 3% with 99% confidence", many_runs(0.0), "held", ""),
+        ("mean(availability) >= 97% with 99% confidence", many_runs(1.0), "held", ""),
+        ("mean(availability) >= 98% with 99% confidence", many_runs(1.0), "undecided", "needs 263 runs"),
+        ("mean(availability) >= 48% with 99% confidence", many_runs(0.5), "undecided", ""),
+        ("rate(convergence.time <= 2s) >= 99% with 99% confidence", many_runs(1.0), "undecided", "needs 528 runs"),
     ] {
         let remark =
             if remark.starts_with("needs") { format!("undecided: {remark} without an exception") } else { remark.to_string() };
@@ -139,8 +139,8 @@ fn equal_runs_bound_the_mean_only_by_the_range_of_the_metric() {
         let actual = (verdict.standing.name(), verdict.remarks.join("; "));
         assert_eq!(actual, (standing, remark), "{text}, {} runs: {}", runs.len(), verdict.observed);
     }
-    // One run that differs does not make the mean more certain.
-    let mut one_outlier = many(1.0);
+    // A single outlier must not make the mean look more certain than identical runs do.
+    let mut one_outlier = many_runs(1.0);
     one_outlier[3].time = Some(1.5);
     let verdict = judge("mean(convergence.time) <= 2s with 99% confidence", &one_outlier);
     assert_eq!(verdict.standing, VerdictStatus::Undecided, "{}", verdict.observed);

@@ -6,10 +6,10 @@ use std::borrow::Cow;
 
 /// The view of a run that expectations are evaluated on.
 pub trait RunResults {
-    /// A metric in its registry's unit. `None` if the run does not have it, which is not the same as 0.
+    /// Returns a metric in its registered unit, or `None` if the run produced no value for it.
     fn metric(&self, name: &str) -> Option<f64>;
 
-    /// The verdict of a check; `None` if the check did not judge this run.
+    /// Returns the verdict of a check, or `None` if the check was not evaluated in this run.
     fn check(&self, name: &str) -> Option<&Verdict>;
 
     /// The latencies of the answered operations.
@@ -53,9 +53,9 @@ impl VerdictStatus {
 /// Whether results are tested once or after every run. Repeated testing needs wider intervals.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StoppingRule {
-    /// One test after a number of runs that was fixed in advance.
+    /// The results are tested once, after a number of runs that was fixed in advance.
     FixedSample,
-    /// A test after every run, stopping as soon as the expectation is decided.
+    /// The results are tested after every run, and the runs stop as soon as the expectation is decided.
     Sequential {
         /// The maximum number of runs.
         budget: u64,
@@ -74,7 +74,7 @@ pub struct ExpectationVerdict {
     pub value: Option<f64>,
     /// The confidence interval of `value`, for a statistic over several runs.
     pub interval: Option<Interval>,
-    /// Number of runs that fail the expectation when judged alone. For a rate: runs that count against it.
+    /// Number of runs that fail the expectation when judged individually, or that count against a rate.
     pub failed: u64,
     /// Number of runs that are undecided when judged alone.
     pub undecided: u64,

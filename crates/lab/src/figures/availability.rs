@@ -17,11 +17,11 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     let Some(slice) = all_runs().map(|run| run.availability.slice).filter(|slice| *slice > 0).max() else {
         return Err("clients sent no operations, so there is no availability; try --kind convergence".to_string());
     };
-    let line = |((name, runs), style): (&RunGroup, usize)| {
+    let series_for_group = |((name, runs), style): (&RunGroup, usize)| {
         let points = success_shares(runs, slice);
         Series { name: line_name(name), in_legend: true, style, mark: Mark::Steps, points }
     };
-    let series = groups.iter().zip(0..).map(line).collect();
+    let series = groups.iter().zip(0..).map(series_for_group).collect();
     let faults = &all_runs().next().expect("a run with operations").faults;
     let are_faults_equal = all_runs().all(|run| run.faults == *faults);
     let lane = |(name, periods): &(&str, Vec<(Time, Time)>)| Lane {
@@ -94,7 +94,8 @@ impl Availability {
             // The loop runs backwards, so the previous entry is the client's next operation.
             let gave_up_at = next_invocation_by_client.insert(operation.client, invoked).filter(|later| *later > invoked);
             let (mut from, to) = (slice_at(invoked), slice_at(operation.completed().or(gave_up_at).unwrap_or(invoked)));
-            // Do not count an operation against the slice in whose second half it began: its response may simply be in flight.
+            // If an operation began in the second half of a slice, do not count it as waiting in that slice: its response may
+            // simply be in flight.
             if from < to && (from as u64 + 1) * slice - invoked.0 <= slice / 2 {
                 from += 1;
             }
@@ -109,8 +110,8 @@ impl Availability {
         Availability { slice, slices }
     }
 
-    /// Combines slices into longer ones.
-    fn with_slice_length(&self, slice: Nanos) -> Vec<SliceCounts> {
+    /// Merges adjacent slices into slices of length `slice`.
+    fn merged_slices(&self, slice: Nanos) -> Vec<SliceCounts> {
         self.slices.chunks((slice / self.slice).max(1) as usize).map(SliceCounts::sum).collect()
     }
 }
@@ -118,7 +119,7 @@ impl Availability {
 /// Returns the success fraction of each nonempty slice, pooled over the runs, with a band that shows the variation between runs.
 fn success_shares(runs: &[RunData], slice: Nanos) -> Vec<Point> {
     let runs_with_operations = runs.iter().map(|run| &run.availability).filter(|availability| availability.slice > 0);
-    let slices_by_run: Vec<_> = runs_with_operations.map(|availability| availability.with_slice_length(slice)).collect();
+    let slices_by_run: Vec<_> = runs_with_operations.map(|availability| availability.merged_slices(slice)).collect();
     let slice_count = slices_by_run.iter().map(Vec::len).max().unwrap_or(0);
     let mut points: Vec<Point> = Vec::new();
     for index in 0..slice_count {

@@ -10,7 +10,8 @@ use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};
 
 const POINTS_MAX: u64 = 200;
 
-/// Draws how the update spread, if it took several rounds, and when the runs converged.
+/// Draws the fraction of runs that have converged and, if the update took several rounds to spread, the fraction of replicas that
+/// hold it.
 pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     let all_runs = || groups.iter().flat_map(|(_, runs)| runs);
     if !all_runs().any(|run| run.has_replicated_state && (run.spread.is_some() || run.convergence_time.is_some())) {
@@ -61,7 +62,7 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
 /// Returns the fraction of replicas that hold the update over time. For several runs, returns the median with a band from the 5th
 /// to the 95th percentile.
 fn spread_points(runs: &[RunData], nodes: u32, end: Nanos) -> Vec<Point> {
-    let share_held = |run: &RunData, at: Nanos| {
+    let holder_share = |run: &RunData, at: Nanos| {
         let holders = run.spread.as_ref().map_or(&[][..], |spread| &spread.holders);
         let index = holders.partition_point(|(since, _)| *since <= at);
         index.checked_sub(1).map_or(0.0, |last| f64::from(holders[last].1) / f64::from(nodes))
@@ -74,14 +75,14 @@ fn spread_points(runs: &[RunData], nodes: u32, end: Nanos) -> Vec<Point> {
         times = (0..=POINTS_MAX).map(|index| end / POINTS_MAX * index).collect();
     }
     let point = |at: Nanos| {
-        let shares = sorted(&runs.iter().map(|run| share_held(run, at)).collect::<Vec<_>>());
+        let shares = sorted(&runs.iter().map(|run| holder_share(run, at)).collect::<Vec<_>>());
         let interval = (runs.len() > 1).then(|| band_of_runs(&shares));
         Point { x: seconds(at), y: Quantile::P50.of(&shares), interval }
     };
     times.into_iter().map(point).collect()
 }
 
-/// The share of the runs that have converged, over time.
+/// Returns the cumulative fraction of runs that have converged, as a step curve over time.
 fn converged_points(runs: &[RunData], end: Nanos) -> Vec<Point> {
     let mut times: Vec<Nanos> = runs.iter().filter_map(|run| run.convergence_time).collect();
     times.sort_unstable();
@@ -100,7 +101,7 @@ fn converged_points(runs: &[RunData], end: Nanos) -> Vec<Point> {
     points
 }
 
-/// Returns the fault periods relative to the time of the update, or nothing unless they are the same in all runs.
+/// Returns the fault periods relative to the time of the update. The result is empty if the periods differ between runs.
 fn fault_lanes(groups: &[RunGroup], end: Nanos) -> Vec<Lane> {
     let mut runs = groups.iter().flat_map(|(_, runs)| runs);
     let Some(first) = runs.next() else { return Vec::new() };

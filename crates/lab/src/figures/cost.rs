@@ -41,7 +41,7 @@ impl CostRow<'_> {
 /// Draws the rows whose names contain `name_filter` and whose columns differ in the number of nodes.
 ///
 /// # Errors
-/// No row matches, or too many for one figure.
+/// Fails if no row matches, or if more rows match than fit in one figure.
 pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -> Result<Figure, String> {
     let matching = report.rows.iter().enumerate().filter(|(_, row)| row.name.contains(name_filter));
     let mut rows: Vec<CostRow<'_>> = matching.filter_map(|(index, row)| CostRow::new(plan, index, row)).collect();
@@ -61,7 +61,7 @@ pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -
             rows.len()
         ));
     }
-    // If all names end in the same quantity, such as ": messages", it becomes the label of the axis.
+    // If all row names end in the same suffix, such as ": messages", that suffix becomes the axis label.
     let quantity_of = |cost: &CostRow<'_>| cost.row.name.rsplit_once(": ").map(|(_, quantity)| quantity.to_string());
     let quantity = quantity_of(&rows[0]).filter(|first| rows.iter().all(|cost| quantity_of(cost).as_ref() == Some(first)));
     let short_name = |cost: &CostRow<'_>| match (&quantity, cost.row.name.rsplit_once(": ")) {

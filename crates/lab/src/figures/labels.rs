@@ -1,6 +1,6 @@
 //! Plain-language labels for metrics and scenario keys, for readers of a figure who do not know quorate's identifiers.
 
-/// A description of the metric, or its name if there is none.
+/// Returns a plain-language label for the metric, falling back to its name.
 pub(super) fn metric_label(name: &str) -> String {
     let label = match name {
         "failed" => "runs that failed",
@@ -36,7 +36,8 @@ pub(super) fn metric_label(name: &str) -> String {
     label.to_string()
 }
 
-/// A label for a scenario key: usually its last part, such as `election min` for `protocol.raft.election-min`.
+/// Returns the axis label for a scenario key. This is usually its last segment, such as `election min` for
+/// `protocol.raft.election-min`.
 pub(super) fn key_label(key: &str) -> String {
     match key {
         "nodes" => "number of nodes".to_string(),

@@ -7,9 +7,9 @@ use crate::report::text::numbers::format_count;
 use crate::statistics::{PooledLatencies, Quantile};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
 
-/// The maximum number of points on a distribution function; more could not be distinguished.
+/// The maximum number of points in a cumulative distribution. Additional points would not be visible.
 const POINTS_MAX: usize = 400;
-/// The percentiles to draw if there are enough operations. The digits are those of `p999`, so "995" is 99.5 %.
+/// The percentiles to draw if there are enough operations, spelled as in `p995`: "995" means 99.5 %.
 const PERCENTILES: [&str; 16] =
     ["10", "25", "50", "75", "90", "95", "98", "99", "995", "998", "999", "9995", "9999", "99995", "99999", "999999"];
 
@@ -59,7 +59,7 @@ fn series_by_group(groups: &[RunGroup], mark: Mark, points: impl Fn(&PooledLaten
     groups.iter().zip(0..).map(line).collect()
 }
 
-/// The figure with this panel, or an error if no operation was answered.
+/// Wraps the panel in a figure. Fails if no operation was answered.
 fn latency_figure(plan: &Plan, groups: &[RunGroup], panel: Panel) -> Result<Figure, String> {
     let operations: u64 = groups.iter().flat_map(|(_, runs)| runs).map(|run| run.latencies.count()).sum();
     if operations == 0 {

@@ -39,7 +39,7 @@ fn figure(title: impl Into<String>, note: String, panels: Vec<Panel>) -> Figure 
     Figure { title: title.into(), note, panels, corner_text: None, width: Width::Single }
 }
 
-/// A legend entry that explains a mark.
+/// Creates an empty series whose only purpose is to explain a mark in the legend.
 fn legend_entry(name: &str, mark: Mark) -> Series {
     Series { name: name.to_string(), in_legend: true, style: NEUTRAL, mark, points: Vec::new() }
 }
@@ -61,13 +61,13 @@ pub fn combined_digest(digests: &[Digest]) -> Digest {
     crate::run::combined_digest(digests.iter().copied())
 }
 
-/// The 5th and the 95th percentile of values in ascending order, between which 90 % of the runs lie.
+/// Returns the 5th and 95th percentiles of the sorted values, which enclose 90 % of the runs.
 fn band_of_runs(sorted: &[f64]) -> (f64, f64) {
     let quantile = |digits: &str| Quantile::of_percent_digits(digits).map_or(0.0, |quantile| quantile.of(sorted));
     (quantile("05"), quantile("95"))
 }
 
-/// The legend text for a group's line. The group's name is empty if there is only one group.
+/// Returns the legend text for a group's line. `group` is empty if the figure has only one group.
 fn line_name(group: &str) -> String {
     if group.is_empty() { "all operations".to_string() } else { group.to_string() }
 }

@@ -1,4 +1,4 @@
-//! The part of a run that figures need, small enough to keep thousands of runs in memory.
+//! Extracts the data that figures need from a run. The extract is small enough to keep thousands of runs in memory.
 
 use super::availability::Availability;
 use super::{Figure, availability, convergence, latency};
@@ -13,7 +13,6 @@ use quorate_engine::id::NodeSet;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::time::{Nanos, Time};
 
-/// The part of a run that figures need.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunData {
     pub digest: Digest,
@@ -34,7 +33,7 @@ pub type RunGroup = (String, Vec<RunData>);
 /// For each kind of fault, the periods in which it was active.
 pub(super) type FaultPeriods = Vec<(&'static str, Vec<(Time, Time)>)>;
 
-/// How an update reached the replicas.
+/// The progress of one update through the replicas.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Spread {
     pub(super) updated_at: Time,
@@ -49,14 +48,13 @@ pub enum FigureKind {
     Convergence,
     /// The distribution function of the latencies of all operations.
     Latency,
-    /// The percentiles of these latencies.
+    /// The latency of operations by percentile.
     Percentiles,
-    /// The share of operations that are answered, over time, with the faults.
+    /// The fraction of operations that are answered over time, together with the faults.
     Availability,
 }
 
 impl RunData {
-    /// Extracts the data from a report.
     pub fn of(report: &RunReport<'_>) -> RunData {
         let outcome = &report.outcome;
         let convergence = &outcome.convergence;
@@ -120,26 +118,28 @@ pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
 struct ActiveFaults {
     kind: &'static str,
     since: Time,
-    /// The affected nodes. Empty for partitions and degradations, which are tracked in `numbers` instead.
+    /// The affected nodes. This is empty for partitions and degradations, which are tracked by ID in `fault_ids` instead.
     nodes: NodeSet,
-    numbers: Vec<u32>,
+    fault_ids: Vec<u32>,
 }
 
-/// Finds the periods of all faults. The kinds are in the order of their first appearance.
+/// Returns the active periods of each kind of fault, with the kinds in order of first appearance.
 fn fault_periods(outcome: &Outcome, nodes: u32) -> FaultPeriods {
     let mut periods = FaultPeriods::new();
     let mut active: Vec<ActiveFaults> = Vec::new();
     for (at, fault) in &applied_faults(nodes, outcome, |_| true) {
-        let number = match fault {
-            Fault::Partition(number, _) | Fault::Heal(number) | Fault::Degrade(number, _) | Fault::Mend(number) => Some(*number),
+        let fault_id = match fault {
+            Fault::Partition(fault_id, _) | Fault::Heal(fault_id) | Fault::Degrade(fault_id, _) | Fault::Mend(fault_id) => {
+                Some(*fault_id)
+            }
             _ => None,
         };
         let affected = fault.affected_nodes().cloned().unwrap_or_default();
         if let Some(kind) = ended_kind(fault) {
             let Some(index) = active.iter().position(|faults| faults.kind == kind) else { continue };
             active[index].nodes = active[index].nodes.without(&affected);
-            active[index].numbers.retain(|other| Some(*other) != number);
-            if active[index].nodes.is_empty() && active[index].numbers.is_empty() {
+            active[index].fault_ids.retain(|other| Some(*other) != fault_id);
+            if active[index].nodes.is_empty() && active[index].fault_ids.is_empty() {
                 add_period(&mut periods, kind, active.remove(index).since, *at);
             }
             continue;
@@ -149,11 +149,11 @@ fn fault_periods(outcome: &Outcome, nodes: u32) -> FaultPeriods {
             continue;
         }
         let index = active.iter().position(|faults| faults.kind == fault.name()).unwrap_or_else(|| {
-            active.push(ActiveFaults { kind: fault.name(), since: *at, nodes: NodeSet::default(), numbers: Vec::new() });
+            active.push(ActiveFaults { kind: fault.name(), since: *at, nodes: NodeSet::default(), fault_ids: Vec::new() });
             active.len() - 1
         });
         active[index].nodes = active[index].nodes.union(&affected);
-        active[index].numbers.extend(number);
+        active[index].fault_ids.extend(fault_id);
     }
     active.iter().for_each(|faults| add_period(&mut periods, faults.kind, faults.since, outcome.ended));
     periods
@@ -187,7 +187,7 @@ fn is_persistent(fault: &Fault) -> bool {
     )
 }
 
-/// The kind of fault that this event ends.
+/// If `fault` is a repair, such as a restart, returns the name of the kind of fault that it ends.
 fn ended_kind(fault: &Fault) -> Option<&'static str> {
     Some(match fault {
         Fault::Join(_) => "leave",
@@ -199,7 +199,7 @@ fn ended_kind(fault: &Fault) -> Option<&'static str> {
         Fault::RoomOnDisk(_) => "full-disk",
         Fault::Honest(_) => "byzantine",
         Fault::UsualDrift(_) => "drift",
-        // The event that ends slowness has the same name as the one that starts it.
+        // The remaining repairs, such as the end of a slowdown, have the same name as the fault that they end.
         other => other.name(),
     })
 }

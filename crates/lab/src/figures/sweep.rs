@@ -18,14 +18,14 @@ const LINES_MAX: u64 = 8;
 /// A pseudo-metric for `--y`: the fraction of runs that failed.
 const FAILED: &str = "failed";
 
-/// What to draw of a sweep. Defaults apply to everything that is not set.
+/// Selects what a figure of a sweep shows. Unset fields use defaults.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct SweepFigureOptions {
     /// The key on the horizontal axis.
     pub x: Option<String>,
     /// The measured value, such as `p99(op.latency)`. A metric alone stands for its mean.
     pub y: Option<String>,
-    /// Keys with a line for each of their values.
+    /// The figure has a separate line for each combination of values of these keys.
     pub by: Vec<String>,
     /// Keys that are fixed to one value: `key=value`.
     pub at: Vec<String>,
@@ -38,7 +38,7 @@ pub struct SweepFigure {
     pub manifest: Manifest,
     /// The index of that column in the sweep.
     pub column: Option<usize>,
-    /// The points to summarise, in this order.
+    /// The numbers of the grid points that the caller must summarise, in order.
     pub points: Vec<u64>,
     statistic: Statistic,
     /// The index of the key on the horizontal axis.
@@ -48,26 +48,26 @@ pub struct SweepFigure {
 }
 
 impl SweepFigure {
-    /// Decides what to draw.
+    /// Resolves `options` against the sweep's keys and metrics.
     ///
     /// # Errors
-    /// A key or metric does not exist, or there are too many lines. The message says what to write instead.
+    /// Fails if a key or metric does not exist, or if the figure would have too many lines.
     pub fn new(manifest: &Manifest, options: &SweepFigureOptions) -> Result<SweepFigure, String> {
         let axes = &manifest.axes;
         if axes.is_empty() {
             return Err("this sweep varies no key that could be the horizontal axis; run it with --vary KEY=A,B,C".to_string());
         }
-        // For each key, the index of the value that it is fixed to; `None` if it varies in the figure.
-        let mut fixed: Vec<Option<usize>> = axes.iter().map(|axis| (axis.values.len() == 1).then_some(0)).collect();
+        // `fixed_indices[axis]` is the index of the value that the axis is fixed to, or `None` if the axis varies in the figure.
+        let mut fixed_indices: Vec<Option<usize>> = axes.iter().map(|axis| (axis.values.len() == 1).then_some(0)).collect();
         for text in &options.at {
             let (key, value) = text.split_once('=').ok_or_else(|| format!("--at {text}: write --at KEY=VALUE"))?;
             let axis = find_key(axes, "--at", key)?;
             let values = &axes[axis].values;
             let index = values.iter().position(|known| unquoted(known) == unquoted(value));
-            fixed[axis] = Some(index.ok_or_else(|| format!("--at {text}: {key} has the values {}", values.join(", ")))?);
+            fixed_indices[axis] = Some(index.ok_or_else(|| format!("--at {text}: {key} has the values {}", values.join(", ")))?);
         }
         let by_axes = options.by.iter().map(|key| find_key(axes, "--by", key)).collect::<Result<Vec<usize>, String>>()?;
-        let is_free = |axis: &usize| fixed[*axis].is_none() && !by_axes.contains(axis);
+        let is_free = |axis: &usize| fixed_indices[*axis].is_none() && !by_axes.contains(axis);
         let x = match &options.x {
             Some(key) => find_key(axes, "--x", key)?,
             None => (0..axes.len()).find(is_free).unwrap_or(0),
@@ -95,7 +95,7 @@ impl SweepFigure {
             ));
         }
         let (column, statistic) = parse_measure(manifest, options.y.as_deref())?;
-        let mut value_indices: Vec<usize> = fixed.iter().map(|index| index.unwrap_or(0)).collect();
+        let mut value_indices: Vec<usize> = fixed_indices.iter().map(|index| index.unwrap_or(0)).collect();
         let mut points = Vec::new();
         for line in 0..line_count {
             for (key, index) in line_axis_indices.iter().zip(sweep::value_indices(&line_axes, line)) {
@@ -183,7 +183,7 @@ impl SweepFigure {
         figure(title, note, vec![Panel { x, y, series, lanes: Vec::new() }])
     }
 
-    /// The value to draw for a point, with its confidence interval. `None` if no run has the metric.
+    /// Returns the y value of a point and its confidence interval, or `None` if no run has the metric.
     fn value(&self, summary: &PointSummary) -> Option<(f64, Option<(f64, f64)>)> {
         if self.column.is_none() {
             let interval = error_bar(share_interval(summary.failed, summary.runs, 0.95));
@@ -249,7 +249,7 @@ fn parse_measure(manifest: &Manifest, measure: Option<&str>) -> Result<(Option<u
     Ok((Some(column), statistic))
 }
 
-/// The number of the point at which each axis has the given value.
+/// Converts one value index per axis to the number of the grid point. The last axis varies fastest.
 fn point_number(axes: &[sweep::Axis], value_indices: &[usize]) -> u64 {
     axes.iter().zip(value_indices).fold(0, |point, (axis, index)| point * axis.values.len() as u64 + *index as u64)
 }
@@ -258,7 +258,7 @@ fn unquoted(value: &str) -> &str {
     value.trim().trim_matches(['"', '\''])
 }
 
-/// A value of a key as a number with its unit, if it is a number or a duration.
+/// Parses a key's value as a plain number or a duration. Returns `None` for any other value.
 fn parse_quantity(key: &str, value: &str) -> Option<(f64, Unit)> {
     if let Some(number) = sweep::parse_number(value) {
         let is_share = key == "network.loss" && (0.0..=1.0).contains(&number);
@@ -307,7 +307,7 @@ fn horizontal_axis(sweep::Axis { key, values }: &sweep::Axis) -> (Axis, Vec<f64>
     (axis, quantities.into_iter().map(|(value, _)| value).collect())
 }
 
-/// The default for `--y`: the first metric that the scenario has an expectation for.
+/// Returns the default for `--y`, which is the first metric that an expectation of the scenario bounds.
 pub fn default_measure(plan: &Plan) -> Option<String> {
     plan.expectations.iter().find_map(|expectation| match &expectation.claim {
         Claim::Compare(Comparison { subject: Subject::Statistic(statistic, metric), .. }) => {

@@ -15,7 +15,7 @@ pub(crate) const REGION_CLASSES: [&str; 3] = ["in-zone", "in-region", "between-r
 /// Groups the nodes into sites and builds the link between each pair of sites.
 ///
 /// # Errors
-/// If there are too many distinct links, or an entry of `[[network.links]]` has no effect.
+/// Fails if there are too many distinct links, or if an entry of `[[network.links]]` has no effect.
 pub(crate) fn engine_network(plan: &NetworkPlan, regions: &[Region], node_count: u32) -> Result<Network, InvalidLinks> {
     let mut layout = SiteLayout::new(plan, regions, node_count);
     let changes = scheduled_changes(plan, &mut layout);
@@ -151,7 +151,7 @@ impl<'a> SiteLayout<'a> {
         layout
     }
 
-    /// The index of the node's region or zone at the start of the run.
+    /// Returns the index of the node's region or zone at the start of the run.
     fn initial_zone(&self, node: NodeId) -> Option<u16> {
         self.regions.iter().position(|region| region.nodes.contains(node)).map(|zone| zone as u16)
     }

@@ -32,9 +32,9 @@ impl NetworkPlan {
 
 /// Whether the first "edge" is really a header with the node count and edge count of the remaining list.
 pub(crate) fn starts_with_node_and_edge_counts(edges: &[(u32, u32)]) -> bool {
-    let Some((&(node_count, edge_count), edges_after_first)) = edges.split_first() else { return false };
-    let nodes_in_rest: HashSet<u32> = edges_after_first.iter().flat_map(|(a, b)| [*a, *b]).collect();
+    let Some((&(node_count, edge_count), remaining_edges)) = edges.split_first() else { return false };
+    let nodes_in_rest: HashSet<u32> = remaining_edges.iter().flat_map(|(a, b)| [*a, *b]).collect();
     // The header may count both directions of each edge, whereas the parser keeps only one.
-    [edges_after_first.len(), 2 * edges_after_first.len()].contains(&(edge_count as usize))
+    [remaining_edges.len(), 2 * remaining_edges.len()].contains(&(edge_count as usize))
         && nodes_in_rest.len() == node_count as usize
 }

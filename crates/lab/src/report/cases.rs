@@ -15,7 +15,7 @@ pub struct Case {
     pub standing: VerdictStatus,
     /// The measured value with its interval, such as `2.31s [2.2s, 2.5s]`, or the evidence of a check.
     pub observed: String,
-    /// The seed with the worst value, or else the first seed that failed. `None` if the case held.
+    /// The seed to replay: the one with the worst value, or else the first that failed. `None` if the case held.
     pub seed: Option<u64>,
 }
 
@@ -71,7 +71,9 @@ impl MultiRunReport<'_> {
 fn describe_check(check: &CheckSummary, run_count: u64) -> String {
     let judged_runs = run_count - check.not_judged;
     match check.failures_below {
-        Some(bound) => format!("0 failures in {}: p < {} at 95 %", count_with_noun(judged_runs, "run"), format_number(bound)),
+        Some(failure_rate_max) => {
+            format!("0 failures in {}: p < {} at 95 %", count_with_noun(judged_runs, "run"), format_number(failure_rate_max))
+        }
         None if check.failed > 0 => format!("failed in {} of {judged_runs} runs; in the first: {}", check.failed, check.evidence),
         None => format!("undecided in {} of {judged_runs} runs; in the first: {}", check.undecided, check.evidence),
     }

@@ -39,13 +39,13 @@ pub fn log(text: &str) -> Cow<'_, str> {
 /// Escapes hidden characters and `##[` in a JSON document. Both can only occur inside strings, so the parsed values do not
 /// change.
 pub fn json(document: &str) -> Cow<'_, str> {
-    let needs_escape = |ch: char| is_hidden(ch) && !matches!(ch, '\n' | '\t' | '\r');
+    let needs_escape = |character: char| is_hidden(character) && !matches!(character, '\n' | '\t' | '\r');
     if !document.contains(needs_escape) && !document.contains("##[") {
         return document.into();
     }
     let mut text = String::with_capacity(document.len() + 16);
-    for ch in document.replace("##[", "##\\u005b").chars() {
-        if needs_escape(ch) { text += &format!("\\u{:04X}", u32::from(ch)) } else { text.push(ch) }
+    for character in document.replace("##[", "##\\u005b").chars() {
+        if needs_escape(character) { text += &format!("\\u{:04X}", u32::from(character)) } else { text.push(character) }
     }
     text.into()
 }
@@ -66,14 +66,14 @@ fn is_formula(text: &str) -> bool {
         Some('+' | '-' | '＋' | '－') => {
             let rest = characters.as_str();
             let is_quantity = rest.starts_with(|first: char| first.is_ascii_digit() || first == '.')
-                && rest.chars().all(|ch| ch.is_alphanumeric() || matches!(ch, '.' | '%' | '_'));
+                && rest.chars().all(|character| character.is_alphanumeric() || matches!(character, '.' | '%' | '_'));
             !rest.is_empty() && !is_quantity
         }
         _ => false,
     }
 }
 
-/// Escapes text for a line of Markdown or a cell of a table: no markup, HTML or line breaks remain.
+/// Escapes markup, HTML and line breaks, so that the text can appear in a line of Markdown or in a table cell.
 pub fn markdown(text: &str) -> String {
     let text = one_line(text);
     let mut escaped = String::with_capacity(text.len());
@@ -82,9 +82,9 @@ pub fn markdown(text: &str) -> String {
     }
     let mut previous = ' ';
     let mut characters = text.chars().peekable();
-    while let Some(ch) = characters.next() {
+    while let Some(character) = characters.next() {
         let next = characters.peek().copied().unwrap_or(' ');
-        let is_markup = match ch {
+        let is_markup = match character {
             '|' | '<' | '`' | '[' | '\\' => true,
             // Markdown would decode an HTML entity such as `&lt;`.
             '&' => next == '#' || next.is_ascii_alphabetic(),
@@ -96,16 +96,16 @@ pub fn markdown(text: &str) -> String {
         if is_markup {
             escaped.push('\\');
         }
-        escaped.push(ch);
-        previous = ch;
+        escaped.push(character);
+        previous = character;
     }
     escaped
 }
 
-/// Formats text as code in a line of Markdown or a cell of a table.
+/// Wraps text in an inline code span that is safe within a Markdown table cell.
 pub fn markdown_code(text: &str) -> String {
     let text = one_line(text).replace('|', "\\|");
-    let longest_backtick_run = text.split(|ch| ch != '`').map(str::len).max().unwrap_or(0);
+    let longest_backtick_run = text.split(|character| character != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest_backtick_run + 1);
     // Without padding, a leading or trailing backtick would merge with the fence.
     let padding = if text.starts_with('`') || text.ends_with('`') { " " } else { "" };
@@ -140,7 +140,7 @@ mod tests {
         let document = serde_json::json!({ "a": "\u{202e}\u{9b}##[error]\n\u{1b}\u{7f}", "b": [1, "größer"] });
         for printed in [document.to_string(), format!("{document:#}")] {
             let text = json(&printed);
-            assert!(!text.contains("##[") && !text.contains(|ch| ch != '\n' && is_hidden(ch)), "{text}");
+            assert!(!text.contains("##[") && !text.contains(|character| character != '\n' && is_hidden(character)), "{text}");
             assert_eq!(serde_json::from_str::<serde_json::Value>(&text).unwrap(), document);
         }
     }

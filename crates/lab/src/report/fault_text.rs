@@ -16,7 +16,7 @@ pub fn describe_injected(record: &FaultRecord, facts: &[FactKind]) -> String {
     let (Some(target), Some(template)) = (target, &record.template) else { return describe_planned(&record.planned, facts) };
     let hit_nodes: BTreeSet<u32> = record.applications.iter().filter_map(|(_, selected)| Some(selected.as_ref()?.0)).collect();
     let hit_nodes = NodeSet::from_ranges(hit_nodes.into_iter().map(|node| (node, node + 1)));
-    // Do not name the role when a fault ends: the role may have moved to another node by then.
+    // For a repair, do not name the role: the role may have moved to another node since the fault began.
     let role = if ends_another_fault(fault) { "the same node".to_string() } else { describe_selector(target.selector, facts) };
     // A repeated fault may have hit a different node each time.
     let description = match hit_nodes.len() {
@@ -72,25 +72,25 @@ fn describe_dynamic_set(target: &DynamicTarget, role: &str, index: usize, set: &
     let mut parts: Vec<String> = offsets.iter().map(describe_offsets).collect();
     match set.len() {
         0 => {}
-        // The selected node is removed from the other groups.
+        // The selected node is excluded from the groups that do not name it, so call their members "others".
         2.. if offsets.is_empty() => parts.push(format!("others of {set:#}")),
         _ => parts.push(format!("{set:#}")),
     }
     parts.join(", ")
 }
 
-/// Describes a fault. `nodes` is called with the index and the members of each of the fault's node sets.
-fn describe(fault: &Fault, nodes: impl Fn(usize, &NodeSet) -> String) -> String {
+/// Describes a fault. `describe_set` formats each of the fault's node sets, given its index and members.
+fn describe(fault: &Fault, describe_set: impl Fn(usize, &NodeSet) -> String) -> String {
     // Link faults have several node sets, which their match arms format individually.
-    let affected = fault.affected_nodes().map_or_else(String::new, |set| nodes(0, set));
-    let factor = |thousandths: u32| f64::from(thousandths) / 1e3;
+    let affected = fault.affected_nodes().map_or_else(String::new, |set| describe_set(0, set));
+    let to_factor = |thousandths: u32| f64::from(thousandths) / 1e3;
     match fault {
         Fault::Partition(_, Partition::Groups(groups)) => {
-            let sides: Vec<String> = groups.iter().enumerate().map(|(index, group)| nodes(index, group)).collect();
+            let sides: Vec<String> = groups.iter().enumerate().map(|(index, group)| describe_set(index, group)).collect();
             format!("partition {}", sides.join(" | "))
         }
         Fault::Partition(_, Partition::OneWay(from, to)) => {
-            format!("one-way partition {} -/-> {}", nodes(0, from), nodes(1, to))
+            format!("one-way partition {} -/-> {}", describe_set(0, from), describe_set(1, to))
         }
         Fault::Heal(_) => "heal".to_string(),
         Fault::Crash(_, UnsyncedTail::Lost) => format!("crash {affected}"),
@@ -101,15 +101,15 @@ fn describe(fault: &Fault, nodes: impl Fn(usize, &NodeSet) -> String) -> String 
         Fault::Leave(_) => format!("leave {affected}"),
         Fault::Join(_) => format!("join {affected}"),
         Fault::Slow(_, 1_000) => format!("hosts {affected} at their usual speed"),
-        Fault::Slow(_, thousandths) => format!("hosts {affected} slower by a factor of {}", factor(*thousandths)),
+        Fault::Slow(_, thousandths) => format!("hosts {affected} slower by a factor of {}", to_factor(*thousandths)),
         Fault::Degrade(_, degradation) => {
             let arrow = if degradation.both_ways { "<->" } else { "->" };
-            let (from, to) = (nodes(0, &degradation.from), nodes(1, &degradation.to));
+            let (from, to) = (describe_set(0, &degradation.from), describe_set(1, &degradation.to));
             format!("degrade {from} {arrow} {to}{}", degradation.effects())
         }
         Fault::Mend(_) => "mend".to_string(),
         Fault::SlowDisk(_, 1_000) => format!("disks {affected} at their usual speed"),
-        Fault::SlowDisk(_, thousandths) => format!("disks {affected} slower by a factor of {}", factor(*thousandths)),
+        Fault::SlowDisk(_, thousandths) => format!("disks {affected} slower by a factor of {}", to_factor(*thousandths)),
         Fault::FullDisk(_) => format!("disks {affected} full"),
         Fault::RoomOnDisk(_) => format!("disks {affected} no longer full"),
         Fault::Corrupt(_, 1) => format!("a bit flips on each disk of {affected}"),

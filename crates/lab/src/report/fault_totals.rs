@@ -11,9 +11,10 @@ pub enum FaultResult {
     Effective,
     /// The run ended before the fault was due.
     TooLate,
-    /// Its trigger did not occur, or not often enough before the run ended.
+    /// The fault's trigger did not fire, or not often enough, before the run ended.
     NotTriggered,
-    /// No node had stated the fact that selects the target, or this fault would end a fault that never started.
+    /// The fault had no target: either no node had stated the fact that selects the target, or the fault is the repair of one
+    /// that never started.
     NoTarget,
     /// The fault was injected, but changed the state of no node.
     NoEffect,
@@ -32,7 +33,7 @@ impl FaultResult {
         }
     }
 
-    /// Why the fault had no effect; `None` if it had one.
+    /// Explains why the fault had no effect. Returns `None` if the fault was effective.
     pub fn reason(self, scheduled: &ScheduledFault) -> Option<String> {
         Some(match self {
             FaultResult::Effective => return None,
@@ -77,7 +78,7 @@ pub struct FaultTotals {
     /// Times of the first injection and of the last recorded injection.
     pub first: Option<Time>,
     pub last: Option<Time>,
-    /// The number of nodes changed, summed over all injections. For a heal or a mend: the number of faults ended.
+    /// The number of nodes changed, summed over all injections. For a heal or a mend, this counts the faults that it ended.
     pub changed_count: u64,
     pub changed_nodes: NodeSetUnion,
     pub messages_lost: u64,
@@ -115,7 +116,7 @@ impl FaultTotals {
     }
 }
 
-/// The totals for each kind of fault, in the order in which the kinds first appear.
+/// Sums the records by kind of fault, with the kinds in order of first appearance.
 pub fn totals_by_kind<'a>(records: impl IntoIterator<Item = &'a FaultRecord>, ended: Time) -> Vec<(&'static str, FaultTotals)> {
     let mut kinds: Vec<(&'static str, FaultTotals)> = Vec::new();
     for record in records {
@@ -124,7 +125,6 @@ pub fn totals_by_kind<'a>(records: impl IntoIterator<Item = &'a FaultRecord>, en
             continue;
         }
         let name = record.planned.fault.name();
-        // Find or create the entry for this kind.
         let index = kinds.iter().position(|(kind, _)| *kind == name).unwrap_or_else(|| {
             kinds.push((name, FaultTotals::default()));
             kinds.len() - 1

@@ -16,13 +16,13 @@ pub fn preformatted(text: &str) -> String {
 
 /// Renders the overall verdict and a table of cases, failures first. `seeds` describes the seeds that ran.
 pub fn verdicts(verdict: VerdictStatus, seeds: &str, cases: &[Case]) -> String {
-    let row = |case: &Case| {
+    let render_row = |case: &Case| {
         let (status_name, text, observed) = (case.standing.name(), escape_markup(&case.text), escape_markup(&case.observed));
         format!("<tr class=\"{status_name}\"><td>{status_name}</td><td>{text}</td><td>{observed}</td></tr>\n")
     };
-    let cases_with = |status: VerdictStatus| cases.iter().filter(move |case| case.standing == status);
+    let cases_with_status = |status: VerdictStatus| cases.iter().filter(move |case| case.standing == status);
     let statuses = [VerdictStatus::Failed, VerdictStatus::Undecided, VerdictStatus::Held];
-    let rows: String = statuses.into_iter().flat_map(cases_with).map(row).collect();
+    let rows: String = statuses.into_iter().flat_map(cases_with_status).map(render_row).collect();
     let table = if rows.is_empty() {
         "<p>The scenario has no expectations, and its protocol has no checks.</p>\n".to_string()
     } else {
@@ -36,8 +36,8 @@ pub fn verdicts(verdict: VerdictStatus, seeds: &str, cases: &[Case]) -> String {
     )
 }
 
-/// Renders a table with row labels in the first column. Each element of `bodies` becomes a `<tbody>`.
-pub(crate) fn table(header: Option<&[String]>, bodies: &[&[Vec<String>]]) -> String {
+/// Renders a table with row labels in the first column. Each element of `row_groups` becomes a `<tbody>`.
+pub(crate) fn table(header: Option<&[String]>, row_groups: &[&[Vec<String>]]) -> String {
     let cells = |tag: &str, cells: &[String]| {
         cells.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape_markup(cell))).collect::<String>()
     };
@@ -45,7 +45,7 @@ pub(crate) fn table(header: Option<&[String]>, bodies: &[&[Vec<String>]]) -> Str
     if let Some(header) = header {
         text += &format!("<thead><tr>{}</tr></thead>\n", cells("th", header));
     }
-    for rows in bodies {
+    for rows in row_groups {
         let rows: String = rows.iter().map(|row| format!("<tr>{}</tr>\n", cells("td", row))).collect();
         text += &format!("<tbody>{rows}</tbody>");
     }
@@ -87,7 +87,7 @@ impl Section {
     }
 }
 
-/// How to reproduce a result and how to cite it.
+/// The provenance of a result, from which readers can reproduce and cite it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Source {
     pub version: &'static str,
@@ -137,16 +137,16 @@ impl Source {
 /// Escapes text for a field of a BibTeX entry.
 fn escape_latex(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
-    for ch in text.chars() {
-        match ch {
+    for character in text.chars() {
+        match character {
             '\\' => escaped.push_str("\\textbackslash "),
             '~' => escaped.push_str("\\textasciitilde "),
             '^' => escaped.push_str("\\textasciicircum "),
             // An unmatched brace would end the field even after a backslash.
             '{' => escaped.push_str("\\textbraceleft "),
             '}' => escaped.push_str("\\textbraceright "),
-            '&' | '%' | '$' | '#' | '_' => escaped.extend(['\\', ch]),
-            ch => escaped.push(ch),
+            '&' | '%' | '$' | '#' | '_' => escaped.extend(['\\', character]),
+            character => escaped.push(character),
         }
     }
     escaped
@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn further_rows_join_the_previous_table() {
+    fn headerless_rows_join_the_previous_table() {
         let rows = |cells: &[&str]| vec![cells.iter().map(|cell| cell.to_string()).collect::<Vec<String>>()];
         let parts = vec![
             Part::Table([rows(&["", "mean"]), rows(&["a<b", "1"])].concat()),

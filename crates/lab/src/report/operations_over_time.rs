@@ -12,11 +12,11 @@ pub struct OperationsOverTime {
     pub counts: Vec<OperationCounts>,
 }
 
-/// Text reports draw one column per slice, and more columns would not fit.
+/// Text reports draw one column per slice, and more than this would not fit on a line.
 const SLICES_MAX: u64 = 60;
 
 impl OperationsOverTime {
-    /// `None` if there were no operations.
+    /// Returns `None` if no operation was invoked.
     pub fn of(outcome: &Outcome) -> Option<OperationsOverTime> {
         let last_invocation = outcome.operations.iter().filter_map(|operation| operation.invoked()).max()?;
         // An operation may begin at the instant at which the run ends.

@@ -3,7 +3,6 @@
 use super::text::Style;
 use super::text::layout::{heading, paragraph, table};
 
-/// A heading with its content.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Section {
     pub heading: &'static str,
@@ -12,14 +11,14 @@ pub struct Section {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Part {
-    /// `(label, text)`. The label is a time, a name or blank, and includes its padding. Text reports indent every line by the
-    /// width of the label.
+    /// A labelled paragraph, as `(label, text)`. The label is a time, a name or blank, and includes its padding. Text reports
+    /// indent every line by the width of the label.
     Paragraph(String, String),
     /// A table with a header row. In each row the first cell is a name, and the others are values.
     Table(Vec<Vec<String>>),
     /// Further rows of the previous table, or a table without a header row.
     Rows(Vec<Vec<String>>),
-    /// `(caption, ASCII art)`. The art is never wrapped. HTML reports omit it and show figures instead.
+    /// A drawing, as `(caption, ASCII art)`. The art is never wrapped. HTML reports omit it and show figures instead.
     Drawing(String, String),
 }
 

@@ -1,4 +1,4 @@
-//! Writes `[[workload.clients]]` as JSON.
+//! Serializes `[[workload.clients]]` as JSON.
 
 use super::latency::random_duration_json;
 use super::{JsonTable, nodes_json};

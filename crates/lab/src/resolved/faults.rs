@@ -1,4 +1,4 @@
-//! Writes `[[faults]]` as JSON.
+//! Serializes `[[faults]]` as JSON.
 
 use super::latency::random_duration_json;
 use super::network::{bursts_json, corruption_json, reordering_json};
@@ -70,14 +70,14 @@ fn action_json(entry: &FaultEntry, node_count: u32) -> Value {
 /// Serializes one of the fault's node sets, together with its members relative to the dynamic target (`"fact:NAME+1"`). `index`
 /// is the position of the set within the fault.
 fn node_set_json(target: Option<&DynamicTarget>, index: usize, set: &NodeSet) -> Value {
-    let Some((target, distances)) = target.and_then(|target| Some((target, target.members.get(index)?))) else {
+    let Some((target, offsets)) = target.and_then(|target| Some((target, target.members.get(index)?))) else {
         return nodes_json(set);
     };
     let name = match target.selector {
         TargetSelector::LastToState(fact) => format!("fact:{fact}"),
         TargetSelector::TriggeringNode => "there".to_string(),
     };
-    let names = distances.ranges().iter().map(|range| match *range {
+    let names = offsets.ranges().iter().map(|range| match *range {
         (0, 1) => name.clone(),
         (low, high) if high - low == 1 => format!("{name}+{low}"),
         (low, high) => format!("{name}+{low}..{high}"),
@@ -88,7 +88,8 @@ fn node_set_json(target: Option<&DynamicTarget>, index: usize, set: &NodeSet) ->
 fn partition_json(entry: &FaultEntry, partition: &Partition, node_count: u32) -> Value {
     let side_json = |index: usize, set: &NodeSet| node_set_json(entry.target.as_ref(), index, set);
     let table = match partition {
-        // Only the dynamic target is isolated: the first group has no static nodes, and the second group contains all nodes.
+        // This is how the parser represents `isolate` with a dynamic target: the first group has no fixed nodes, and the second
+        // group contains all nodes.
         Partition::Groups(groups) if matches!(&groups[..], [target, others] if target.is_empty() && *others == NodeSet::range(0, node_count)) => {
             JsonTable::default().with("isolate", side_json(0, &groups[0]))
         }

@@ -1,4 +1,4 @@
-//! Writes `[nemesis]` as JSON.
+//! Serializes `[nemesis]` as JSON.
 
 use super::faults::{behaviour_json, number_from_thousandths, with_link_effects};
 use super::latency::random_duration_json;

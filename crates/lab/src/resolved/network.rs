@@ -1,4 +1,4 @@
-//! Writes `[network]` as JSON.
+//! Serializes `[network]` as JSON.
 
 use super::latency::{latency_json, random_duration_json};
 use super::topology::topology_json;

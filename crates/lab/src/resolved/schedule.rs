@@ -1,4 +1,4 @@
-//! Writes `[schedule]` as JSON.
+//! Serializes `[schedule]` as JSON.
 
 use super::JsonTable;
 use crate::plan::Schedule;
@@ -38,7 +38,7 @@ fn outcome_tables<T>(
     key: &str,
     format: impl Fn(&T) -> String,
 ) -> Vec<Value> {
-    // Each group holds the number of its first outcome and the formatted outcomes.
+    // Each group is (number of its first outcome, formatted outcomes).
     let mut groups: Vec<(u32, Vec<String>)> = Vec::new();
     for (&number, outcome) in outcomes {
         match groups.last_mut() {

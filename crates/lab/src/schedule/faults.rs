@@ -7,7 +7,7 @@ use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::time::Time;
 use std::mem::discriminant;
 
-/// The entries for the faults of the plan's nemesis in the run with this seed.
+/// Returns the faults that the plan's nemesis draws for `seed`, as `[[faults]]` entries.
 pub(super) fn to_entries(plan: &Plan, seed: u64) -> Vec<FaultEntry> {
     let setup = plan.setup(seed);
     let mut entries: Vec<PairedFault> = Vec::new();
@@ -26,7 +26,7 @@ pub(super) fn to_entries(plan: &Plan, seed: u64) -> Vec<FaultEntry> {
             entries.push(PairedFault { entry, target_number: number, end_index: event_index });
         }
     }
-    // At the same instant, faults end in the order of their entries.
+    // Faults that end at the same instant do so in entry order, so sort by end event to preserve the original order.
     entries.sort_by_key(|paired| paired.end_index);
     entries.into_iter().map(|paired| paired.entry).collect()
 }
@@ -45,9 +45,10 @@ fn close_entries(entries: &mut Vec<PairedFault>, at: Time, end: &Fault, target_n
     let mut remaining_nodes = end.affected_nodes().cloned().unwrap_or_default();
     let mut has_matched = false;
     for index in (0..entries.len()).rev() {
-        let PairedFault { entry, target_number: other_number, .. } = &mut entries[index];
+        let PairedFault { entry, target_number: entry_target_number, .. } = &mut entries[index];
         let FaultAction::Single(fault) = &mut entry.action else { continue };
-        let Some(expected_end) = ending_fault(fault).filter(|_| entry.duration.is_none() && *other_number == target_number)
+        let Some(expected_end) =
+            ending_fault(fault).filter(|_| entry.duration.is_none() && *entry_target_number == target_number)
         else {
             continue;
         };
@@ -56,7 +57,9 @@ fn close_entries(entries: &mut Vec<PairedFault>, at: Time, end: &Fault, target_n
         }
         let duration = Some(at.since(entry.at));
         let ends_whole_entry = match (&expected_end, end) {
-            (Fault::Heal(own), Fault::Heal(ended)) | (Fault::Mend(own), Fault::Mend(ended)) if own != ended => continue,
+            (Fault::Heal(entry_id), Fault::Heal(ended)) | (Fault::Mend(entry_id), Fault::Mend(ended)) if entry_id != ended => {
+                continue;
+            }
             (Fault::Heal(_) | Fault::Mend(_), _) => true,
             _ => target_number.is_some(),
         };

@@ -5,7 +5,7 @@ mod faults;
 
 use crate::plan::{Plan, PopulationEntry, Schedule};
 use crate::run::{RunFailure, record_seed};
-use crate::text::sends::kinds_of;
+use crate::text::sends::mix_of_operations;
 use crate::text::{Errors, Files, Source, parse_with};
 use quorate_engine::random::Probability;
 use quorate_engine::time::Time;
@@ -14,19 +14,19 @@ use quorate_harness::registry::Registry;
 use serde_json::Value;
 use std::sync::Arc;
 
-/// How much of a run to write out.
+/// Selects which random decisions a schedule makes explicit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum WrittenPart {
-    /// Faults, operations and options. Messages, timers and disks are still randomised by the seed.
+    /// Only faults, operations and options become explicit. Messages, timers and disks are still randomised by the seed.
     Plan,
-    /// Every random decision.
+    /// Every random decision becomes explicit.
     Run,
 }
 
-/// Writes out the run with this seed. The result is a scenario whose run has the same digest.
+/// Converts the run with this seed to a schedule. Running the returned plan gives the same digest as the original run.
 ///
 /// # Errors
-/// If the run fails.
+/// Fails if the original run cannot finish.
 pub fn write_out(plan: &Plan, seed: u64, part: WrittenPart) -> Result<Plan, RunFailure> {
     let (outcome, record) = record_seed(plan, seed)?;
     let mut operations = vec![Vec::new(); plan.populations.len()];
@@ -34,18 +34,19 @@ pub fn write_out(plan: &Plan, seed: u64, part: WrittenPart) -> Result<Plan, RunF
     for (population, operation) in record.operations {
         operations[drawn_populations[population as usize]].push(operation);
     }
-    let mut explicit = Plan { seed, options: plan.options_of(seed), random_options: Vec::new(), nemesis: None, ..plan.clone() };
-    explicit.populations =
+    let mut explicit_plan =
+        Plan { seed, options: plan.options_of(seed), random_options: Vec::new(), nemesis: None, ..plan.clone() };
+    explicit_plan.populations =
         plan.populations.iter().zip(operations).map(|(entry, sent)| with_listed_operations(plan, entry, sent)).collect();
     // Keep populations that this seed did not draw, but disable them: removing one could renumber the others.
-    for (index, entry) in explicit.populations.iter_mut().enumerate() {
+    for (index, entry) in explicit_plan.populations.iter_mut().enumerate() {
         entry.odds = if drawn_populations.contains(&index) { Probability::always() } else { Probability::never() };
     }
-    explicit.faults.extend(faults::to_entries(plan, seed));
+    explicit_plan.faults.extend(faults::to_entries(plan, seed));
     if part == WrittenPart::Run {
-        explicit.schedule = Schedule { digest: Some(outcome.digest), script: Arc::new(record.script) };
+        explicit_plan.schedule = Schedule { digest: Some(outcome.digest), script: Arc::new(record.script) };
     }
-    Ok(rebuild(&explicit)
+    Ok(rebuild(&explicit_plan)
         .unwrap_or_else(|errors| panic!("the schedule of {} with seed {seed} is invalid: {errors:?}", plan.name)))
 }
 
@@ -55,7 +56,7 @@ fn with_listed_operations(plan: &Plan, entry: &PopulationEntry, operations: Vec<
         from: Time::ZERO,
         until: Time(plan.duration),
         operations: None,
-        mix: kinds_of(&operations),
+        mix: mix_of_operations(&operations),
         load_model: LoadModel::Listed { operations },
         keys: KeyDistribution::Uniform { keys: 1 },
         replica_choice: ReplicaChoice::Home,
@@ -74,7 +75,7 @@ pub(crate) fn parse_again(plan: &Plan, scenario: &Value) -> Result<Plan, Errors>
 /// Serialises and reparses an edited plan, which validates it and recomputes its derived fields.
 ///
 /// # Errors
-/// If the changes contradict each other.
+/// Fails if the edits made the plan invalid.
 pub(crate) fn rebuild(plan: &Plan) -> Result<Plan, Errors> {
     let mut rebuilt = parse_again(plan, &plan.to_json())?;
     // Reuse the sampling tables of unchanged distributions, because building them takes longer than a short run.

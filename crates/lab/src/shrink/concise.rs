@@ -45,7 +45,7 @@ enum PathSegment {
     Index(usize),
 }
 
-/// The value at a path, or `None` for the empty path.
+/// Returns the value at `path`, or `None` if the path is empty or does not exist.
 fn value_at<'a>(scenario: &'a mut Map<String, Value>, path: &[PathSegment]) -> Option<&'a mut Value> {
     let (PathSegment::Key(first), rest) = path.split_first()? else { return None };
     rest.iter().try_fold(scenario.get_mut(first)?, |value, segment| match segment {

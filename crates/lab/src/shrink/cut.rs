@@ -1,6 +1,6 @@
 //! Shrinking passes that trim the start and the end of a run.
 
-use super::{Trials, remove_idle_clients};
+use super::{Shrinker, remove_idle_clients};
 use crate::plan::Plan;
 use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
@@ -9,7 +9,7 @@ use quorate_engine::workload::LoadModel;
 /// Time kept before the first remaining fault or operation, so that the protocol can elect a leader.
 const WARM_UP: Nanos = SECOND;
 
-impl Trials<'_> {
+impl Shrinker<'_> {
     /// Ends the run just after the violation. If the violation has no timestamp, tries each eighth of the duration instead.
     /// Returns whether the run got shorter.
     pub(super) fn cut_to_violation(&mut self) -> bool {
@@ -21,26 +21,29 @@ impl Trials<'_> {
         if let Some(at) = violated_at {
             // Round up to the next multiple of 10 ms.
             let end = (at.0 / (10 * MILLISECOND) + 1) * 10 * MILLISECOND;
-            return end < duration && self.attempt(1, |plan| end_at(plan, end));
+            return end < duration && self.try_change(1, |plan| truncate_after(plan, end));
         }
-        (1..8).any(|eighths| self.attempt(1, |plan| end_at(plan, duration / 8 * eighths)))
+        (1..8).any(|eighths| self.try_change(1, |plan| truncate_after(plan, duration / 8 * eighths)))
     }
 
     /// Keeps only a suffix of the run, trying the shortest suffix first. Returns whether the run got shorter.
-    pub(super) fn cut_start(&mut self, tries: u64) -> bool {
+    pub(super) fn cut_start(&mut self, seed_count: u64) -> bool {
         let plan = &self.plan;
         if plan.editing_session.is_some() || !plan.network.changes.is_empty() {
             return false;
         }
         let duration = plan.duration;
-        // 250 ms, 500 ms, 1 s, …
+        // The suffix length starts at 250 ms and doubles.
         let suffix_lengths = (0..).map(|power| (SECOND / 4) << power).take_while(|length| length + WARM_UP < duration);
-        suffix_lengths.collect::<Vec<_>>().into_iter().any(|length| self.attempt(tries, |plan| start_at(plan, duration - length)))
+        suffix_lengths
+            .collect::<Vec<_>>()
+            .into_iter()
+            .any(|length| self.try_change(seed_count, |plan| truncate_before(plan, duration - length)))
     }
 }
 
-/// Ends the run at this time.
-pub(super) fn end_at(plan: &mut Plan, end: Nanos) {
+/// Shortens the run to end at `end`, dropping all later faults, operations and network changes.
+pub(super) fn truncate_after(plan: &mut Plan, end: Nanos) {
     plan.duration = end;
     plan.faults.retain(|entry| entry.at.0 < end);
     for entry in &mut plan.faults {
@@ -59,7 +62,7 @@ pub(super) fn end_at(plan: &mut Plan, end: Nanos) {
 }
 
 /// Removes everything before `from`, and shifts the rest so that `from` falls at [`WARM_UP`].
-pub(super) fn start_at(plan: &mut Plan, from: Nanos) {
+pub(super) fn truncate_before(plan: &mut Plan, from: Nanos) {
     let Some(shift) = from.checked_sub(WARM_UP) else { return };
     plan.duration -= shift;
     plan.faults.retain_mut(|entry| {

@@ -1,8 +1,8 @@
-//! Shrinking passes that replace a random network by a quiet one (constant delay, no faults) plus a few scripted messages. The
-//! scripted fate of a message is its delay, loss, duplication or corruption.
+//! Shrinking passes that replace a random network with a quiet one (constant delay, no faults) plus a few scripted messages. A
+//! message's scripted *fate* states its delay and whether it is lost, duplicated or corrupted.
 
 use super::simplify::quiet_network;
-use super::{Trials, is_degradation};
+use super::{Shrinker, is_degradation};
 use crate::plan::{Plan, Schedule};
 use crate::run::record_seed;
 use quorate_engine::latency::Distribution;
@@ -13,16 +13,16 @@ use std::sync::Arc;
 /// A message counts as late if it takes this many times the usual delay.
 const LATE_FACTOR: Nanos = 4;
 
-/// How many failing seeds to try in search of the shortest script.
+/// The maximum number of failing seeds whose scripts are compared to find the shortest.
 const FAILING_SEEDS_MAX: u64 = 8;
 
-/// How many seeds to search for each further failing seed.
+/// The number of seeds scanned to find each additional failing seed.
 const SEEDS_PER_SEARCH: u64 = 256;
 
-impl Trials<'_> {
+impl Shrinker<'_> {
     /// Replaces a random network by a quiet one with as few scripted fates as possible. The minimum depends on the seed, so
     /// several failing seeds are tried.
-    pub(super) fn script_message_fates(&mut self, tries: u64) {
+    pub(super) fn script_message_fates(&mut self, seed_count: u64) {
         let original = self.plan.clone();
         if quiet_network(&original.network) == original.network
             && !original.faults.iter().any(|entry| is_degradation(&entry.action))
@@ -34,8 +34,8 @@ impl Trials<'_> {
         for search in 1..=FAILING_SEEDS_MAX {
             let Some(seed) = next_seed else { break };
             self.plan = Plan { seed, ..original.clone() };
-            if self.quieten_and_script_fates(tries) {
-                self.remove_fates(tries);
+            if self.quieten_and_script_fates(seed_count) {
+                self.remove_fates(seed_count);
                 if best.as_ref().is_none_or(|best| count_fates(&self.plan) < count_fates(best)) {
                     best = Some(self.plan.clone());
                 }
@@ -47,7 +47,7 @@ impl Trials<'_> {
 
     /// Makes the network quiet and scripts the messages that were lost, late, duplicated or corrupted in this run. If the failure
     /// disappears, scripts every message instead. Returns whether either attempt succeeded.
-    fn quieten_and_script_fates(&mut self, tries: u64) -> bool {
+    fn quieten_and_script_fates(&mut self, seed_count: u64) -> bool {
         let plan = &self.plan;
         let Distribution::Constant { ns: usual_delay } = quiet_network(&plan.network).link.latency else { return false };
         let Ok((_, record)) = record_seed(plan, plan.seed) else { return false };
@@ -57,7 +57,7 @@ impl Trials<'_> {
         abnormal_fates.values_mut().for_each(|fates| fates.retain(|_, fate| is_abnormal(fate)));
         abnormal_fates.retain(|_, fates| !fates.is_empty());
         [abnormal_fates, all_fates].into_iter().any(|messages| {
-            self.attempt(tries, |plan| {
+            self.try_change(seed_count, |plan| {
                 plan.network = quiet_network(&plan.network);
                 plan.regions.clear();
                 plan.faults.retain(|entry| !is_degradation(&entry.action));
@@ -67,8 +67,8 @@ impl Trials<'_> {
     }
 
     /// Removes as many scripted fates as possible.
-    pub(super) fn remove_fates(&mut self, tries: u64) -> bool {
-        self.remove_items(tries, count_fates, |plan, range| {
+    pub(super) fn remove_fates(&mut self, seed_count: u64) -> bool {
+        self.remove_items(seed_count, count_fates, |plan, range| {
             let script = Arc::make_mut(&mut plan.schedule.script);
             let mut index = 0;
             for fates in script.messages.values_mut() {
@@ -82,7 +82,6 @@ impl Trials<'_> {
     }
 }
 
-/// The number of messages with a scripted fate.
 pub(super) fn count_fates(plan: &Plan) -> usize {
     plan.schedule.script.messages.values().map(|fates| fates.len()).sum()
 }

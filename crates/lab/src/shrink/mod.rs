@@ -20,12 +20,12 @@ use crate::schedule::{WrittenPart, write_out};
 use quorate_check::Verdict;
 use quorate_engine::fault::Fault;
 use quorate_engine::workload::LoadModel;
-use sample::WholeRun;
-use trials::Trials;
+use sample::OriginalRun;
+use trials::Shrinker;
 pub(crate) use trials::fails_in;
 pub use trials::{FindFirst, find_in_order};
 
-/// The default budget of runs.
+/// The default limit on the number of runs that shrinking may use.
 pub const RUNS_MAX: u64 = 20_000;
 
 /// How many times to search random excerpts of the run for a smaller failure.
@@ -43,22 +43,20 @@ pub struct Shrunk {
 }
 
 impl Shrunk {
-    /// The number of `[[faults]]` entries plus the number of messages with a scripted fate.
+    /// Counts the `[[faults]]` entries plus the messages with a scripted fate.
     pub fn faults(&self) -> usize {
         self.plan.faults.len() + self.messages()
     }
 
-    /// The number of messages with a scripted fate.
     pub fn messages(&self) -> usize {
         messages::count_fates(&self.plan)
     }
 
-    /// The number of operations of clients.
     pub fn operations(&self) -> usize {
         count_operations(&self.plan)
     }
 
-    /// The scenario as a file, without the keys that have their default.
+    /// Formats the scenario as TOML, omitting keys that have their default value.
     pub fn scenario(&self) -> String {
         concise::to_toml(&self.plan)
     }
@@ -83,8 +81,8 @@ pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
     violation.or(check).or_else(|| Some(expectation?.0.name.clone()))
 }
 
-/// Whether a check or an expectation of this name fails.
-fn fails(report: &RunReport<'_>, property: &str) -> bool {
+/// Whether the check or expectation named `property` fails in the run.
+fn property_fails(report: &RunReport<'_>, property: &str) -> bool {
     let is_violated = |verdict: &Verdict| matches!(verdict, Verdict::Violation(_));
     let mut expectations = report.plan.expectations.iter().zip(&report.expectations);
     report.checks.iter().any(|check| check.name == property && is_violated(&check.verdict))
@@ -95,7 +93,7 @@ fn fails(report: &RunReport<'_>, property: &str) -> bool {
 pub(crate) fn failing_property(plan: &Plan, seed: u64, property: Option<&str>) -> Result<String, RunFailure> {
     let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
     let found = match property {
-        Some(property) => Some(property.to_string()).filter(|property| fails(&report, property)),
+        Some(property) => Some(property.to_string()).filter(|property| property_fails(&report, property)),
         None => first_failure(&report),
     };
     found.ok_or_else(|| match property {
@@ -111,7 +109,7 @@ pub(crate) fn failing_property(plan: &Plan, seed: u64, property: Option<&str>) -
 /// must keep failing, and defaults to the one that failed first.
 ///
 /// # Errors
-/// If the run cannot finish, or the property does not fail in it.
+/// Fails if the run cannot finish, or if the property holds in it.
 pub fn shrink(plan: &Plan, seed: u64, property: Option<&str>, runs_max: u64) -> Result<Shrunk, RunFailure> {
     shrink_with(plan, seed, property, runs_max, &find_in_order)
 }
@@ -119,7 +117,7 @@ pub fn shrink(plan: &Plan, seed: u64, property: Option<&str>, runs_max: u64) -> 
 /// Like [`shrink`], but evaluates candidates through `find_first`, which may run them in parallel. The result is the same.
 ///
 /// # Errors
-/// As for [`shrink`].
+/// Fails in the same cases as [`shrink`].
 pub fn shrink_with(
     plan: &Plan,
     seed: u64,
@@ -128,36 +126,36 @@ pub fn shrink_with(
     find_first: &FindFirst<'_>,
 ) -> Result<Shrunk, RunFailure> {
     let property = failing_property(plan, seed, property)?;
-    let mut explicit = write_out(plan, seed, WrittenPart::Plan)?;
-    simplify::keep_only(&mut explicit, &property);
-    remove_idle_clients(&mut explicit);
-    let mut trials = Trials::new(explicit.clone(), property, runs_max, find_first);
-    trials.cut_to_violation();
+    let mut explicit_plan = write_out(plan, seed, WrittenPart::Plan)?;
+    simplify::keep_only_property(&mut explicit_plan, &property);
+    remove_idle_clients(&mut explicit_plan);
+    let mut shrinker = Shrinker::new(explicit_plan.clone(), property, runs_max, find_first);
+    shrinker.cut_to_violation();
     // Start with few seeds per candidate, because most entries are irrelevant and easy to remove.
-    trials.reduce(8);
-    let whole_run = WholeRun { plan: &explicit, listed_fault_count: plan.faults.len(), options: &plan.random_options };
+    shrinker.reduce(8);
+    let original_run = OriginalRun { plan: &explicit_plan, listed_fault_count: plan.faults.len(), options: &plan.random_options };
     for round in 0..SAMPLING_ROUNDS {
-        trials.sample_excerpts(&whole_run, round);
-        trials.reduce(32);
+        shrinker.sample_excerpts(&original_run, round);
+        shrinker.reduce(32);
     }
-    trials.reduce(128);
-    trials.script_message_fates(32);
-    while trials.simplify(32) {
-        trials.reduce(32);
+    shrinker.reduce(128);
+    shrinker.script_message_fates(32);
+    while shrinker.simplify(32) {
+        shrinker.reduce(32);
     }
-    Ok(trials.finish())
+    Ok(shrinker.finish())
 }
 
-impl Trials<'_> {
-    /// Repeats the removal passes until none makes progress. Each candidate is tried with up to `tries` seeds.
-    fn reduce(&mut self, tries: u64) {
+impl Shrinker<'_> {
+    /// Repeats the removal passes until none makes progress. Each candidate is tried with up to `seed_count` seeds.
+    fn reduce(&mut self, seed_count: u64) {
         loop {
-            let mut has_changed = self.cut_start(tries);
-            has_changed |= self.remove_faults(tries);
-            has_changed |= self.idealise_environment(tries);
-            has_changed |= self.remove_operations(tries);
-            has_changed |= self.remove_nodes(tries);
-            has_changed |= self.remove_fates(tries);
+            let mut has_changed = self.cut_start(seed_count);
+            has_changed |= self.remove_faults(seed_count);
+            has_changed |= self.idealise_environment(seed_count);
+            has_changed |= self.remove_operations(seed_count);
+            has_changed |= self.remove_nodes(seed_count);
+            has_changed |= self.remove_fates(seed_count);
             has_changed |= self.cut_to_violation();
             if !has_changed || !self.has_budget() {
                 return;
@@ -165,12 +163,12 @@ impl Trials<'_> {
         }
     }
 
-    fn remove_faults(&mut self, tries: u64) -> bool {
-        self.remove_items(tries, |plan| plan.faults.len(), |plan, range| drop(plan.faults.drain(range)))
+    fn remove_faults(&mut self, seed_count: u64) -> bool {
+        self.remove_items(seed_count, |plan| plan.faults.len(), |plan, range| drop(plan.faults.drain(range)))
     }
 
-    fn remove_operations(&mut self, tries: u64) -> bool {
-        self.remove_items(tries, count_operations, |plan, range| {
+    fn remove_operations(&mut self, seed_count: u64) -> bool {
+        self.remove_items(seed_count, count_operations, |plan, range| {
             let mut index = 0;
             let mut is_kept = || {
                 index += 1;

@@ -1,14 +1,14 @@
-//! The shrinking pass that removes nodes. Removing a node decrements all higher node ids.
+//! The shrinking pass that removes nodes. Removing a node decrements all higher node IDs.
 
-use super::{Trials, remove_idle_clients};
+use super::{Shrinker, remove_idle_clients};
 use crate::plan::{FaultAction, Plan};
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::workload::{AdminCommand, ClientOperation, LoadModel};
 use quorate_harness::options::Value;
 
-impl Trials<'_> {
-    pub(super) fn remove_nodes(&mut self, tries: u64) -> bool {
+impl Shrinker<'_> {
+    pub(super) fn remove_nodes(&mut self, seed_count: u64) -> bool {
         // `remove_node` does not renumber regions, link settings or scripted messages. Other passes usually remove those first.
         let network = &self.plan.network;
         let refers_to_nodes = !self.plan.regions.is_empty() || !network.links.is_empty() || !network.changes.is_empty();
@@ -19,7 +19,7 @@ impl Trials<'_> {
         let mut node = self.plan.nodes;
         while node > 0 && self.plan.nodes > 1 {
             node -= 1;
-            has_changed |= self.attempt(tries, |plan| remove_node(plan, NodeId(node)));
+            has_changed |= self.try_change(seed_count, |plan| remove_node(plan, NodeId(node)));
         }
         has_changed
     }
@@ -45,7 +45,7 @@ pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
     plan.clocks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.faults.retain_mut(|entry| {
         if let Some(target) = &mut entry.target {
-            // Members are offsets from the selected node, and the largest offset no longer exists.
+            // `members` holds offsets from the selected node. With one node fewer, the largest offset is out of range.
             target.members.iter_mut().for_each(|set| *set = set.without(&NodeSet::one(NodeId(old_count - 1))));
         }
         let has_target = entry.target.is_some();

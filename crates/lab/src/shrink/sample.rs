@@ -2,8 +2,8 @@
 //! which any removal from a long run destroys. A few consecutive faults and the operations around them may reproduce that
 //! sequence under another seed.
 
-use super::Trials;
-use super::cut::{end_at, start_at};
+use super::Shrinker;
+use super::cut::{truncate_after, truncate_before};
 use super::nodes::remove_node;
 use super::simplify::quiet_network;
 use crate::plan::Plan;
@@ -22,7 +22,7 @@ const FAULTS_MAX: u32 = 4;
 const SMALL_CLUSTER_NODES: u32 = 3;
 
 /// The original run, from which excerpts are taken.
-pub(super) struct WholeRun<'a> {
+pub(super) struct OriginalRun<'a> {
     pub(super) plan: &'a Plan,
     /// How many faults the scenario lists explicitly. They precede the nemesis faults in `plan` and are often a deliberate
     /// sequence.
@@ -31,17 +31,22 @@ pub(super) struct WholeRun<'a> {
     pub(super) options: &'a [(&'static str, Vec<Value>)],
 }
 
-impl Trials<'_> {
+impl Shrinker<'_> {
     /// Searches for a failing excerpt with fewer faults than the current best, in order of increasing fault count. Each `round`
     /// draws different excerpts.
-    pub(super) fn sample_excerpts(&mut self, whole_run: &WholeRun<'_>, round: u64) {
-        if whole_run.plan.editing_session.is_some() || !whole_run.plan.network.changes.is_empty() || self.plan.faults.len() < 2 {
+    pub(super) fn sample_excerpts(&mut self, original_run: &OriginalRun<'_>, round: u64) {
+        if original_run.plan.editing_session.is_some()
+            || !original_run.plan.network.changes.is_empty()
+            || self.plan.faults.len() < 2
+        {
             return;
         }
         for fault_count in 0..=FAULTS_MAX {
             let would_improve = self.plan.faults.len() > fault_count as usize;
             let runs = RUNS_WITHOUT_FAULTS << fault_count;
-            if !would_improve || self.attempt_any(runs, &|index| whole_run.excerpt(fault_count as usize, round * runs + index)) {
+            if !would_improve
+                || self.try_scenarios(runs, &|index| original_run.excerpt(fault_count as usize, round * runs + index))
+            {
                 return;
             }
         }
@@ -65,7 +70,7 @@ impl Rng {
     }
 }
 
-impl WholeRun<'_> {
+impl OriginalRun<'_> {
     /// Draws excerpt number `index`, with `fault_count` consecutive faults and possibly fewer nodes. Half of the excerpts have
     /// quiet links, exact clocks and instant disks.
     fn excerpt(&self, fault_count: usize, index: u64) -> Plan {
@@ -90,8 +95,8 @@ impl WholeRun<'_> {
         let start = plan.faults.first().map_or_else(|| Time(rng.below(plan.duration)), |entry| entry.at);
         let ends = plan.faults.iter().map(|entry| entry.at.0 + entry.duration.unwrap_or(0));
         let end = ends.max().unwrap_or(start.0) + SECOND;
-        end_at(&mut plan, end.min(self.plan.duration));
-        start_at(&mut plan, start.0);
+        truncate_after(&mut plan, end.min(self.plan.duration));
+        truncate_before(&mut plan, start.0);
         if plan.regions.is_empty() && plan.network.links.is_empty() && plan.network.matrix.is_none() {
             let nodes = if rng.coin_flip() { SMALL_CLUSTER_NODES } else { rng.below(plan.nodes.into()) as u32 + 1 };
             while plan.nodes > nodes {

@@ -1,6 +1,6 @@
 //! Shrinking passes that simplify values: ideal machines and links, default options, and round times.
 
-use super::{Trials, is_degradation};
+use super::{Shrinker, is_degradation};
 use crate::expect::{Claim, Expectation};
 use crate::plan::{Ci, NetworkPlan, Plan, PopulationEntry};
 use crate::text::NO_BACKOFF;
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Removes all expectations except the failing one, and updates the scenario's summary.
-pub(super) fn keep_only(plan: &mut Plan, property: &str) {
+pub(super) fn keep_only_property(plan: &mut Plan, property: &str) {
     plan.summary = format!("A small run in which {property} fails.");
     plan.teaches = None;
     let check = plan.protocol.0.checks.iter().find(|check| check.name == property);
@@ -29,11 +29,11 @@ pub(super) fn keep_only(plan: &mut Plan, property: &str) {
         plan.parameters.clear();
     }
     plan.message_counts.clear();
-    // Only the seed of the scenario is known to fail.
+    // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };
 }
 
-/// The constant duration that replaces a random one: its median, rounded.
+/// Returns the rounded median, which serves as the constant that replaces a random duration.
 fn rounded_median(distribution: &Distribution) -> Nanos {
     round_to_one_digit(distribution.quantile(0.5) as Nanos)
 }
@@ -61,65 +61,65 @@ pub(super) fn quiet_network(network: &NetworkPlan) -> NetworkPlan {
     }
 }
 
-impl Trials<'_> {
+impl Shrinker<'_> {
     /// Tries to make the links, clocks, hosts and disks ideal. Returns whether anything changed.
-    pub(super) fn idealise_environment(&mut self, tries: u64) -> bool {
-        let mut has_changed = self.attempt(tries, |plan| {
+    pub(super) fn idealise_environment(&mut self, seed_count: u64) -> bool {
+        let mut has_changed = self.try_change(seed_count, |plan| {
             plan.network = quiet_network(&plan.network);
             plan.regions.clear();
             plan.faults.retain(|entry| !is_degradation(&entry.action));
         });
-        has_changed |= self.attempt(tries, |plan| plan.network.client_latency = None);
-        has_changed |= self.attempt(tries, |plan| plan.clocks.clear());
-        has_changed |= self.attempt(tries, |plan| plan.hosts.clear());
-        has_changed |= self.attempt(tries, |plan| plan.disks.clear());
+        has_changed |= self.try_change(seed_count, |plan| plan.network.client_latency = None);
+        has_changed |= self.try_change(seed_count, |plan| plan.clocks.clear());
+        has_changed |= self.try_change(seed_count, |plan| plan.hosts.clear());
+        has_changed |= self.try_change(seed_count, |plan| plan.disks.clear());
         has_changed
-            | self.attempt(tries, |plan| {
+            | self.try_change(seed_count, |plan| {
                 for disks in &mut plan.disks {
                     disks.sync = disks.sync.take().map(|sync| RandomDuration::constant(rounded_median(sync.distribution())));
                 }
             })
     }
 
-    /// Simplifies options, clients and times.
-    pub(super) fn simplify(&mut self, tries: u64) -> bool {
+    /// Tries default options, simpler clients and rounder times. Returns whether any change was kept.
+    pub(super) fn simplify(&mut self, seed_count: u64) -> bool {
         let mut has_changed = false;
         for field in self.plan.protocol.0.options {
-            has_changed |= self.attempt(tries, |plan| plan.options.set(field.name, field.default.value()));
+            has_changed |= self.try_change(seed_count, |plan| plan.options.set(field.name, field.default.value()));
         }
-        has_changed |= self.attempt(tries, |plan| {
+        has_changed |= self.try_change(seed_count, |plan| {
             plan.populations.iter_mut().for_each(|entry| (entry.population.retries, entry.population.timeout) = (None, None));
         });
         for index in 0..self.plan.populations.len() {
-            has_changed |= self.attempt(tries, |plan| plan.populations[index].population.retries = None);
-            has_changed |= self.attempt(tries, |plan| plan.populations[index].population.timeout = None);
-            has_changed |= self.attempt(tries, |plan| {
+            has_changed |= self.try_change(seed_count, |plan| plan.populations[index].population.retries = None);
+            has_changed |= self.try_change(seed_count, |plan| plan.populations[index].population.timeout = None);
+            has_changed |= self.try_change(seed_count, |plan| {
                 if let Some(retries) = &mut plan.populations[index].population.retries {
                     (retries.backoff, retries.retry_refused, retries.budget) = (NO_BACKOFF, false, None);
                 }
             });
         }
-        has_changed |= self.attempt(tries, merge_clients);
-        has_changed |= self.attempt(tries, renumber_keys);
+        has_changed |= self.try_change(seed_count, merge_clients);
+        has_changed |= self.try_change(seed_count, renumber_keys);
         for step in [100 * MILLISECOND, 10 * MILLISECOND, MILLISECOND] {
             let round = |nanos: Nanos| (nanos + step / 2) / step * step;
-            has_changed |= self.attempt(tries, |plan| change_times(plan, |_, time| *time = round(*time)));
+            has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, |_, time| *time = round(*time)));
             for selected in 0..count_times(&self.plan) {
                 let round_one = |index: usize, time: &mut Nanos| {
                     if index == selected {
                         *time = round(*time);
                     }
                 };
-                has_changed |= self.attempt(tries, |plan| change_times(plan, round_one));
+                has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, round_one));
             }
         }
-        has_changed | self.attempt(tries, round_fates)
+        has_changed | self.try_change(seed_count, round_fates)
     }
 }
 
 /// Merges all populations into one, and drops the clients that send nothing.
 fn merge_clients(plan: &mut Plan) {
-    // Each operation with its sender, as (population index, client number).
+    // Each operation is paired with its sender, identified as (population index, client number).
     let mut merged: Vec<((usize, u32), ListedOperation)> = Vec::new();
     for (index, entry) in plan.populations.iter().enumerate() {
         let LoadModel::Listed { operations } = &entry.population.load_model else { return };
@@ -179,7 +179,7 @@ fn for_each_key_in(operation: &mut ClientOperation, change: &mut impl FnMut(&mut
                 for_each_key_in(part, change);
             }
         }
-        // These operations have no key to renumber: a tree's keys identify its nodes.
+        // These operations have no key to renumber. The keys of `Move` identify tree nodes and must not change.
         ClientOperation::Edit { .. } | ClientOperation::Move { .. } | ClientOperation::Administer(_) => {}
     }
 }
@@ -198,13 +198,13 @@ fn round_fates(plan: &mut Plan) {
 
 fn count_times(plan: &Plan) -> usize {
     let mut count = 0;
-    change_times(&mut plan.clone(), |_, _| count += 1);
+    for_each_time(&mut plan.clone(), |_, _| count += 1);
     count
 }
 
 /// Calls `change` with a running index on every fault time, operation time and fault duration. Ignores changes that would reach
 /// outside the run.
-fn change_times(plan: &mut Plan, mut change: impl FnMut(usize, &mut Nanos)) {
+fn for_each_time(plan: &mut Plan, mut change: impl FnMut(usize, &mut Nanos)) {
     let (end, mut index) = (plan.duration, 0);
     let mut change_next = |time: &mut Nanos, low: Nanos, high: Nanos| {
         let mut changed = *time;

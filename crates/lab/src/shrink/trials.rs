@@ -1,6 +1,6 @@
 //! The shrinker's search state: tries candidate changes to a failing scenario, and keeps those that preserve the failure.
 
-use super::{Shrunk, fails};
+use super::{Shrunk, property_fails};
 use crate::plan::Plan;
 use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use crate::schedule::rebuild;
@@ -13,24 +13,24 @@ use std::ops::Range;
 pub type FindFirst<'a> = dyn Fn(u64, &(dyn Fn(u64) -> bool + Sync)) -> Option<u64> + 'a;
 
 /// The sequential implementation of [`FindFirst`].
-pub fn find_in_order(count: u64, test: &(dyn Fn(u64) -> bool + Sync)) -> Option<u64> {
-    (0..count).find(|index| test(*index))
+pub fn find_in_order(count: u64, predicate: &(dyn Fn(u64) -> bool + Sync)) -> Option<u64> {
+    (0..count).find(|index| predicate(*index))
 }
 
 /// The smallest failing scenario found so far, and the budget for improving on it.
-pub(super) struct Trials<'a> {
+pub(super) struct Shrinker<'a> {
     pub(super) plan: Plan,
     pub(super) property: String,
     runs: u64,
     runs_max: u64,
     find_first: &'a FindFirst<'a>,
-    /// `(scenario digest, number of seeds)` of each candidate already tried, so that none is run twice.
+    /// The `(scenario digest, number of seeds)` of each candidate tried so far, so that no candidate is run twice.
     already_tried: BTreeSet<(u64, u64)>,
 }
 
-impl<'a> Trials<'a> {
-    pub(super) fn new(plan: Plan, property: String, runs_max: u64, find_first: &'a FindFirst<'a>) -> Trials<'a> {
-        Trials { plan, property, runs: 0, runs_max, find_first, already_tried: BTreeSet::new() }
+impl<'a> Shrinker<'a> {
+    pub(super) fn new(plan: Plan, property: String, runs_max: u64, find_first: &'a FindFirst<'a>) -> Shrinker<'a> {
+        Shrinker { plan, property, runs: 0, runs_max, find_first, already_tried: BTreeSet::new() }
     }
 
     pub(super) fn finish(self) -> Shrunk {
@@ -41,9 +41,9 @@ impl<'a> Trials<'a> {
         self.runs < self.runs_max
     }
 
-    /// Applies `change` and keeps the result if the property still fails with one of `tries` seeds, starting with the current
+    /// Applies `change` and keeps the result if the property still fails with one of `seed_count` seeds, starting with the current
     /// seed. Returns whether the change was kept.
-    pub(super) fn attempt(&mut self, tries: u64, change: impl FnOnce(&mut Plan)) -> bool {
+    pub(super) fn try_change(&mut self, seed_count: u64, change: impl FnOnce(&mut Plan)) -> bool {
         let mut candidate = self.plan.clone();
         change(&mut candidate);
         if candidate == self.plan {
@@ -51,22 +51,22 @@ impl<'a> Trials<'a> {
         }
         // A change may make the scenario invalid, for example by leaving a restart without its crash.
         let Ok(candidate) = rebuild(&candidate) else { return false };
-        let tries = tries.min(self.runs_max.saturating_sub(self.runs));
+        let seed_count = seed_count.min(self.runs_max.saturating_sub(self.runs));
         let digest = candidate.to_json().to_string().wire_digest();
-        if tries == 0 || !self.already_tried.insert((digest, tries)) {
+        if seed_count == 0 || !self.already_tried.insert((digest, seed_count)) {
             return false;
         }
         let seed_of = |index: u64| if index == 0 { candidate.seed } else { index };
         let property = &self.property;
-        let found = (self.find_first)(tries, &|index| reproduces_failure(&candidate, seed_of(index), property));
-        self.runs += found.map_or(tries, |index| index + 1);
+        let found = (self.find_first)(seed_count, &|index| reproduces_failure(&candidate, seed_of(index), property));
+        self.runs += found.map_or(seed_count, |index| index + 1);
         let Some(index) = found else { return false };
         let seed = seed_of(index);
         self.plan = Plan { seed, ..candidate };
         true
     }
 
-    /// The first of these seeds with which the property fails.
+    /// Returns the first of `seeds` with which the property fails.
     pub(super) fn find_seed(&mut self, plan: &Plan, seeds: Range<u64>) -> Option<u64> {
         let count = (seeds.end - seeds.start).min(self.runs_max.saturating_sub(self.runs));
         let property = &self.property;
@@ -76,11 +76,11 @@ impl<'a> Trials<'a> {
     }
 
     /// Adopts the first of `scenario(0)` to `scenario(count - 1)` in which the property fails. Returns whether one was found.
-    pub(super) fn attempt_any(&mut self, count: u64, scenario: &(dyn Fn(u64) -> Plan + Sync)) -> bool {
+    pub(super) fn try_scenarios(&mut self, count: u64, scenario: &(dyn Fn(u64) -> Plan + Sync)) -> bool {
         let count = count.min(self.runs_max.saturating_sub(self.runs));
         let property = &self.property;
-        let test = |index: u64| rebuild(&scenario(index)).is_ok_and(|plan| reproduces_failure(&plan, plan.seed, property));
-        let found = (self.find_first)(count, &test);
+        let predicate = |index: u64| rebuild(&scenario(index)).is_ok_and(|plan| reproduces_failure(&plan, plan.seed, property));
+        let found = (self.find_first)(count, &predicate);
         self.runs += found.map_or(count, |index| index + 1);
         let plan = found.and_then(|index| rebuild(&scenario(index)).ok());
         let is_found = plan.is_some();
@@ -92,7 +92,7 @@ impl<'a> Trials<'a> {
     /// Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE 28(2), 2002). Returns whether any were removed.
     pub(super) fn remove_items(
         &mut self,
-        tries: u64,
+        seed_count: u64,
         count: impl Fn(&Plan) -> usize,
         remove: impl Fn(&mut Plan, Range<usize>),
     ) -> bool {
@@ -102,7 +102,7 @@ impl<'a> Trials<'a> {
             let mut start = 0;
             while start < count(&self.plan) && self.has_budget() {
                 let range = start..(start + chunk_size).min(count(&self.plan));
-                if self.attempt(tries, |plan| remove(plan, range)) {
+                if self.try_change(seed_count, |plan| remove(plan, range)) {
                     has_changed = true;
                 } else {
                     start += chunk_size;
@@ -115,13 +115,14 @@ impl<'a> Trials<'a> {
     }
 }
 
-/// Whether the run reproduces the failure. With a planted mistake, the correct variant must also pass the same run. Otherwise the
-/// shrinker could end up with a run that fails merely because it ends before the replicas can agree.
+/// Whether the run reproduces the failure. If the plan uses a planted bug, the correct variant must also pass the same run.
+/// Otherwise the shrinker could settle on a run that fails merely because it ends before the replicas can agree.
 fn reproduces_failure(plan: &Plan, seed: u64, property: &str) -> bool {
     fails_in(plan, seed, property)
         && (plan.variant == RIGHT_VARIANT || !fails_in(&Plan { variant: RIGHT_VARIANT, ..plan.clone() }, seed, property))
 }
 
 pub(crate) fn fails_in(plan: &Plan, seed: u64, property: &str) -> bool {
-    run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics).is_ok_and(|report| fails(&report, property))
+    run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)
+        .is_ok_and(|report| property_fails(&report, property))
 }

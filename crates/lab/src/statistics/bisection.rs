@@ -1,7 +1,7 @@
 //! Bisection on a monotonic condition, which must be true at `holds_at` and false at `fails_at`. The two may be in either order.
 //! Both functions return the narrowed pair `(holds_at, fails_at)`.
 
-/// Halves the interval 60 times.
+/// Halves the interval 60 times, to about 1e-18 of its initial width.
 pub(super) fn bisect(mut holds_at: f64, mut fails_at: f64, condition: impl Fn(f64) -> bool) -> (f64, f64) {
     for _ in 0..60 {
         let middle = (holds_at + fails_at) / 2.0;

@@ -10,10 +10,10 @@ use libm::{exp, log1p};
 use quorate_engine::latency::normal_quantile;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey};
 
-/// How often the intervals for one question covered the true value.
+/// The measured coverage of one interval method on one estimation problem.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Coverage {
-    /// What is estimated, such as `p90 of 100 lognormal values`.
+    /// Describes the estimated quantity, such as `p90 of 100 lognormal values`.
     pub question: String,
     pub family: Family,
     pub repeats: u32,
@@ -21,7 +21,7 @@ pub struct Coverage {
     pub covered: u32,
     /// Mean sample size. It is below the maximum for sequential tests, which stop early.
     pub values: f64,
-    /// Number of samples for which reports would call the interval doubtful.
+    /// Number of samples for which a report would mark the interval as unreliable.
     pub flagged: u32,
 }
 
@@ -34,9 +34,9 @@ pub enum Family {
     Sequential,
     /// Student's t. The level holds for normally distributed values only.
     Student,
-    /// Mean of values between 0 and 1: Student's t, or Hoeffding's inequality where the values are too skewed for it.
+    /// The mean of values between 0 and 1, by Student's t or, if the values are too skewed, by Hoeffding's inequality.
     Bounded,
-    /// Quantile of all operations of many runs. Each run is one observation.
+    /// A quantile over the operations of many runs, where each run counts as one observation.
     Operations,
 }
 
@@ -62,13 +62,13 @@ impl Distribution {
         format!("{self:?}").to_lowercase()
     }
 
-    /// The quantile function. `probability` lies strictly between 0 and 1.
+    /// The inverse of the cumulative distribution function. `probability` must lie strictly between 0 and 1.
     fn quantile(self, probability: f64) -> f64 {
         match self {
             Distribution::Normal => normal_quantile(probability),
             Distribution::Exponential => -log1p(-probability),
             Distribution::Lognormal => exp(normal_quantile(probability)),
-            // Smallest n with 0.8^n <= 1 - probability.
+            // This is the smallest n for which 0.8^n <= 1 - probability.
             Distribution::Geometric => libm::ceil(log1p(-probability) / log1p(-0.2)),
         }
     }
@@ -88,9 +88,10 @@ const LEVEL: f64 = 0.95;
 /// Measures the coverage of each method, with `repeats` samples per question.
 pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
     let mut coverages = Vec::new();
-    let mut measure = |question: String, family: Family, true_value: f64, experiment: &dyn Fn(&mut UniformDraws) -> Sample| {
-        coverages.push(measure_coverage(question, family, true_value, repeats, experiment));
-    };
+    let mut measure =
+        |question: String, family: Family, true_value: f64, run_experiment: &dyn Fn(&mut UniformDraws) -> Experiment| {
+            coverages.push(measure_coverage(question, family, true_value, repeats, run_experiment));
+        };
     let quantile_of = |digits: &str| Quantile::of_percent_digits(digits).unwrap_or(Quantile::P50);
     for (distribution, digits, size) in [
         (Distribution::Normal, "50", 20),
@@ -103,17 +104,17 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
         let question = format!("{quantile} of {size} {} values", distribution.name());
         measure(question, Family::Exact, distribution.quantile(quantile.to_f64()), &|draws| {
             let values = sorted(&draws.values(distribution, size));
-            Sample { interval: quantile_interval(&values, quantile, LEVEL), size, is_doubtful: false }
+            Experiment { interval: quantile_interval(&values, quantile, LEVEL), size, is_doubtful: false }
         });
     }
     for (share, size) in [(0.5, 30), (0.1, 100), (0.001, 1_000), (0.99, 300)] {
         measure(format!("share {share} in {size} trials"), Family::Exact, share, &|draws| {
             let hits = (0..size).filter(|_| draws.next() < share).count() as u64;
-            Sample { interval: share_interval(hits, size as u64, LEVEL), size, is_doubtful: false }
+            Experiment { interval: share_interval(hits, size as u64, LEVEL), size, is_doubtful: false }
         });
     }
-    // In the first two cases the bound is the true share, so every early stop is an error. In the others it is farther away, so
-    // stopping saves trials.
+    // In the first two cases the bound equals the true share, so every early stop is an error. In the other cases the two differ,
+    // so stopping early saves trials.
     for (share, bound) in [(0.99, 0.99), (0.5, 0.5), (0.999, 0.99), (0.97, 0.99), (0.2, 0.1)] {
         measure(format!("share {share} against {bound}, up to 2000 trials"), Family::Sequential, share, &|draws| {
             let sequence = ConfidenceSequence::tuned_for(bound);
@@ -122,7 +123,7 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
                 hits += u64::from(draws.next() < share);
                 count += 1;
             }
-            Sample { interval: sequence.interval(hits, count, LEVEL), size: count as usize, is_doubtful: false }
+            Experiment { interval: sequence.interval(hits, count, LEVEL), size: count as usize, is_doubtful: false }
         });
     }
     for (distribution, digits, bound) in
@@ -140,29 +141,29 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
                 values.push(value);
             }
             let interval = sequential_quantile_interval(&sorted(&values), quantile, LEVEL);
-            Sample { interval, size: values.len(), is_doubtful: false }
+            Experiment { interval, size: values.len(), is_doubtful: false }
         });
     }
     for distribution in [Distribution::Normal, Distribution::Exponential, Distribution::Lognormal] {
         for size in [10, 100, 1_000] {
             let question = format!("mean of {size} {} values", distribution.name());
             measure(question, Family::Student, distribution.mean(), &|draws| {
-                Sample::of_mean(&draws.values(distribution, size), Support::Real)
+                Experiment::of_mean(&draws.values(distribution, size), Support::Real)
             });
         }
     }
-    // Like availability: most runs have exactly 1, the others are uniform between 0 and 1.
+    // These values resemble availability: most are exactly 1, and the rest are uniform between 0 and 1.
     for (perfect_share, size) in [(0.9, 30), (0.99, 100), (0.5, 100)] {
         let question = format!("mean of {size} values, {perfect_share} of them 1, others in 0 to 1");
         measure(question, Family::Bounded, perfect_share + (1.0 - perfect_share) / 2.0, &|draws| {
             let values: Vec<f64> = (0..size).map(|_| if draws.next() < perfect_share { 1.0 } else { draws.next() }).collect();
-            Sample::of_mean(&values, Support::Share)
+            Experiment::of_mean(&values, Support::Share)
         });
     }
     for (digits, runs) in [("50", 20), ("90", 40)] {
         let quantile = quantile_of(digits);
         let question = format!("{quantile} of operations, {runs} runs of 1 to 20, some slow");
-        // The mean latency is 1 ms in a normal run.
+        // The mixture's unit is 1 ms, the mean latency of a run that is not slow. Divide by 1,000 to get seconds.
         measure(question, Family::Operations, slow_mixture_quantile(quantile.to_f64()) / 1e3, &|draws| {
             let latencies_of_run = |_| {
                 let (slowdown, count) = (if draws.next() < SLOW_SHARE { 3.0 } else { 1.0 }, 1 + (draws.next() * 20.0) as u32);
@@ -170,7 +171,7 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
             };
             let latencies: Vec<Latencies> = (0..runs).map(latencies_of_run).collect();
             let interval = PooledLatencies::of(&latencies).interval(quantile, LEVEL);
-            Sample { interval, size: runs, is_doubtful: interval.high.is_infinite() }
+            Experiment { interval, size: runs, is_doubtful: interval.high.is_infinite() }
         });
     }
     coverages
@@ -179,25 +180,25 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
 /// The fraction of runs that are slow: their operations take three times as long.
 const SLOW_SHARE: f64 = 0.2;
 
-/// A quantile of a mixture: exponential values of mean 1, and a fraction `SLOW_SHARE` of them of mean 3.
+/// Returns a quantile of a mixture of two exponential distributions: mean 3 with probability `SLOW_SHARE`, and mean 1 otherwise.
 fn slow_mixture_quantile(probability: f64) -> f64 {
     let cumulative = |value: f64| 1.0 - (1.0 - SLOW_SHARE) * exp(-value) - SLOW_SHARE * exp(-value / 3.0);
     bisect(0.0, 100.0, |value| cumulative(value) < probability).0
 }
 
 /// The result of one simulated experiment.
-struct Sample {
+struct Experiment {
     interval: Interval,
     size: usize,
-    /// Whether reports would call the interval doubtful.
+    /// Whether a report would mark the interval as unreliable.
     is_doubtful: bool,
 }
 
-impl Sample {
-    fn of_mean(values: &[f64], support: Support) -> Sample {
+impl Experiment {
+    fn of_mean(values: &[f64], support: Support) -> Experiment {
         let moments = Moments::of(values);
         let is_doubtful = moments.values_needed().is_some();
-        Sample { interval: moments.interval(support, LEVEL), size: values.len(), is_doubtful }
+        Experiment { interval: moments.interval(support, LEVEL), size: values.len(), is_doubtful }
     }
 }
 
@@ -207,12 +208,12 @@ fn measure_coverage(
     family: Family,
     true_value: f64,
     repeats: u32,
-    experiment: &dyn Fn(&mut UniformDraws) -> Sample,
+    run_experiment: &dyn Fn(&mut UniformDraws) -> Experiment,
 ) -> Coverage {
     let mut coverage = Coverage { question, family, repeats, covered: 0, values: 0.0, flagged: 0 };
     for repeat in 0..repeats {
         let key = RandomStreams::from_seed(u64::from(repeat)).stream(Purpose::Workload);
-        let Sample { interval, size, is_doubtful } = experiment(&mut UniformDraws { key, next: 0 });
+        let Experiment { interval, size, is_doubtful } = run_experiment(&mut UniformDraws { key, next: 0 });
         // Some interval ends are found by bisection and are slightly inexact.
         coverage.covered += u32::from(interval.low - 1e-12 <= true_value && true_value <= interval.high + 1e-12);
         coverage.values += size as f64;
@@ -228,7 +229,7 @@ struct UniformDraws {
 }
 
 impl UniformDraws {
-    /// Uniformly distributed, strictly between 0 and 1.
+    /// Returns a uniformly distributed value strictly between 0 and 1.
     fn next(&mut self) -> f64 {
         self.next += 1;
         let Draw(bits) = Draw(self.key.draw(0, self.next));
@@ -245,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn intervals_cover_the_truth_as_often_as_their_level_says() {
+    fn intervals_reach_their_nominal_coverage() {
         for coverage in measure_coverages(2_000) {
             // For skewed values, Student's t may cover less, but then most intervals must be flagged as doubtful.
             let is_skewed = coverage.family == Family::Student && !coverage.question.contains(" normal values");

@@ -6,9 +6,9 @@ use super::{Interval, mean, standard_error};
 /// Fits `y = c * x^exponent` to points `(x, y)` with positive coordinates and ascending `x`. Returns the exponent with its
 /// interval at `level`, or `None` for fewer than three points.
 ///
-/// The estimate is the mean of the slopes between neighbouring points on logarithmic axes, and the interval is Student's for that
-/// mean. Least squares on the points themselves would assume independent errors. But most of the error here is a term of lower
-/// order, such as the 1 in `n - 1`, which shifts all small sizes the same way and would make that interval too narrow.
+/// The estimate is the mean of the slopes between neighbouring points on log-log axes, and the interval is Student's t interval
+/// for that mean. A least-squares fit would assume independent errors. Here, most of the error comes from lower-order terms, such
+/// as the 1 in `n - 1`, which bias all small sizes in the same direction, so a least-squares interval would be too narrow.
 pub(crate) fn fit_exponent(points: &[(f64, f64)], level: f64) -> Option<(f64, Interval)> {
     let slope = |pair: &[(f64, f64)]| libm::log(pair[1].1 / pair[0].1) / libm::log(pair[1].0 / pair[0].0);
     let slopes: Vec<f64> = points.windows(2).map(slope).collect();
@@ -22,7 +22,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_interval_contains_the_exponent_and_notices_a_logarithm() {
+    fn the_interval_contains_the_true_exponent_and_detects_log_factors() {
         type Cost = fn(f64) -> f64;
         let cases: [(Cost, f64, bool); 6] = [
             (|_| 7.0, 0.0, true),

@@ -17,25 +17,25 @@ pub struct Interval {
 impl Interval {
     pub const UNBOUNDED: Interval = Interval { low: f64::NEG_INFINITY, high: f64::INFINITY };
 
-    /// The value within the interval that is closest to `value`.
+    /// Clamps `value` to the interval.
     pub fn nearest(self, value: f64) -> f64 {
         value.max(self.low).min(self.high)
     }
 }
 
-/// The sample standard deviation; `None` for fewer than two values.
+/// Returns the sample standard deviation, or `None` for fewer than two values.
 pub fn standard_deviation(values: &[f64]) -> Option<f64> {
     let mean = mean(values);
     let sum_of_squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
     (values.len() > 1).then(|| sqrt(sum_of_squares / (values.len() as f64 - 1.0)))
 }
 
-/// The standard error of the mean; `None` for fewer than two values.
+/// Returns the standard error of the mean, or `None` for fewer than two values.
 pub fn standard_error(values: &[f64]) -> Option<f64> {
     standard_deviation(values).map(|deviation| deviation / sqrt(values.len() as f64))
 }
 
-/// Student's t interval of a mean, for `count` values (at least two).
+/// Returns Student's t interval for the mean of `count` values. `count` must be at least 2.
 pub(super) fn student_interval(mean: f64, standard_error: f64, count: f64, level: f64) -> Interval {
     let half_width = t_quantile(1.0 - level, count - 1.0) * standard_error;
     // An infinite value in the sample makes the standard error infinite or NaN.
@@ -49,7 +49,8 @@ pub fn quantile_interval(sorted: &[f64], quantile: Quantile, level: f64) -> Inte
     interval_between(sorted, quantile_ranks(sorted.len() as u64, quantile, level))
 }
 
-/// The 1-based ranks of the two values that bound a quantile of `count` values. A rank is `None` if no value bounds that side.
+/// Returns the 1-based ranks of the two order statistics that bound a quantile of `count` values. A rank is `None` if the sample
+/// is too small to bound that side.
 pub(crate) fn quantile_ranks(count: u64, quantile: Quantile, level: f64) -> (Option<u64>, Option<u64>) {
     let probability = quantile.to_f64();
     let tail = (1.0 - level) / 2.0;
@@ -90,14 +91,14 @@ pub fn runs_to_bound(share: f64, level: f64) -> u64 {
 pub fn sequential_runs_to_bound(share: f64, level: f64) -> u64 {
     let sequence = ConfidenceSequence::tuned_for(share);
     let is_enough = |runs: u64| sequence.rules_out(share, runs, runs, level);
-    let mut enough = 1;
-    while !is_enough(enough) {
-        enough *= 2;
+    let mut upper_limit = 1;
+    while !is_enough(upper_limit) {
+        upper_limit *= 2;
     }
-    bisect_integers(enough, enough / 2, is_enough).0
+    bisect_integers(upper_limit, upper_limit / 2, is_enough).0
 }
 
-/// The interval between the values of two ranks. An end without a rank is infinite.
+/// Returns the interval between the values at two 1-based ranks. A missing rank gives an infinite end.
 fn interval_between(sorted: &[f64], (lower, upper): (Option<u64>, Option<u64>)) -> Interval {
     let value_at_rank = |rank: u64| sorted[rank as usize - 1];
     Interval { low: lower.map_or(f64::NEG_INFINITY, value_at_rank), high: upper.map_or(f64::INFINITY, value_at_rank) }
@@ -155,7 +156,7 @@ mod tests {
     #[test]
     fn quantile_ranks_match_published_tables() {
         let one_to = |count: u64| (1..=count).map(|value| value as f64).collect::<Vec<_>>();
-        // Medians at 95 % from Conover, table A3 (exact binomial): n = 6: 1 to 6; n = 10: 2 to 9; n = 100: 40 to 61.
+        // The expected ranks are those of the exact 95 % interval of the median in Conover, table A3.
         for (count, low, high) in [(6, 1.0, 6.0), (10, 2.0, 9.0), (20, 6.0, 15.0), (100, 40.0, 61.0)] {
             assert_eq!(quantile_interval(&one_to(count), Quantile::P50, 0.95), Interval { low, high }, "{count}");
         }
@@ -192,7 +193,7 @@ mod tests {
 
     #[test]
     fn quantile_intervals_cover_at_least_their_level() {
-        // Exact: the sum of the binomial probabilities between the two ranks.
+        // Compute the exact coverage by summing the binomial probabilities between the two ranks.
         for count in [5u64, 17, 60, 333] {
             for quantile in [Quantile::P50, Quantile::P90, Quantile::P99] {
                 let values: Vec<f64> = (1..=count).map(|value| value as f64).collect();

@@ -1,5 +1,5 @@
 //! Statistics over the values of many runs: summaries, quantiles and confidence intervals. Transcendental functions come from
-//! `libm` and sums run in the order of the values, so that reports have the same bytes on every platform.
+//! `libm`, and sums are taken in a fixed order, so that reports are byte-identical on every platform.
 
 mod bisection;
 pub mod coverage;
@@ -35,7 +35,8 @@ impl Quantile {
     pub const P90: Quantile = Quantile { numerator: 9, denominator: 10 };
     pub const P99: Quantile = Quantile { numerator: 99, denominator: 100 };
 
-    /// Parses the digits of a name: `99` is 99 %, `999` and `99.9` are 99.9 %. `None` if malformed, 0 or 100.
+    /// Parses the digits that follow `p` in a quantile's name: `99` is 99 %, and both `999` and `99.9` are 99.9 %. Returns `None`
+    /// if the digits are malformed or denote 0 % or 100 %.
     pub fn of_percent_digits(digits: &str) -> Option<Quantile> {
         let (whole, fraction) = match digits.split_once('.') {
             Some((whole, fraction)) if !fraction.is_empty() && whole.len() <= 2 => (whole, fraction),
@@ -45,7 +46,7 @@ impl Quantile {
         let text = format!("{whole}{fraction}");
         let all_digits = !whole.is_empty() && text.len() <= 12 && text.bytes().all(|byte| byte.is_ascii_digit());
         let numerator = if all_digits { text.parse::<u64>().ok()? } else { return None };
-        // Without this, `p100` would be read as 10.0 %.
+        // `p100` must be rejected explicitly, because it would otherwise be read as 10.0 %.
         if numerator == 0 || digits == "100" {
             return None;
         }
@@ -54,7 +55,6 @@ impl Quantile {
         Some(Quantile { numerator: numerator / divisor, denominator: denominator / divisor })
     }
 
-    /// The quantile as a number between 0 and 1.
     pub fn to_f64(self) -> f64 {
         self.numerator as f64 / self.denominator as f64
     }
@@ -102,7 +102,7 @@ pub struct Summary {
     /// Number of runs in which the measured event never happened. The statistics below count each as an infinite value.
     pub censored: u64,
     pub mean: f64,
-    /// The median, by nearest rank, as are the other percentiles.
+    /// The median. All percentiles use the nearest-rank method.
     pub p50: f64,
     pub p90: f64,
     pub p99: f64,
@@ -115,7 +115,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Summarises values in seed order; `None` if there are none.
+    /// Summarises the values, which must be in seed order. Returns `None` if there are none.
     pub fn of(values: &[f64], support: Support) -> Option<Summary> {
         Summary::with_censored(values, 0, support)
     }
@@ -146,14 +146,13 @@ impl Summary {
     }
 }
 
-/// The values in ascending order.
 pub fn sorted(values: &[f64]) -> Vec<f64> {
     let mut sorted = values.to_vec();
     sorted.sort_unstable_by(f64::total_cmp);
     sorted
 }
 
-/// The arithmetic mean; `values` must not be empty.
+/// Returns the arithmetic mean. Panics if `values` is empty.
 pub fn mean(values: &[f64]) -> f64 {
     assert!(!values.is_empty(), "the mean of an empty sample is undefined");
     values.iter().sum::<f64>() / values.len() as f64

@@ -1,4 +1,4 @@
-//! Confidence intervals of a mean, computed from sums over the values, so that they need no list of the values.
+//! Computes confidence intervals for a mean from the sample's moments, so that the individual values need not be kept.
 //!
 //! Student's t is reliable only if the values vary and are not too skewed. Otherwise the interval is derived from the metric's
 //! range: Hoeffding's inequality bounds values between 0 and 1 on both sides, while counts and times get only a lower bound.
@@ -8,12 +8,11 @@ use super::interval::{Interval, student_interval};
 use super::share::share_interval;
 use libm::{log, pow, sqrt};
 
-/// The range of values that a metric can have.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Support {
-    /// Between 0 and 1.
+    /// Values lie between 0 and 1.
     Share,
-    /// 0 or more.
+    /// Values are at least 0 and have no upper limit.
     NonNegative,
     Real,
 }
@@ -37,16 +36,16 @@ impl Moments {
     /// Computes the moments of a sample, which must not be empty.
     pub fn of(values: &[f64]) -> Moments {
         let mean = super::mean(values);
-        let sum =
+        let sum_of_deviations =
             |power: i32| values.iter().map(|value| (0..power).fold(1.0, |product, _| product * (value - mean))).sum::<f64>();
         let (min, max) =
             values.iter().fold((f64::INFINITY, f64::NEG_INFINITY), |(min, max), value| (value.min(min), value.max(max)));
         Moments {
             count: values.len() as u64,
-            // The sum of equal values may have a rounding error.
+            // If all values are equal, use that value: the computed mean may have a rounding error.
             mean: if min == max { min } else { mean },
-            squares: sum(2),
-            cubes: sum(3),
+            squares: sum_of_deviations(2),
+            cubes: sum_of_deviations(3),
             min,
             max,
             binary: values.iter().all(|value| is_binary(*value)),
@@ -97,8 +96,8 @@ impl Moments {
     fn distribution_free_interval(&self, support: Support, level: f64) -> Interval {
         match support {
             Support::Share => hoeffding_interval(self.mean, self.count, level),
-            // With confidence `level`, at least `fraction` of the population is no smaller than the sample minimum. The rest is
-            // at least 0.
+            // With confidence `level`, at least `fraction` of the population is no smaller than the sample minimum. The remaining
+            // values are at least 0, which gives a lower bound on the mean.
             Support::NonNegative => {
                 let fraction = pow((1.0 - level) / 2.0, 1.0 / self.count as f64);
                 Interval { low: self.min * fraction, high: f64::INFINITY }
@@ -108,7 +107,7 @@ impl Moments {
     }
 }
 
-/// Whether the value is 0 or 1, as for a share of runs.
+/// Whether the value is exactly 0 or 1, like the outcome of a Bernoulli trial.
 pub(crate) fn is_binary(value: f64) -> bool {
     value == 0.0 || value == 1.0
 }
@@ -121,8 +120,8 @@ pub fn hoeffding_interval(mean: f64, count: u64, level: f64) -> Interval {
     let max_divergence = -log((1.0 - level) / 2.0) / count as f64;
     let kl_term = |observed: f64, candidate: f64| if observed > 0.0 { observed * log(observed / candidate) } else { 0.0 };
     let is_excluded = |candidate: f64| kl_term(mean, candidate) + kl_term(1.0 - mean, 1.0 - candidate) > max_divergence;
-    let end = |limit: f64| if mean == limit { limit } else { bisect(limit, mean, is_excluded).1 };
-    Interval { low: end(0.0), high: end(1.0) }
+    let end_towards = |limit: f64| if mean == limit { limit } else { bisect(limit, mean, is_excluded).1 };
+    Interval { low: end_towards(0.0), high: end_towards(1.0) }
 }
 
 #[cfg(test)]
@@ -138,7 +137,7 @@ mod tests {
     fn equal_values_bound_their_mean_only_by_the_range_of_the_metric() {
         let infinite = f64::INFINITY;
         for (value, support, low, high) in [
-            // 1 - 0.005^(1/200), as for a share with 0 successes in 200 runs.
+            // The upper end is 1 - 0.005^(1/200), the same as for a share with 0 successes in 200 runs.
             (0.0, Support::Share, 0.0, 0.026_143),
             (1.0, Support::Share, 0.973_856, 1.0),
             (0.0, Support::NonNegative, 0.0, infinite),

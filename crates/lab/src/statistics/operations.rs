@@ -1,5 +1,5 @@
-//! Latencies of the operations of many runs, pooled: their quantiles and confidence intervals. Operations of the same run are
-//! correlated, so the intervals treat each run, not each operation, as one observation.
+//! Pools the operation latencies of many runs and computes quantiles with confidence intervals. Operations of the same run are
+//! correlated, so the intervals treat each run, rather than each operation, as one observation.
 
 use super::bisection::bisect_integers;
 use super::{Interval, Moments, Quantile, Support};
@@ -12,13 +12,14 @@ const BUCKET_BITS: u32 = 11;
 /// The latencies of one run's operations, as a histogram whose buckets are less than 0.1 % wide.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Latencies {
-    /// In ascending order.
+    /// The nonempty buckets, in ascending order.
     buckets: Vec<Bucket>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Bucket {
-    /// The largest latency in the bucket. Exact if all latencies in it are equal, as on links with a fixed latency.
+    /// The largest latency recorded in the bucket. This makes quantiles exact if the latencies in a bucket are all equal, as on
+    /// links with a fixed latency.
     max: Nanos,
     /// Number of operations in this bucket and all lower ones.
     cumulative_count: u64,
@@ -52,7 +53,8 @@ impl Latencies {
         self.buckets.last().map_or(0, |bucket| bucket.cumulative_count)
     }
 
-    /// The quantile by nearest rank, in seconds; at most 0.1 % above the exact value. `None` if there are no operations.
+    /// Returns the nearest-rank quantile in seconds, at most 0.1 % above the exact value. Returns `None` if there are no
+    /// operations.
     pub fn quantile(&self, quantile: Quantile) -> Option<f64> {
         self.bucket_index(quantile).map(|bucket_index| seconds(self.buckets[bucket_index].max))
     }
@@ -72,7 +74,7 @@ impl Latencies {
         (rank > 0).then(|| self.buckets.partition_point(|bucket| bucket.cumulative_count < rank))
     }
 
-    /// Number of operations in the buckets up to `end`.
+    /// Counts the operations in all buckets whose latencies are at most `end`.
     fn count_up_to(&self, end: Nanos) -> u64 {
         let buckets = self.buckets.partition_point(|bucket| bucket.max <= end);
         buckets.checked_sub(1).map_or(0, |last| self.buckets[last].cumulative_count)
@@ -90,7 +92,7 @@ impl<'r> PooledLatencies<'r> {
     /// Pools the latencies of several runs. The order of the runs does not matter.
     pub fn of(runs: impl IntoIterator<Item = &'r Latencies>) -> PooledLatencies<'r> {
         let runs: Vec<&Latencies> = runs.into_iter().collect();
-        // Bucket limit -> (largest latency, number of operations).
+        // Maps the upper limit of each bucket to (largest latency, number of operations).
         let mut counts: BTreeMap<Nanos, (Nanos, u64)> = BTreeMap::new();
         for run in &runs {
             let mut previous_cumulative = 0;
@@ -103,7 +105,7 @@ impl<'r> PooledLatencies<'r> {
         PooledLatencies { runs, all: Latencies::from_counts(counts.into_values()) }
     }
 
-    /// All operations, as if they belonged to a single run.
+    /// Returns the merged histogram of all runs.
     pub fn all(&self) -> &Latencies {
         &self.all
     }
@@ -115,8 +117,9 @@ impl<'r> PooledLatencies<'r> {
         let Some(bucket_index) = self.all.bucket_index(quantile) else { return Interval::UNBOUNDED };
         let (probability, buckets) = (quantile.to_f64(), &self.all.buckets);
         let largest_run_size = self.runs.iter().map(|run| run.count()).max().unwrap_or(0) as f64;
-        // Confidence interval of the fraction of operations that fall into `buckets`. Each run is one observation, weighted by
-        // its number of operations and shifted so that the mean is `probability` exactly when the pooled fraction is.
+        // Computes the confidence interval of the fraction of operations that fall into `buckets`. Each run is one observation,
+        // weighted by its number of operations and shifted so that the mean equals `probability` exactly when the pooled fraction
+        // does.
         let share_up_to = |buckets: &[Bucket]| -> Interval {
             let end = buckets.last().map(|bucket| bucket_end(bucket.max));
             let count_up_to = |run: &Latencies| end.map_or(0, |end| run.count_up_to(end));
@@ -196,7 +199,7 @@ mod tests {
     #[test]
     fn operations_of_one_run_count_as_one_observation() {
         let run = |latency: Nanos| Latencies::of(vec![latency; 10_000]);
-        // 200,000 equal operations, but only 20 independent runs: one run in ten may still behave differently.
+        // There are 200,000 equal latencies but only 20 independent runs, so one run in ten could still behave differently.
         let equal = vec![run(5_000_000); 20];
         assert_eq!(PooledLatencies::of(&equal).interval(P99, 0.95), Interval { low: 0.005, high: f64::INFINITY });
         assert_eq!(PooledLatencies::of(&equal).interval(Quantile::P50, 0.95), Interval { low: 0.005, high: 0.005 });

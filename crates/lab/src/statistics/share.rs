@@ -9,7 +9,7 @@ use libm::{log, log1p};
 /// The exact confidence interval of a share with `hits` successes in `count` trials, where `count` was fixed in advance.
 ///
 /// # Panics
-/// If there are more hits than trials, or no trials.
+/// Panics if there are no trials, or more hits than trials.
 pub fn share_interval(hits: u64, count: u64, level: f64) -> Interval {
     assert!(hits <= count && count > 0, "{hits} hits in {count} trials");
     let tail = (1.0 - level) / 2.0;
@@ -35,7 +35,7 @@ pub struct ConfidenceSequence {
 }
 
 impl ConfidenceSequence {
-    /// A sequence that is narrowest near `share`.
+    /// Creates a sequence whose intervals are narrowest near `share`.
     pub fn tuned_for(share: f64) -> ConfidenceSequence {
         let rare_probability = share.min(1.0 - share).max(1e-9);
         let common_pseudo_count = 0.5 * (1.0 - rare_probability) / rare_probability;
@@ -46,7 +46,7 @@ impl ConfidenceSequence {
         }
     }
 
-    /// The logarithm of the likelihood ratio against `share`, which lies strictly between 0 and 1.
+    /// Returns the log-likelihood ratio against `share`, which must lie strictly between 0 and 1.
     fn log_evidence_against(self, share: f64, hits: u64, count: u64) -> f64 {
         let (k, n) = (hits as f64, count as f64);
         ln_beta(self.prior_hits + k, self.prior_misses + (n - k))
@@ -72,16 +72,16 @@ impl ConfidenceSequence {
         let observed = hits as f64 / count as f64;
         // The evidence against a share grows with its distance from the observed one, so bisection finds the ends.
         let is_excluded = |share: f64| self.rules_out(share, hits, count, level);
-        let end = |limit: f64| if is_excluded(limit) { bisect(limit, observed, is_excluded).0 } else { limit };
-        Interval { low: end(0.0), high: end(1.0) }
+        let end_towards = |limit: f64| if is_excluded(limit) { bisect(limit, observed, is_excluded).0 } else { limit };
+        Interval { low: end_towards(0.0), high: end_towards(1.0) }
     }
 
-    /// The smallest and the largest number of hits in `count` trials that do not exclude `share`.
+    /// Returns the smallest and the largest number of hits in `count` trials that would not rule out `share`.
     pub(super) fn plausible_hits(self, share: f64, count: u64, level: f64) -> (u64, u64) {
         let is_excluded = |hits: u64| self.rules_out(share, hits, count, level);
         let likeliest = (libm::round(share * count as f64) as u64).min(count);
-        let end = |limit: u64| if is_excluded(limit) { bisect_integers(limit, likeliest, is_excluded).1 } else { limit };
-        (end(0), end(count))
+        let end_towards = |limit: u64| if is_excluded(limit) { bisect_integers(limit, likeliest, is_excluded).1 } else { limit };
+        (end_towards(0), end_towards(count))
     }
 }
 
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn exact_intervals_cover_every_share_at_their_level() {
-        // Exact: the sum of the binomial probabilities of all hit counts whose interval contains the share.
+        // Compute the exact coverage by summing the binomial probabilities of all hit counts whose interval contains the share.
         for count in [1u64, 7, 40, 200] {
             let intervals: Vec<Interval> = (0..=count).map(|hits| share_interval(hits, count, 0.95)).collect();
             for share in [0.001, 0.02, 0.1, 0.37, 0.5, 0.9, 0.999] {
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_confidence_sequence_excludes_shares_in_time() {
+    fn a_confidence_sequence_rules_out_wrong_shares_early() {
         let sequence = ConfidenceSequence::tuned_for(0.99);
         let trials_to_exclude = |share: f64| (1..10_000).find(|count| sequence.rules_out(share, *count, *count, 0.95)).unwrap();
         // With a fixed number of trials, 368 without a miss would be enough. Testing after every trial needs slightly more.

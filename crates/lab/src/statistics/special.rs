@@ -11,7 +11,7 @@ use std::f64::consts::FRAC_PI_2;
 /// of freedom.
 pub(super) fn t_quantile(tails: f64, degrees_of_freedom: f64) -> f64 {
     if degrees_of_freedom < 1.5 {
-        // cot(tails * pi / 2)
+        // With one degree of freedom, t = cot(tails * pi / 2).
         let angle = tails * FRAC_PI_2;
         return libm::cos(angle) / libm::sin(angle);
     }
@@ -40,7 +40,6 @@ pub(super) fn t_quantile(tails: f64, degrees_of_freedom: f64) -> f64 {
     sqrt(degrees_of_freedom * y)
 }
 
-/// The logarithm of the beta function.
 pub(super) fn ln_beta(a: f64, b: f64) -> f64 {
     lgamma(a) + lgamma(b) - lgamma(a + b)
 }

@@ -23,7 +23,7 @@ pub(super) struct Ranks {
 pub(super) struct ColumnTotals {
     pub(super) count: u64,
     sum: f64,
-    /// The sum of the squared deviations from the mean, and of the cubed ones.
+    /// The sums of the squared and of the cubed deviations from the mean.
     squares: f64,
     cubes: f64,
     /// Whether every value is 0 or 1.
@@ -34,7 +34,7 @@ pub(super) struct ColumnTotals {
     /// Number of occurrences of each value, or `None` once there are more than [`DISTINCT_MAX`] distinct values. Most metrics are
     /// small counts and stay below the limit.
     counts: Option<BTreeMap<u64, u64>>,
-    /// All values, if they are kept in memory.
+    /// Every value of the column, if the point has few enough runs to keep them in memory.
     buffered: Vec<f64>,
     /// The search for the quantiles, which starts after the first pass.
     selection: Option<RankSelection>,
@@ -70,17 +70,18 @@ impl ColumnTotals {
 
     /// Adds a block of rows during the first pass.
     pub(super) fn add_block(&mut self, column: &[Option<f64>], keeps_values: bool) {
-        let present = || column.iter().copied().flatten();
-        let Some(first) = present().next() else { return };
+        let present_values = || column.iter().copied().flatten();
+        let Some(first) = present_values().next() else { return };
         if column.iter().all(|value| value.map(f64::to_bits) == Some(first.to_bits())) {
             // Fast path for a constant block. It is the common case, because most counters are 0 in every run.
             self.merge_moments(column.len() as f64, first, 0.0, 0.0);
             self.record_occurrences(sort_key(first), column.len() as u64);
         } else {
-            let mut keys: Vec<u64> = present().map(sort_key).collect();
+            let mut keys: Vec<u64> = present_values().map(sort_key).collect();
             let count = keys.len() as f64;
-            let mean = present().sum::<f64>() / count;
-            let sum = |power: i32| present().map(|value| (0..power).fold(1.0, |product, _| product * (value - mean))).sum();
+            let mean = present_values().sum::<f64>() / count;
+            let sum =
+                |power: i32| present_values().map(|value| (0..power).fold(1.0, |product, _| product * (value - mean))).sum();
             self.merge_moments(count, mean, sum(2), sum(3));
             if self.counts.is_some() {
                 keys.sort_unstable();
@@ -91,9 +92,9 @@ impl ColumnTotals {
             }
         }
         // Summing in row order gives exactly the same mean as other reports of these runs.
-        self.sum = present().fold(self.sum, |sum, value| sum + value);
+        self.sum = present_values().fold(self.sum, |sum, value| sum + value);
         if keeps_values {
-            self.buffered.extend(present());
+            self.buffered.extend(present_values());
         }
     }
 
@@ -170,7 +171,7 @@ impl ColumnTotals {
         self.min < self.max
     }
 
-    /// The statistics of the metric, after the last pass.
+    /// Returns the statistics of the metric. Call this only after the last pass.
     pub(super) fn summarise(&self, ranks: &[Ranks; 3]) -> MetricSummary {
         let count = self.count as f64;
         let variance = if self.varies() { self.squares / (count - 1.0) } else { 0.0 };

@@ -1,12 +1,12 @@
-//! The metric columns of a sweep: the union of the metrics of all points. A cell is empty if the point's protocol lacks the
-//! metric.
+//! Defines the metric columns of a sweep as the union of the metrics of all points. A cell is empty if the point's protocol lacks
+//! the metric.
 
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
 use crate::report::json::unit_name;
 use crate::run::SeedResult;
 
-/// Columns of every row besides the varied keys and the metrics.
+/// The columns that every row has in addition to the varied keys and the metrics.
 pub(super) const FIXED_COLUMNS: [&str; 3] = ["seed", "digest", "verdict"];
 
 /// A metric in the rows of a sweep.
@@ -39,7 +39,7 @@ fn columns_of_plan(plan: &Plan) -> impl Iterator<Item = Column> {
     metrics.chain(plan.message_counts.iter().map(|slice| Column { name: slice.name.to_string(), unit: slice.unit }))
 }
 
-/// The values of a run, in the order of its plan's columns.
+/// Returns the values of a run, in the order of its plan's columns.
 pub(super) fn column_values(result: &SeedResult) -> impl Iterator<Item = Option<f64>> {
     result.metrics.iter().map(|(_, value)| *value).chain(result.slices.iter().map(|(_, value)| *value))
 }

@@ -3,12 +3,12 @@
 
 use crate::text::Override;
 
-/// A key that varies, with its values.
+/// One dimension of the grid: a scenario key and the values that it takes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Axis {
     /// The key, in the form that `--set` accepts.
     pub key: String,
-    /// The values as typed; at least one.
+    /// The values as the user typed them. Never empty.
     pub values: Vec<String>,
 }
 
@@ -33,12 +33,12 @@ impl Axis {
         Ok(Axis { key: key.trim().to_string(), values })
     }
 
-    /// The values as numbers, if all of them are numbers.
+    /// Returns the values as numbers, or `None` if any of them is not a number.
     pub fn numbers(&self) -> Option<Vec<f64>> {
         self.values.iter().map(|value| parse_number(value)).collect()
     }
 
-    /// The axis as `--vary` accepts it.
+    /// Formats the axis in the syntax of `--vary`.
     pub fn text(&self) -> String {
         format!("{}={}", self.key, self.values.join(","))
     }
@@ -69,12 +69,12 @@ pub fn grid(vary: &[String], set: &[Override]) -> Result<Vec<Axis>, String> {
     Ok(axes)
 }
 
-/// The varied keys and their values at a point of the grid.
+/// Returns the `(key, value)` of each axis at a point of the grid.
 pub fn settings(axes: &[Axis], point: u64) -> Vec<(&str, &str)> {
     axes.iter().zip(value_indices(axes, point)).map(|(axis, index)| (axis.key.as_str(), axis.values[index].as_str())).collect()
 }
 
-/// The index of the value that each axis has at a point. The last axis varies fastest.
+/// Converts the number of a point to one value index per axis. The last axis varies fastest.
 pub(crate) fn value_indices(axes: &[Axis], mut point: u64) -> Vec<usize> {
     let mut indices: Vec<usize> = Vec::with_capacity(axes.len());
     for axis in axes.iter().rev() {
@@ -90,15 +90,15 @@ pub(crate) fn value_indices(axes: &[Axis], mut point: u64) -> Vec<usize> {
 fn split_values(text: &str) -> Vec<&str> {
     let (mut values, mut start, mut depth) = (Vec::new(), 0, 0i32);
     let (mut quote, mut escaped) = (None, false);
-    for (position, c) in text.char_indices() {
+    for (position, character) in text.char_indices() {
         match quote {
             Some(_) if escaped => escaped = false,
             // Single-quoted text has no escapes, as in TOML.
-            Some('"') if c == '\\' => escaped = true,
-            Some(open) if c == open => quote = None,
+            Some('"') if character == '\\' => escaped = true,
+            Some(open) if character == open => quote = None,
             Some(_) => {}
-            None => match c {
-                '"' | '\'' => quote = Some(c),
+            None => match character {
+                '"' | '\'' => quote = Some(character),
                 '[' | '{' => depth += 1,
                 ']' | '}' => depth -= 1,
                 ',' if depth == 0 => {
@@ -115,15 +115,15 @@ fn split_values(text: &str) -> Vec<&str> {
 
 /// Parses a decimal number in TOML notation.
 pub(crate) fn parse_number(text: &str) -> Option<f64> {
-    let is_number_char = |c: char| c.is_ascii_digit() || matches!(c, '+' | '-' | '.' | 'e' | 'E' | '_');
+    let is_number_char = |character: char| character.is_ascii_digit() || matches!(character, '+' | '-' | '.' | 'e' | 'E' | '_');
     let without_underscores = text.replace('_', "");
     let value = text.chars().all(is_number_char).then(|| without_underscores.parse::<f64>().ok()).flatten();
     value.filter(|value| value.is_finite())
 }
 
 /// Treats numerically equal values, such as `3` and `3.0`, as the same.
-fn are_equal_values(one: &str, other: &str) -> bool {
-    one == other || parse_number(one).zip(parse_number(other)).is_some_and(|(one, other)| one == other)
+fn are_equal_values(left: &str, right: &str) -> bool {
+    left == right || parse_number(left).zip(parse_number(right)).is_some_and(|(left, right)| left == right)
 }
 
 #[cfg(test)]

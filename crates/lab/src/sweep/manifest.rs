@@ -23,7 +23,7 @@ pub struct Manifest {
     pub plan: Digest,
     /// The name of the scenario at the first point.
     pub scenario: String,
-    /// The path of the scenario file as typed. Only for display, and not part of the hash.
+    /// The path of the scenario file as the user typed it. It is only displayed and is not part of the hash.
     pub file: String,
     /// The `--set` overrides of every point, as typed. Only used to print commands.
     pub set: Vec<String>,
@@ -40,9 +40,9 @@ pub struct Manifest {
 /// Why a document could not be read as a manifest.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ManifestError {
-    /// It has another format version, or comes from another version of quorate.
+    /// The document has a different format version or was written by a different version of quorate.
     Version(String),
-    /// It does not describe a sweep.
+    /// The document is incomplete or inconsistent.
     Malformed(String),
 }
 
@@ -55,33 +55,33 @@ impl Manifest {
         self.axes.iter().map(|axis| axis.values.len() as u64).product()
     }
 
-    /// The rows of a point.
+    /// Returns the range of row numbers that belong to a point.
     pub fn rows_of(&self, point: u64) -> std::ops::Range<u64> {
         point * self.seeds..(point + 1) * self.seeds
     }
 
-    /// The point and the seed of a row.
+    /// Maps a row number to its `(point, seed)`.
     pub fn point_and_seed(&self, row: u64) -> (u64, u64) {
         (row / self.seeds, self.first_seed + row % self.seeds)
     }
 
-    /// The index of the value that each axis has at a point.
+    /// Converts the number of a point to one value index per axis.
     pub fn value_indices(&self, point: u64) -> Vec<usize> {
         value_indices(&self.axes, point)
     }
 
-    /// The varied keys and their values at a point.
+    /// Returns the `(key, value)` of each axis at a point.
     pub fn settings(&self, point: u64) -> Vec<(&str, &str)> {
         settings(&self.axes, point)
     }
 
-    /// A hash of the values at a point, for the digests of its rows.
+    /// Hashes the axis values of a point. The digests of the point's rows include this hash.
     pub(super) fn settings_digest(&self, point: u64) -> u64 {
         let value_hashes = self.settings(point).into_iter().map(|(_, value)| value.wire_digest());
         super::rows::combine_hashes(value_hashes).0 as u64
     }
 
-    /// The JSON document. Equal manifests give equal documents.
+    /// Serializes the manifest. Equal manifests give identical documents.
     pub fn to_json(&self) -> Value {
         let axis = |axis: &Axis| json!({ "key": axis.key, "values": axis.values });
         let column = |column: &Column| json!({ "name": column.name, "unit": unit_name(column.unit) });
@@ -112,9 +112,9 @@ impl Manifest {
         }
         let manifest = Manifest::parse_fields(document)
             .ok_or_else(|| ManifestError::Malformed("it does not describe a sweep".to_string()))?;
-        let (theirs, ours) = (&manifest.quorate, env!("CARGO_PKG_VERSION"));
-        if theirs != ours {
-            let reason = format!("it was made by quorate {theirs}; this is {ours}, whose runs may differ");
+        let (manifest_version, current_version) = (&manifest.quorate, env!("CARGO_PKG_VERSION"));
+        if manifest_version != current_version {
+            let reason = format!("it was made by quorate {manifest_version}; this is {current_version}, whose runs may differ");
             return Err(ManifestError::Version(reason));
         }
         if !manifest.is_consistent() || document.get("parts").and_then(Value::as_u64) != Some(manifest.partitioning.parts()) {
@@ -123,7 +123,7 @@ impl Manifest {
         Ok(manifest)
     }
 
-    /// Reads the fields without checking them against each other. `None` if one is missing or has the wrong type.
+    /// Reads the fields without checking their consistency. Returns `None` if a field is missing or has the wrong type.
     fn parse_fields(document: &Value) -> Option<Manifest> {
         let text = |value: &Value| value.as_str().map(str::to_string);
         let texts = |value: &Value| value.as_array()?.iter().map(text).collect::<Option<Vec<String>>>();
@@ -184,7 +184,7 @@ fn describe_axes(manifest: &Manifest) -> String {
 
 #[cfg(test)]
 impl Manifest {
-    /// A manifest for tests, with a column for each unit.
+    /// Builds a manifest for tests, with one column per unit.
     pub(super) fn example(axes: &[&str], seeds: u64, first_seed: u64, units: &[Unit]) -> Manifest {
         let axes: Vec<Axis> = axes.iter().map(|axis| Axis::parse(axis).unwrap()).collect();
         let points: usize = axes.iter().map(|axis| axis.values.len()).product();
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_axis_varies_fastest_and_seeds_within_it() {
+    fn rows_are_ordered_by_point_and_then_by_seed() {
         let manifest = manifest();
         let point = |point| manifest.settings(point).into_iter().map(|(_, value)| value).collect::<Vec<_>>();
         let points: Vec<_> = (0..manifest.points()).map(point).collect();

@@ -90,13 +90,13 @@ impl Sweep {
     /// Runs the simulation for a row.
     ///
     /// # Errors
-    /// Like [`crate::run::run_seed`].
+    /// Fails in the same cases as [`crate::run::run_seed`].
     pub fn run(&self, row: u64) -> Result<SeedResult, RunFailure> {
         let (point, seed) = self.manifest.point_and_seed(row);
         run_seed_result(&self.plans[point as usize], seed)
     }
 
-    /// An empty block of rows that starts with row `first`.
+    /// Creates an empty block of rows whose first row number is `first`.
     pub fn rows_from(&self, first: u64) -> Rows {
         Rows::empty(first, self.manifest.columns.len())
     }
@@ -142,11 +142,11 @@ mod tests {
         [workload.updates]\nat = \"0s\"\nfrom = 0\n";
 
     #[test]
-    fn the_plan_hash_covers_what_determines_the_rows() {
+    fn the_plan_hash_changes_only_if_the_rows_do() {
         let hash =
             |text: &str, vary: &str, set: &[(&str, &str)], seeds, first| sweep(text, vary, set, seeds, first).manifest.plan;
         let plan = hash(TEXT, "nodes=3,4", &[], 5, 1);
-        // Different texts with the same meaning.
+        // Texts that differ only in the seed, comments or explicit defaults have the same hash.
         assert_eq!(hash(&TEXT.replace("seed = 4", "seed = 9"), "nodes=3,4", &[], 5, 1), plan);
         assert_eq!(hash(&format!("# a comment\n{TEXT}"), "nodes=3,4", &[("network.loss", "0")], 5, 1), plan);
         let others = [
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rows_verdict_covers_what_a_single_run_can_decide() {
+    fn a_row_verdict_ignores_expectations_that_need_several_runs() {
         let verdict = |expected: &str| {
             let text = format!(
                 "{TEXT}[expect]\nmost = \"rate(converges) >= 90%\"\nspread = \"stddev(convergence.time) <= 1s\"\n{expected}"

@@ -7,7 +7,7 @@ use crate::report::text::numbers::{format_count, format_value};
 use crate::report::{escape, html};
 use crate::statistics::Interval;
 
-/// One line per point and metric. Missing values and unbounded ends of intervals are empty.
+/// Formats one CSV line per point and metric. Missing values and unbounded interval ends become empty cells.
 pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
     let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
     let statistics = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
@@ -30,7 +30,7 @@ pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
     text
 }
 
-/// The statistics of a metric, in the order of the columns of `summary.csv`.
+/// Returns the statistics of a metric in the column order of `summary.csv`.
 fn summary_cells(summary: &MetricSummary) -> Vec<Option<f64>> {
     let finite_ends = |interval: Interval| [interval.low, interval.high].map(|end| Some(end).filter(|end| end.is_finite()));
     let mut cells = vec![Some(summary.mean)];
@@ -90,18 +90,18 @@ impl<'m> Table<'m> {
             let Some(summary) = summary_of(point) else {
                 return [vec!["0".to_string()], vec![String::new(); 7]].concat();
             };
-            let formatted = |number: f64| format_value(number, column.unit);
+            let format_cell = |number: f64| format_value(number, column.unit);
             let with_interval = |value: f64, interval: Interval| match (interval.low, interval.high) {
-                (low, high) if low == high => formatted(value),
+                (low, high) if low == high => format_cell(value),
                 (low, high) => {
-                    format!("{} ({} to {})", formatted(value), format_end(low, formatted), format_end(high, formatted))
+                    format!("{} ({} to {})", format_cell(value), format_end(low, format_cell), format_end(high, format_cell))
                 }
             };
             let mut row = vec![format_count(summary.values), with_interval(summary.mean, summary.interval)];
-            row.push(summary.stddev.map_or("-".to_string(), formatted));
-            row.push(formatted(summary.min));
+            row.push(summary.stddev.map_or("-".to_string(), format_cell));
+            row.push(format_cell(summary.min));
             row.extend(summary.quantiles.iter().map(|(quantile, interval)| with_interval(*quantile, *interval)));
-            row.push(formatted(summary.max));
+            row.push(format_cell(summary.max));
             row
         };
         Some(Table::new(manifest, &column.name, &["runs", "mean", "stddev", "min", "p50", "p90", "p99", "max"], points, row))
@@ -118,15 +118,15 @@ impl<'m> Table<'m> {
     }
 }
 
-/// An end of an interval; `..` if it is infinite.
-fn format_end(end: f64, formatted: impl Fn(f64) -> String) -> String {
-    if end.is_finite() { formatted(end) } else { "..".to_string() }
+/// Formats one end of an interval, using `..` for infinity.
+fn format_end(end: f64, format_cell: impl Fn(f64) -> String) -> String {
+    if end.is_finite() { format_cell(end) } else { "..".to_string() }
 }
 
 const INTERVALS_NOTE: &str = "In brackets: 95 % confidence intervals, by Student's t for means, exact for shares, and by order statistics for quantiles; \
     `..` where the runs give no bound.";
 
-/// The verdicts of all points, then a table for each metric that has values other than 0.
+/// Formats a Markdown document with the verdicts of all points, followed by a table for each metric that has a nonzero value.
 pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -> String {
     let runs = format_count(manifest.rows());
     let mut text = format!("# {}\n\n{runs} runs: {} points, ", manifest.scenario, format_count(manifest.points()));
@@ -142,7 +142,7 @@ pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -
     text + &format!("\n{INTERVALS_NOTE} Metrics that are 0 or absent everywhere are left out; `summary.csv` has them.\n")
 }
 
-/// The number of runs by verdict at each point, as an HTML table.
+/// Renders an HTML table with the number of failed and undecided runs at each point.
 pub fn verdicts_html(manifest: &Manifest, points: &[PointSummary]) -> String {
     let Table { header, rows, .. } = Table::of_verdicts(manifest, points);
     html::table(Some(&header), &[&rows])

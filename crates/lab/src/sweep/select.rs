@@ -23,12 +23,12 @@ pub(super) struct RankSelection {
 /// A range of sort keys that contains at least one wanted rank.
 #[derive(Clone, Debug)]
 struct KeyRange {
-    /// The ends are inclusive.
+    /// `low` and `high` are both inclusive.
     low: u64,
     high: u64,
     /// Number of values below the range.
-    below: u64,
-    /// The wanted ranks, ascending. They are 1-based among all values.
+    count_below: u64,
+    /// The wanted ranks in ascending order. A rank is the 1-based position among all values, not just those in this range.
     ranks: Vec<u64>,
     /// Number of values in each cell. Empty if the values are buffered instead.
     counts: Vec<u64>,
@@ -58,9 +58,9 @@ impl RankSelection {
         selection
     }
 
-    /// Finds the ranks from the number of occurrences of each sort key, without a pass.
+    /// Resolves the ranks directly from a complete histogram of sort keys, so that no further pass is needed.
     pub(super) fn from_counts(counts: &BTreeMap<u64, u64>, ranks: impl IntoIterator<Item = u64>) -> RankSelection {
-        // The highest rank of each distinct value.
+        // Accumulate the counts to get the highest rank of each distinct value.
         let add_counts = |count_up_to: &mut u64, (key, count): (&u64, &u64)| {
             *count_up_to += count;
             Some((*count_up_to, *key))
@@ -91,40 +91,40 @@ impl RankSelection {
         }
     }
 
-    /// Ends a pass, after all values were added.
     pub(super) fn end_pass(&mut self) {
         for mut range in std::mem::take(&mut self.ranges) {
             if range.counts.is_empty() {
                 range.buffered.sort_unstable();
-                self.found.extend(range.ranks.iter().map(|rank| (*rank, range.buffered[(rank - range.below - 1) as usize])));
+                self.found
+                    .extend(range.ranks.iter().map(|rank| (*rank, range.buffered[(rank - range.count_below - 1) as usize])));
                 continue;
             }
             let shift = cell_shift(range.low, range.high);
-            let (mut below, mut ranks) = (range.below, range.ranks.as_slice());
+            let (mut count_below, mut ranks) = (range.count_below, range.ranks.as_slice());
             for (cell, count) in (0u64..).zip(&range.counts) {
-                let ranks_in_cell = ranks.partition_point(|rank| *rank <= below + count);
+                let ranks_in_cell = ranks.partition_point(|rank| *rank <= count_below + count);
                 if ranks_in_cell > 0 {
                     let low = range.low + (cell << shift);
                     let high = range.high.min(low + ((1 << shift) - 1));
-                    self.queue_range(low, high, below, *count, ranks[..ranks_in_cell].to_vec());
+                    self.queue_range(low, high, count_below, *count, ranks[..ranks_in_cell].to_vec());
                     ranks = &ranks[ranks_in_cell..];
                 }
-                below += count;
+                count_below += count;
             }
         }
     }
 
     /// Queues a range for the next pass, or resolves its ranks at once if it spans a single sort key.
-    fn queue_range(&mut self, low: u64, high: u64, below: u64, count: u64, ranks: Vec<u64>) {
+    fn queue_range(&mut self, low: u64, high: u64, count_below: u64, count: u64, ranks: Vec<u64>) {
         if low == high {
             self.found.extend(ranks.into_iter().map(|rank| (rank, low)));
             return;
         }
         let counts = if count <= BUFFERED_MAX { Vec::new() } else { vec![0; 1 << CELL_BITS] };
-        self.ranges.push(KeyRange { low, high, below, ranks, counts, buffered: Vec::new() });
+        self.ranges.push(KeyRange { low, high, count_below, ranks, counts, buffered: Vec::new() });
     }
 
-    /// The value of a rank, once no more passes are needed.
+    /// Returns the value at `rank`. Call this only when no more passes are needed.
     pub(super) fn value_at(&self, rank: u64) -> f64 {
         let found = self.found.iter().find(|(known, _)| *known == rank);
         from_sort_key(found.expect("a rank that the finished search included").1)
@@ -174,7 +174,7 @@ mod tests {
         let mut spread: Vec<f64> =
             (0..30_000).map(|index| f64::from_bits(mix(index, 2))).filter(|value| !value.is_nan()).collect();
         spread.extend([f64::INFINITY; 3_000]);
-        // All values equal, nearly all equal, and values that differ only in their last bits.
+        // These inputs are all equal, nearly all equal, and different only in their last bits.
         let tied = vec![0.25; 10_000];
         let mostly_tied: Vec<f64> = (0..20_000u64).map(|index| if index % 7 == 0 { mix(index, 3) as f64 } else { 4.0 }).collect();
         let close: Vec<f64> = (0..10_000u64).map(|index| f64::from_bits(1.0f64.to_bits() + mix(index, 4) % 9_000)).collect();

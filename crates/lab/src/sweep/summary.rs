@@ -12,7 +12,6 @@ pub(super) const LEVEL: f64 = 0.95;
 /// Points with at most this many runs are kept in memory, so that a single pass is enough.
 const BUFFERED_RUNS_MAX: u64 = 1 << 15;
 
-/// The summary of the runs of a point.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct PointSummary {
     pub point: u64,
@@ -24,7 +23,6 @@ pub struct PointSummary {
     pub metrics: Vec<Option<MetricSummary>>,
 }
 
-/// The summary of a metric over the runs of a point.
 #[derive(Clone, PartialEq, Debug)]
 pub struct MetricSummary {
     /// Number of runs with a value.
@@ -41,7 +39,7 @@ pub struct MetricSummary {
     pub quantiles: [(f64, Interval); 3],
 }
 
-/// Summarises points one after the other.
+/// Summarises the rows of one point at a time. Reusing a summariser for the next point keeps its cache of ranks.
 #[derive(Clone, Debug)]
 pub struct PointSummariser {
     summary: PointSummary,
@@ -77,7 +75,7 @@ impl PointSummariser {
         *self = PointSummariser { quantiles: self.quantiles, ranks, ..PointSummariser::new(manifest, point) };
     }
 
-    /// Adds rows of the point in the first pass, in their order.
+    /// Adds a block of the point's rows during the first pass. Blocks must be added in row order.
     pub fn add_rows(&mut self, manifest: &Manifest, rows: &Rows) {
         for (index, verdict) in rows.verdicts.iter().enumerate() {
             let (_, seed) = manifest.point_and_seed(rows.first + index as u64);
@@ -110,7 +108,7 @@ impl PointSummariser {
         (0..self.columns.len()).filter(|index| self.columns[*index].needs_pass()).collect()
     }
 
-    /// The summary of the point, after the last pass.
+    /// Returns the summary of the point. Call this only after the last pass.
     pub fn finish(&mut self) -> PointSummary {
         let summarise = |totals: &ColumnTotals| (!totals.is_empty()).then(|| totals.summarise(&self.ranks[&totals.count]));
         PointSummary { metrics: self.columns.iter().map(summarise).collect(), ..self.summary.clone() }

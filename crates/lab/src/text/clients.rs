@@ -4,9 +4,9 @@
 use super::error::{ParseResult, Problems};
 use super::is_plain_name;
 use super::latency::{parse_latency, parse_random_duration};
-use super::nodes::{Replicas, parse_node_set};
+use super::nodes::{Cluster, parse_node_set};
 use super::schema::words::REPLICA_CHOICES;
-use super::sends::{kinds_of, parse_sends};
+use super::sends::{mix_of_operations, parse_sends};
 use super::spanned_value::SpannedValue;
 use super::workload::OperationCount;
 use crate::plan::PopulationEntry;
@@ -36,7 +36,7 @@ const SKEW_MAX: f64 = 100.0;
 /// between a client and its home replica.
 pub(super) fn parse_clients(
     workload: &SpannedValue<'_>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     run_duration: Nanos,
     client_rtt: Nanos,
     total: &mut OperationCount,
@@ -45,8 +45,8 @@ pub(super) fn parse_clients(
     let mut entries: Vec<PopulationEntry> = Vec::new();
     let mut used_numbers = BTreeSet::new();
     for (index, value) in (0..).zip(workload.list_at("clients")) {
-        let result = parse_entry(&value, index, replicas, run_duration, &used_numbers).and_then(|entry| {
-            total.add(&value, replicas, estimate_operations(&entry.population, client_rtt))?;
+        let result = parse_entry(&value, index, cluster, run_duration, &used_numbers).and_then(|entry| {
+            total.add(&value, cluster, estimate_operations(&entry.population, client_rtt))?;
             Ok(entry)
         });
         if let Some(entry) = problems.record(result) {
@@ -57,11 +57,11 @@ pub(super) fn parse_clients(
     entries
 }
 
-/// `used_numbers` holds the identifiers ([`Population::number`]) of the earlier entries.
+/// Parses one population. `used_numbers` holds the identifiers ([`Population::number`]) of the earlier entries.
 fn parse_entry(
     value: &SpannedValue<'_>,
     index: u32,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     run_duration: Nanos,
     used_numbers: &BTreeSet<u32>,
 ) -> ParseResult<PopulationEntry> {
@@ -74,18 +74,18 @@ fn parse_entry(
         );
     }
     let clients = value.optional("count", |count| count.integer(1..=CLIENTS_MAX))?.unwrap_or(1);
-    let load_model = parse_load_model(value, clients, replicas.count, run_duration)?;
+    let load_model = parse_load_model(value, clients, cluster.count, run_duration)?;
     let mix = match &load_model {
-        LoadModel::Listed { operations } => Some(kinds_of(operations)),
+        LoadModel::Listed { operations } => Some(mix_of_operations(operations)),
         _ => value.optional("mix", parse_mix)?,
     };
     let population = Population {
         number: name.as_deref().map_or(index, population_number),
         clients,
-        homes: value.optional("homes", |homes| parse_node_set(homes, replicas))?.unwrap_or_else(|| replicas.all_nodes()),
+        homes: value.optional("homes", |homes| parse_node_set(homes, cluster))?.unwrap_or_else(|| cluster.all_nodes()),
         from,
         until,
-        operations: value.optional("operations", |limit| limit.integer(1..=u32::MAX))?,
+        operations: value.optional("operations", |operations_max| operations_max.integer(1..=u32::MAX))?,
         load_model,
         mix: mix.unwrap_or(OperationMix { transaction_length: DEFAULT_TRANSACTION_LENGTH, ..OperationMix::READS_AND_UPDATES }),
         keys: value.optional("keys", parse_key_distribution)?.unwrap_or(KeyDistribution::Uniform { keys: 1 }),
@@ -101,7 +101,6 @@ fn parse_entry(
     }
 }
 
-/// Parses a population's name, which must be unique.
 fn parse_population_name(value: &SpannedValue<'_>, used_numbers: &BTreeSet<u32>) -> ParseResult<String> {
     let name = value.text()?;
     if !is_plain_name(name) {
@@ -165,7 +164,6 @@ fn parse_poisson_rate(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
 
 pub(super) const DEFAULT_TRANSACTION_LENGTH: (u32, u32) = (2, 2);
 
-/// Parses the weights of the kinds of operations, and the length of transactions.
 fn parse_mix(value: &SpannedValue<'_>) -> ParseResult<OperationMix> {
     let weight = |name| value.optional(name, |weight| weight.integer(0..=WEIGHT_MAX)).map(Option::unwrap_or_default);
     let mix = OperationMix {
@@ -220,7 +218,7 @@ fn parse_retries(value: &SpannedValue<'_>) -> ParseResult<RetryPolicy> {
     })
 }
 
-/// Retries immediately. The factor is in thousandths.
+/// A backoff that retries immediately. `factor` is in thousandths.
 pub(crate) const NO_BACKOFF: Backoff = Backoff { initial: 0, factor: 1_000, max: 0, jitter: false };
 
 /// Parses a retry backoff: a plain duration for a constant wait, or a table for exponential backoff.

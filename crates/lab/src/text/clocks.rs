@@ -98,7 +98,7 @@ struct ClockQuantity {
 const OFFSET: ClockQuantity =
     ClockQuantity { parse: parse_offset_ns, limit: OFFSET_NS_MAX, limit_text: "100 years", example: "[\"-50ms\", \"50ms\"]" };
 
-/// 100 years of 365 days. A clock can represent 292 years, so no run reaches the point where all timestamps become equal.
+/// This is 100 years of 365 days. A clock can represent 292 years, so no run reaches the point where timestamps saturate.
 const OFFSET_NS_MAX: i64 = 100 * 365 * 24 * 3_600 * 1_000_000_000;
 
 fn parse_offset_ns(value: &SpannedValue<'_>) -> ParseResult<i64> {

@@ -40,7 +40,7 @@ pub struct SessionTransaction {
 pub(crate) struct SessionError {
     /// The 1-based line and column of a JSON syntax error. `None` for other errors.
     pub(crate) line_and_column: Option<(usize, usize)>,
-    /// The message includes the JSON path of the invalid value.
+    /// Describes the error and includes the JSON path of the invalid value.
     pub(crate) message: String,
 }
 
@@ -149,7 +149,7 @@ fn parse_edits(transaction: &Value, path: &str) -> Result<Vec<TextEdit>, String>
     edits.collect()
 }
 
-/// Counts characters, not bytes.
+/// Returns the number of characters (not bytes) that the edit inserts.
 fn inserted_length(edit: &TextEdit) -> u64 {
     edit.inserted.chars().count() as u64
 }
@@ -173,21 +173,24 @@ impl VersionTracker {
     /// unless the agent has seen all of its own earlier transactions, because a version vector can describe only prefixes.
     fn add_transaction(&mut self, agent: u32, parents: &[usize], path: &str) -> Result<Vec<u32>, String> {
         let agent = agent as usize;
-        let mut seen = vec![0; self.transaction_counts.len()];
+        let mut version_before = vec![0; self.transaction_counts.len()];
         for parent in parents {
-            seen.iter_mut().zip(&self.versions[*parent]).for_each(|(count, parent_count)| *count = (*count).max(*parent_count));
+            version_before
+                .iter_mut()
+                .zip(&self.versions[*parent])
+                .for_each(|(count, parent_count)| *count = (*count).max(*parent_count));
         }
-        if seen[agent] != self.transaction_counts[agent] {
-            let [included, existing] = [seen[agent], self.transaction_counts[agent]];
+        if version_before[agent] != self.transaction_counts[agent] {
+            let [included, existing] = [version_before[agent], self.transaction_counts[agent]];
             return Err(format!(
                 "{path}parents: must include all earlier transactions of agent {agent}; {included} of {existing} are included"
             ));
         }
         self.transaction_counts[agent] += 1;
-        let mut version_after = seen.clone();
+        let mut version_after = version_before.clone();
         version_after[agent] += 1;
         self.versions.push(version_after);
-        Ok(seen)
+        Ok(version_before)
     }
 }
 

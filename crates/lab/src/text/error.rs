@@ -14,7 +14,7 @@ pub struct Problem {
     pub message: String,
     /// Additional hint, such as a list of the allowed keys.
     pub help: Option<String>,
-    /// A short text to show below the span.
+    /// A short caption to show below the highlighted span.
     pub label: String,
     /// Byte range in the file. `None` if the value comes from an override or a top-level key is missing.
     pub span: Option<Range<usize>>,
@@ -142,7 +142,7 @@ pub(crate) struct Problems {
     pub(crate) list: Vec<Problem>,
 }
 
-/// The problem is boxed because it is large and rare.
+/// The result of parsing one value. The problem is boxed to keep the common success case small.
 pub(crate) type ParseResult<T> = Result<T, Box<Problem>>;
 
 impl Problems {

@@ -28,7 +28,6 @@ fn parse_expectation(name: &str, value: &SpannedValue<'_>, scope: &Scope<'_>) ->
     Expectation::parse(name, text, scope).map_err(|error| value.expression_problem(text, 0, error))
 }
 
-/// Parses the settings for continuous integration.
 pub(crate) fn parse_ci(section: Option<SpannedValue<'_>>, problems: &mut Problems) -> Ci {
     let Some(section) = section else { return Ci { seeds: CI_SEEDS, skip: false } };
     let seeds = problems.optional(&section, "seeds", |seeds| seeds.integer(1..=u32::MAX)).unwrap_or(CI_SEEDS);

@@ -23,22 +23,22 @@ impl SpannedValue<'_> {
     /// Evaluates a substring, such as one bound of `"f..2*f"`, to an integer. `offset` is the substring's byte offset in the
     /// value. Returns `None` if the substring is not an expression. If the scenario has parameters, any bare name counts as an
     /// expression.
-    pub(crate) fn evaluate_substring(&self, part: &str, offset: usize) -> ParseResult<Option<i128>> {
+    pub(crate) fn evaluate_substring(&self, source: &str, offset: usize) -> ParseResult<Option<i128>> {
         let parameters = self.context.parameters;
         let has_parameters = parameters.names().next().is_some();
-        if !arithmetic::is_expression(part, parameters, |_| has_parameters) {
+        if !arithmetic::is_expression(source, parameters, |_| has_parameters) {
             return Ok(None);
         }
-        let quantity = self.evaluate(part, offset, "a whole number", Dimension::Plain)?;
-        self.to_integer(part, quantity.value).map(Some)
+        let quantity = self.evaluate(source, offset, "a whole number", Dimension::Plain)?;
+        self.to_integer(source, quantity.value).map(Some)
     }
 
-    fn evaluate(&self, part: &str, offset: usize, expected: &str, dimension: Dimension) -> ParseResult<Quantity> {
-        let quantity =
-            arithmetic::evaluate(part, self.context.parameters).map_err(|error| self.expression_problem(part, offset, error))?;
+    fn evaluate(&self, source: &str, offset: usize, expected: &str, dimension: Dimension) -> ParseResult<Quantity> {
+        let quantity = arithmetic::evaluate(source, self.context.parameters)
+            .map_err(|error| self.expression_problem(source, offset, error))?;
         if quantity.dimension != dimension {
             let dimension_text = quantity.dimension.describe();
-            return Err(self.problem(format!("expected {expected}, but {} is {quantity}, {dimension_text}", quoted(part))));
+            return Err(self.problem(format!("expected {expected}, but {} is {quantity}, {dimension_text}", quoted(source))));
         }
         Ok(quantity)
     }
@@ -62,11 +62,12 @@ impl SpannedValue<'_> {
         })
     }
 
-    /// Converts an error in the expression `part`, which starts at byte `offset` of the value, to a problem. The problem points
+    /// Converts an error in the expression `source`, which starts at byte `offset` of the value, to a problem. The problem points
     /// at the exact error location, or at the whole string if escape sequences make the offsets unreliable.
-    pub(crate) fn expression_problem(&self, part: &str, offset: usize, error: ExpressionError) -> Box<Problem> {
+    pub(crate) fn expression_problem(&self, source: &str, offset: usize, error: ExpressionError) -> Box<Problem> {
         // Quote the offending excerpt, unless the message already does.
-        let excerpt = part.get(error.span.clone()).filter(|excerpt| !excerpt.trim().is_empty() && *excerpt != part).map(quoted);
+        let excerpt =
+            source.get(error.span.clone()).filter(|excerpt| !excerpt.trim().is_empty() && *excerpt != source).map(quoted);
         let is_quoted = |excerpt: &String| error.message.contains(excerpt) || error.message.ends_with("found the end");
         let location = excerpt.filter(|excerpt| !is_quoted(excerpt)).map(|excerpt| format!("at {excerpt}: ")).unwrap_or_default();
         let mut problem = self.problem(format!("{location}{}", error.message));
@@ -74,7 +75,7 @@ impl SpannedValue<'_> {
         // The string has no escape sequences if its source is longer only by the two quotes.
         if let (Position::File(span), Content::Text(text)) = (&self.node.position, &self.node.content)
             && span.len() == text.len() + 2
-            && part.is_char_boundary(error.span.start)
+            && source.is_char_boundary(error.span.start)
         {
             let start = span.start + 1 + offset;
             problem.span = Some(start + error.span.start..start + error.span.end);

@@ -16,7 +16,7 @@ pub const INCLUDED_BYTES_MAX: usize = 64 << 20;
 /// A file that a scenario refers to.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct RequiredFile {
-    /// The path as written.
+    /// The path as written in the scenario or override.
     pub path: String,
     /// The directory against which a relative path is resolved.
     pub base: PathBase,
@@ -41,7 +41,7 @@ pub struct Files {
 struct FileContent {
     /// The file's name in error messages, usually the resolved path.
     name: String,
-    /// The content, or the reason why it could not be read.
+    /// The file's content, or the reason why the file could not be read.
     bytes: Result<Vec<u8>, String>,
 }
 

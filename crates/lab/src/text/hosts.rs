@@ -5,7 +5,7 @@ use super::error::{ParseResult, Problems};
 use super::intervals::Intervals;
 use super::latency::parse_random_duration;
 use super::network::parse_bandwidth;
-use super::nodes::{Replicas, parse_node_set};
+use super::nodes::{Cluster, parse_node_set};
 use super::schema;
 use super::spanned_value::SpannedValue;
 use quorate_engine::id::NodeSet;
@@ -15,7 +15,7 @@ use quorate_engine::setup::{HostGroup, OverflowPolicy};
 /// disjoint.
 pub(crate) fn parse_node_groups<T>(
     section: Option<SpannedValue<'_>>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     problems: &mut Problems,
     parse_group: impl Fn(&SpannedValue<'_>, NodeSet) -> ParseResult<T>,
 ) -> Vec<T> {
@@ -23,7 +23,7 @@ pub(crate) fn parse_node_groups<T>(
     let mut groups = Vec::new();
     for value in section.iter().flat_map(SpannedValue::items) {
         let group =
-            parse_group_nodes(&value, replicas, &used_nodes).and_then(|nodes| Ok((parse_group(&value, nodes.clone())?, nodes)));
+            parse_group_nodes(&value, cluster, &used_nodes).and_then(|nodes| Ok((parse_group(&value, nodes.clone())?, nodes)));
         if let Some((group, nodes)) = problems.record(group) {
             used_nodes.insert(&nodes);
             groups.push(group);
@@ -46,7 +46,7 @@ pub(crate) fn parse_host_group(value: &SpannedValue<'_>, nodes: NodeSet) -> Pars
     Ok(HostGroup { nodes, service, inbox, overflow, egress })
 }
 
-/// Parses what a host does if its inbox is full.
+/// Parses `overflow`, the policy that a host applies when its inbox is full.
 fn parse_overflow(value: &SpannedValue<'_>) -> ParseResult<OverflowPolicy> {
     let Some(overflow) = value.get("overflow") else { return Ok(OverflowPolicy::Shed) };
     if value.get("inbox").is_none() {
@@ -66,8 +66,8 @@ fn parse_overflow(value: &SpannedValue<'_>) -> ParseResult<OverflowPolicy> {
 }
 
 /// Parses a group's `nodes`, which default to all nodes. Fails if the group overlaps `used_nodes`, the nodes of earlier groups.
-fn parse_group_nodes(value: &SpannedValue<'_>, replicas: &Replicas<'_>, used_nodes: &Intervals) -> ParseResult<NodeSet> {
-    let nodes = value.optional("nodes", |nodes| parse_node_set(nodes, replicas))?.unwrap_or_else(|| replicas.all_nodes());
+fn parse_group_nodes(value: &SpannedValue<'_>, cluster: &Cluster<'_>, used_nodes: &Intervals) -> ParseResult<NodeSet> {
+    let nodes = value.optional("nodes", |nodes| parse_node_set(nodes, cluster))?.unwrap_or_else(|| cluster.all_nodes());
     let (already_used, _) = used_nodes.split(&nodes);
     match already_used.iter().next() {
         Some(node) => Err(value.problem_at(

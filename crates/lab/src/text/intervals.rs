@@ -69,14 +69,14 @@ mod tests {
     use quorate_engine::id::NodeId;
 
     #[test]
-    fn random_operations_agree_with_a_list_of_flags() {
+    fn random_operations_agree_with_a_boolean_array() {
         let mut intervals = Intervals::default();
         let mut members = [false; 24];
         let mut state = 1u32;
         for step in 0..3_000 {
             state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
-            let (a, b, c) = (state >> 27 & 15, state >> 22 & 7, state >> 17 & 15);
-            let set = NodeSet::from_ranges([(a, a + b), (c, c + 3)]);
+            let (start, length, second_start) = (state >> 27 & 15, state >> 22 & 7, state >> 17 & 15);
+            let set = NodeSet::from_ranges([(start, start + length), (second_start, second_start + 3)]);
             let (inside, outside) = intervals.split(&set);
             for node in 0..24 {
                 let id = NodeId(node);

@@ -13,7 +13,7 @@ use jsonc_parser::errors::{ParseError, ParseErrorKind};
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use std::collections::BTreeSet;
 
-/// Some programs write this mark at the start of a file. The parser skips it.
+/// Some programs write a byte order mark at the start of a file. The parser skips it.
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Detects JSON by its opening brace, with which a TOML document can never start.
@@ -29,7 +29,7 @@ pub(super) fn parse_document(text: &str) -> ParseResult<SyntaxNode> {
     // Report only the earliest error, because later errors may be caused by it.
     match (parsed, first_invalid_character(without_mark)) {
         (Err(error), Some((invalid_offset, _))) if error_position(&error) < invalid_offset => Err(builder.syntax_problem(&error)),
-        (_, Some((invalid_offset, c))) => Err(builder.invalid_character_problem(invalid_offset, c)),
+        (_, Some((invalid_offset, character))) => Err(builder.invalid_character_problem(invalid_offset, character)),
         (Err(error), None) => Err(builder.syntax_problem(&error)),
         (Ok(parsed), None) => match parsed.value {
             Some(Value::Object(object)) => builder.build_table(&object, 0),
@@ -38,7 +38,7 @@ pub(super) fn parse_document(text: &str) -> ParseResult<SyntaxNode> {
     }
 }
 
-/// Returns the offset by which errors are ordered. A missing closing bracket sorts last.
+/// Returns the offset used to decide which error came first. A missing closing bracket counts as the last error.
 fn error_position(error: &ParseError) -> usize {
     match error.kind() {
         ParseErrorKind::UnterminatedObject | ParseErrorKind::UnterminatedArray => usize::MAX,
@@ -60,18 +60,18 @@ const STRICT_JSON: ParseOptions = ParseOptions {
     allow_extended_string_escapes: false,
 };
 
-/// Finds the first control character inside a string, or character other than printable ASCII and whitespace outside a string.
-/// Returns its byte offset too. The result is meaningful only if no syntax error precedes it.
+/// Returns the byte offset and value of the first character that JSON forbids: a control character inside a string, or anything
+/// but printable ASCII and whitespace outside a string. The result is meaningful only if no syntax error precedes it.
 fn first_invalid_character(text: &str) -> Option<(usize, char)> {
     let (mut in_string, mut escaped) = (false, false);
-    for (offset, c) in text.char_indices() {
-        match c {
+    for (offset, character) in text.char_indices() {
+        match character {
             _ if escaped => escaped = false,
             '\\' if in_string => escaped = true,
             '"' => in_string = !in_string,
-            _ if in_string && c >= ' ' => {}
+            _ if in_string && character >= ' ' => {}
             ' '..='~' | '\t' | '\n' | '\r' if !in_string => {}
-            _ => return Some((offset, c)),
+            _ => return Some((offset, character)),
         }
     }
     None
@@ -116,13 +116,13 @@ impl TreeBuilder<'_> {
         self.problem(range, format!("invalid JSON: {}{}", first_letter.unwrap_or(' '), letters.as_str()))
     }
 
-    fn invalid_character_problem(&self, offset: usize, c: char) -> Box<Problem> {
-        let range = Range { start: offset, end: offset + c.len_utf8() };
-        let shown = c.escape_unicode();
-        let message = match c {
+    fn invalid_character_problem(&self, offset: usize, character: char) -> Box<Problem> {
+        let range = Range { start: offset, end: offset + character.len_utf8() };
+        let shown = character.escape_unicode();
+        let message = match character {
             ' '.. => format!("invalid JSON: the character {shown} is not allowed here"),
             '\n' => "invalid JSON: a string ends on its line; add the missing quote, or write \\n for a line break".to_string(),
-            _ => format!("invalid JSON: a string contains a control character; write \\u{:04x}", u32::from(c)),
+            _ => format!("invalid JSON: a string contains a control character; write \\u{:04x}", u32::from(character)),
         };
         self.problem(range, message)
     }
@@ -217,9 +217,9 @@ mod tests {
                 if !is_json(&text) {
                     continue;
                 }
-                let ours = parse_document(&text);
-                let theirs = serde_json::from_str::<Value>(text.trim_start_matches(BYTE_ORDER_MARK));
-                match (&ours, &theirs) {
+                let our_result = parse_document(&text);
+                let serde_result = serde_json::from_str::<Value>(text.trim_start_matches(BYTE_ORDER_MARK));
+                match (&our_result, &serde_result) {
                     (Ok(node), Ok(value)) => {
                         assert!(is_equal(node, value), "{text}: {node:?} is not {value}");
                         accepted += 1;

@@ -6,7 +6,7 @@ use super::cells::{self, Cell};
 use super::error::ParseResult;
 use super::files::IncludedFile;
 use super::latency::parse_latency;
-use super::nodes::Replicas;
+use super::nodes::Cluster;
 use super::regions::normalize_region_name;
 use super::spanned_value::SpannedValue;
 use crate::plan::Matrix;
@@ -19,13 +19,13 @@ use quorate_engine::latency::Distribution;
 const NO_VALUE: &str = "-";
 
 /// Parses the matrix. A missing value is copied from the opposite direction.
-pub(crate) fn parse_matrix(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<Matrix> {
+pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Matrix> {
     let tail_ratio = value.optional("tail", parse_tail_ratio)?;
     let (matrix, source) = match value.get("file") {
-        Some(file) => (parse_file(value, &file.included()?, tail_ratio, replicas)?, file),
+        Some(file) => (parse_file(value, &file.included()?, tail_ratio, cluster)?, file),
         None => (parse_inline(value, tail_ratio)?, value.require("regions")?),
     };
-    check_coverage(&source, &matrix, replicas)?;
+    check_coverage(&source, &matrix, cluster)?;
     Ok(matrix)
 }
 
@@ -46,13 +46,13 @@ fn parse_inline(value: &SpannedValue<'_>, tail_ratio: Option<f64>) -> ParseResul
 }
 
 /// Fails unless every node is in a region and the matrix covers every region. The matrix may list additional regions.
-fn check_coverage(value: &SpannedValue<'_>, matrix: &Matrix, replicas: &Replicas<'_>) -> ParseResult<()> {
-    let regions = replicas.regions;
+fn check_coverage(value: &SpannedValue<'_>, matrix: &Matrix, cluster: &Cluster<'_>) -> ParseResult<()> {
+    let regions = cluster.regions;
     if regions.is_empty() {
         return Err(value.problem("a matrix needs regions; add [regions]"));
     }
     let in_regions = NodeSet::from_ranges(regions.iter().flat_map(|region| region.nodes.ranges()).copied());
-    let unassigned = replicas.all_nodes().without(&in_regions);
+    let unassigned = cluster.all_nodes().without(&in_regions);
     if !unassigned.is_empty() {
         return Err(value.problem(format!("no region has the nodes {unassigned}; add them under [regions]")));
     }
@@ -69,7 +69,7 @@ fn parse_file(
     value: &SpannedValue<'_>,
     file: &IncludedFile<'_>,
     tail_ratio: Option<f64>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
 ) -> ParseResult<Matrix> {
     if let Some(redundant_value) = ["regions", "one-way", "rtt"].iter().find_map(|key| value.get(key)) {
         return Err(redundant_value.problem("the file has this already; remove the key, or remove \"file\""));
@@ -78,9 +78,9 @@ fn parse_file(
     // Detect the separator once, from the first line: later lines may contain decimal commas.
     let separator = detect_separator(text);
     let rows = cells::parse_rows(text, |_| separator).map_err(|(span, message)| file.problem(span, message))?;
-    if let Some(figures) = value.get("figures") {
-        let format = ValueFormat::parse(figures.text()?, separator).map_err(|message| figures.problem(message))?;
-        return parse_file_without_headings(file, &rows, &format, tail_ratio, replicas);
+    if let Some(format_value) = value.get("figures") {
+        let format = ValueFormat::parse(format_value.text()?, separator).map_err(|message| format_value.problem(message))?;
+        return parse_file_without_headings(file, &rows, &format, tail_ratio, cluster);
     }
     let Some((heading, rows)) = rows.split_first() else {
         return Err(file.problem(0..0, "the file is empty; start with a heading such as rtt ms, eu, us"));
@@ -135,9 +135,9 @@ fn parse_file_without_headings(
     rows: &[Vec<Cell<'_>>],
     format: &ValueFormat,
     tail_ratio: Option<f64>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
 ) -> ParseResult<Matrix> {
-    let regions: Vec<String> = replicas.regions.iter().map(|region| region.name.clone()).collect();
+    let regions: Vec<String> = cluster.regions.iter().map(|region| region.name.clone()).collect();
     let mut one_way = Vec::new();
     for row in rows {
         if row.len() < rows.len() || trimmed_length(row) > rows.len() {
@@ -168,7 +168,7 @@ fn detect_separator(text: &str) -> Option<char> {
     separator.or((!first_line.starts_with(|c: char| c.is_ascii_digit())).then_some(','))
 }
 
-/// How the cells of a file are written.
+/// The kind, unit and number format of the values in a CSV matrix.
 struct ValueFormat {
     /// Whether the values are round-trip times. Each direction takes half.
     is_round_trip: bool,
@@ -226,7 +226,6 @@ fn fill_from_reverse_direction(cells: Vec<Vec<Option<Distribution>>>) -> Vec<Vec
     indices.clone().map(|from| indices.clone().map(|to| cell(from, to)).collect()).collect()
 }
 
-/// Parses the names that label the rows and columns.
 fn parse_region_names(value: &SpannedValue<'_>) -> ParseResult<Vec<String>> {
     let items = value.list().ok_or_else(|| value.problem("expected a list of regions, such as [\"eu\", \"us\"]"))?;
     let mut names: Vec<String> = Vec::new();

@@ -73,7 +73,7 @@ use tree::SyntaxNode;
 /// Maximum length of a scenario: 16 MiB.
 pub const SOURCE_BYTES_MAX: usize = 16 << 20;
 
-/// A scenario as written.
+/// The unparsed text of a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Source<'a> {
     /// The scenario's name in error messages, usually the path as typed.
@@ -102,7 +102,7 @@ impl Override {
 /// Lists the files that a scenario refers to, without duplicates.
 ///
 /// # Errors
-/// If the syntax or the overrides are invalid. Invalid keys are left to [`parse`].
+/// Fails if the syntax or an override is invalid. Unknown keys are reported only by [`parse`].
 pub fn required_files(source: &Source<'_>, overrides: &[Override]) -> Result<Vec<RequiredFile>, Errors> {
     let root = parse_tree(source, overrides)?;
     Ok(with_empty_context(&root, files::collect_required_files))
@@ -197,10 +197,10 @@ pub fn line_of(source: &Source<'_>, overrides: &[Override], section: &str, key: 
     Some(line_column(source.bytes, span.start).0)
 }
 
-/// Calls `run` on the root of a tree, in a context without parameters, files or protocols.
-fn with_empty_context<T>(root: &SyntaxNode, run: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
+/// Calls `visit` on the root of a tree, in a context without parameters, files or protocols.
+fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
     let context = ValueContext { parameters: &Parameters::default(), files: &Files::default(), registry: &Registry::new() };
-    run(&SpannedValue::root(root, context))
+    visit(&SpannedValue::root(root, context))
 }
 
 /// Parses the syntax and applies the overrides.
@@ -242,7 +242,7 @@ fn decode_utf8(bytes: &[u8]) -> ParseResult<&str> {
     })
 }
 
-/// Whether a name is not empty and has only a-z, 0-9 and -.
+/// Whether `name` is non-empty and consists only of `a-z`, `0-9` and `-`.
 fn is_plain_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(is_plain_name_character)
 }

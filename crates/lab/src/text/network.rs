@@ -4,7 +4,7 @@ use super::error::{ParseResult, Problem, Problems};
 use super::is_plain_name;
 use super::latency::{parse_latency, parse_random_duration};
 use super::matrix::parse_matrix;
-use super::nodes::{Replicas, parse_node_set};
+use super::nodes::{Cluster, parse_node_set};
 use super::regions::parse_node_selection;
 use super::schema::words::ROUTINGS;
 use super::spanned_value::SpannedValue;
@@ -26,10 +26,10 @@ const DEFAULT_LATENCY: Distribution = Distribution::Constant { ns: MILLISECOND }
 /// Largest mesh whose links can change during the run. Such changes require an explicit graph of all node pairs.
 const MESH_NODES_MAX: u32 = 4_000;
 
-/// If the section is absent, returns a full mesh of default links.
+/// Parses the section. If it is absent, returns a full mesh of default links.
 pub(crate) fn parse_network(
     section: Option<SpannedValue<'_>>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     run_duration: Nanos,
     problems: &mut Problems,
 ) -> NetworkPlan {
@@ -43,18 +43,18 @@ pub(crate) fn parse_network(
         changes: Vec::new(),
     };
     let Some(section) = section else { return network };
-    let topology = problems.optional(&section, "topology", |value| parse_topology(value, replicas.count));
+    let topology = problems.optional(&section, "topology", |value| parse_topology(value, cluster.count));
     network.topology = topology.unwrap_or(Topology::Mesh);
     network.routing = problems.optional(&section, "routing", |routing| routing.choice(ROUTINGS)).unwrap_or(Routing::FewestHops);
     parse_link_options(&section, problems).apply(&mut network.link);
     network.client_latency = problems.optional(&section, "client-latency", parse_random_duration);
     network.matrix = problems.optional(&section, "matrix", |value| {
-        let matrix = parse_matrix(value, replicas)?;
-        check_all_links_have_latency(value, &section, &matrix, replicas)?;
+        let matrix = parse_matrix(value, cluster)?;
+        check_all_links_have_latency(value, &section, &matrix, cluster)?;
         Ok(matrix)
     });
     for value in section.list_at("links") {
-        network.links.extend(parse_link_entry(&value, replicas, problems));
+        network.links.extend(parse_link_entry(&value, cluster, problems));
     }
     // Each entry is a link class, in addition to the default class and the three region classes.
     if network.links.len() + REGION_CLASSES.len() + 1 > LINK_CLASSES_MAX {
@@ -62,7 +62,7 @@ pub(crate) fn parse_network(
         problems.add(section.problem(message));
     }
     for value in section.list_at("changes") {
-        let change = parse_change(&value, replicas, run_duration, network.topology == Topology::Mesh);
+        let change = parse_change(&value, cluster, run_duration, network.topology == Topology::Mesh);
         network.changes.extend(problems.record(change));
     }
     network
@@ -73,12 +73,12 @@ fn check_all_links_have_latency(
     value: &SpannedValue<'_>,
     section: &SpannedValue<'_>,
     matrix: &Matrix,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
 ) -> ParseResult<()> {
     if section.get("latency").is_some() {
         return Ok(());
     }
-    let regions = replicas.regions.iter().filter(|region| !region.nodes.is_empty());
+    let regions = cluster.regions.iter().filter(|region| !region.nodes.is_empty());
     let regions: Vec<_> = regions.map(|region| (region, matrix.indices(&region.name))).collect();
     for (from, from_indices) in &regions {
         for (to, to_indices) in &regions {
@@ -148,7 +148,6 @@ pub(crate) fn parse_corruption(value: &SpannedValue<'_>) -> ParseResult<Corrupti
     Ok(Corruption { probability: value.require("probability")?.probability()?, undetected })
 }
 
-/// Parses the payload size and header size of packets.
 fn parse_packets(value: &SpannedValue<'_>) -> ParseResult<Packets> {
     let parse_size = |name: &str, min_bytes: u64| -> ParseResult<u32> {
         let value = value.require(name)?;
@@ -174,9 +173,9 @@ pub(crate) fn parse_bandwidth(value: &SpannedValue<'_>) -> ParseResult<Bandwidth
 }
 
 /// Parses an entry of `[[network.links]]`. A missing name yields `None` silently, because `check_keys` has already reported it.
-fn parse_link_entry(value: &SpannedValue<'_>, replicas: &Replicas<'_>, problems: &mut Problems) -> Option<LinkEntry> {
+fn parse_link_entry(value: &SpannedValue<'_>, cluster: &Cluster<'_>, problems: &mut Problems) -> Option<LinkEntry> {
     let name = problems.record(parse_class_name(&value.require("name").ok()?));
-    let ends = problems.record(parse_link_selection(value, replicas));
+    let ends = problems.record(parse_link_selection(value, cluster));
     let options = parse_link_options(value, problems);
     Some(LinkEntry { name: name?, ends: ends?, options })
 }
@@ -209,31 +208,24 @@ fn parse_class_name(value: &SpannedValue<'_>) -> ParseResult<String> {
     Ok(name.to_string())
 }
 
-/// Parses which links an entry selects.
-fn parse_link_selection(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<LinkSelection> {
+fn parse_link_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<LinkSelection> {
     match (value.get("from"), value.get("to"), value.get("between"), value.get("within")) {
         (Some(from), Some(to), None, None) => {
-            Ok(LinkSelection::OneWay(parse_node_selection(&from, replicas)?, parse_node_selection(&to, replicas)?))
+            Ok(LinkSelection::OneWay(parse_node_selection(&from, cluster)?, parse_node_selection(&to, cluster)?))
         }
         (None, None, Some(between), None) => {
             let [first, second] = between.pair("[\"region:eu\", \"region:us\"]")?;
-            Ok(LinkSelection::Between(parse_node_selection(&first, replicas)?, parse_node_selection(&second, replicas)?))
+            Ok(LinkSelection::Between(parse_node_selection(&first, cluster)?, parse_node_selection(&second, cluster)?))
         }
-        (None, None, None, Some(within)) => Ok(LinkSelection::Within(parse_node_selection(&within, replicas)?)),
+        (None, None, None, Some(within)) => Ok(LinkSelection::Within(parse_node_selection(&within, cluster)?)),
         _ => Err(value
             .problem("the entry does not select links; write from = SET and to = SET, between = [SET, SET], or within = SET")),
     }
 }
 
-/// Parses an entry of `[[network.changes]]`.
-fn parse_change(
-    value: &SpannedValue<'_>,
-    replicas: &Replicas<'_>,
-    run_duration: Nanos,
-    is_mesh: bool,
-) -> ParseResult<ChangeEntry> {
+fn parse_change(value: &SpannedValue<'_>, cluster: &Cluster<'_>, run_duration: Nanos, is_mesh: bool) -> ParseResult<ChangeEntry> {
     let at = value.require("at")?.time_before(run_duration)?;
-    let change = parse_change_kind(value, replicas, is_mesh)?;
+    let change = parse_change_kind(value, cluster, is_mesh)?;
     if let (Some(duration_value), ChangeKind::Attach(..)) = (value.get("for"), &change) {
         return Err(duration_value
             .problem("\"attach\" does not end by itself; remove \"for\", and write another entry to change the links back"));
@@ -241,29 +233,29 @@ fn parse_change(
     Ok(ChangeEntry { at, duration: value.optional("for", |value| value.duration_until(at, run_duration))?, change })
 }
 
-fn parse_change_kind(value: &SpannedValue<'_>, replicas: &Replicas<'_>, is_mesh: bool) -> ParseResult<ChangeKind> {
-    let present: Vec<_> =
+fn parse_change_kind(value: &SpannedValue<'_>, cluster: &Cluster<'_>, is_mesh: bool) -> ParseResult<ChangeKind> {
+    let given_kinds: Vec<_> =
         ["add", "remove", "attach", "move"].into_iter().filter_map(|kind| Some((kind, value.get(kind)?))).collect();
-    let [(kind, change_value)] = &present[..] else {
+    let [(kind, change_value)] = &given_kinds[..] else {
         return Err(value.problem("a change needs exactly one of add, remove, attach and move; write an entry for each"));
     };
-    if is_mesh && *kind != "move" && replicas.count > MESH_NODES_MAX {
+    if is_mesh && *kind != "move" && cluster.count > MESH_NODES_MAX {
         return Err(change_value.problem(format!(
             "links of a mesh can change only with up to {MESH_NODES_MAX} nodes; choose another topology, such as \"ring\""
         )));
     }
     Ok(match *kind {
-        "add" => ChangeKind::Add(parse_links(change_value, replicas.count)?),
-        "remove" => ChangeKind::Remove(parse_links(change_value, replicas.count)?),
-        "attach" => parse_attach(change_value, replicas)?,
+        "add" => ChangeKind::Add(parse_links(change_value, cluster.count)?),
+        "remove" => ChangeKind::Remove(parse_links(change_value, cluster.count)?),
+        "attach" => parse_attach(change_value, cluster)?,
         _ => {
             let to = change_value.require("to")?;
             let name = to.text()?;
-            if !replicas.regions.iter().any(|region| region.name == name) {
-                let names: Vec<&str> = replicas.regions.iter().map(|region| region.name.as_str()).collect();
+            if !cluster.regions.iter().any(|region| region.name == name) {
+                let names: Vec<&str> = cluster.regions.iter().map(|region| region.name.as_str()).collect();
                 return Err(to.problem(format!("unknown region {}", quoted(name))).with_names("regions", &names));
             }
-            ChangeKind::Move(parse_node_set(&change_value.require("nodes")?, replicas)?, name.to_string())
+            ChangeKind::Move(parse_node_set(&change_value.require("nodes")?, cluster)?, name.to_string())
         }
     })
 }
@@ -272,9 +264,9 @@ fn parse_change_kind(value: &SpannedValue<'_>, replicas: &Replicas<'_>, is_mesh:
 const ATTACHED_LINKS_MAX: u64 = 10_000_000;
 
 /// Parses `attach`, which replaces all links of `nodes` with links to the nodes in `to`.
-fn parse_attach(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<ChangeKind> {
-    let nodes = parse_node_set(&value.require("nodes")?, replicas)?;
-    let to = parse_node_set(&value.require("to")?, replicas)?;
+fn parse_attach(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<ChangeKind> {
+    let nodes = parse_node_set(&value.require("nodes")?, cluster)?;
+    let to = parse_node_set(&value.require("to")?, cluster)?;
     if to.len() == 1 && nodes.iter().any(|node| to.contains(node)) {
         return Err(value.problem("a node cannot be its only neighbour; write another node in \"to\""));
     }
@@ -286,7 +278,6 @@ fn parse_attach(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResul
     Ok(ChangeKind::Attach(nodes, to))
 }
 
-/// Parses a list of links, each a pair of nodes.
 fn parse_links(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<Vec<(u32, u32)>> {
     let Some(items) = value.list().filter(|items| !items.is_empty()) else {
         return Err(value.problem("expected a list of links, such as [[0, 1], [1, 2]]"));

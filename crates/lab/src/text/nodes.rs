@@ -12,19 +12,20 @@ use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_harness::registry::Protocol;
 
-/// The scenario's node count, regions and protocol. Parsers use them to validate node sets and the names of facts and messages.
+/// The scenario's node count, regions and protocol. Parsers use these to validate node sets and the names of facts and message
+/// kinds.
 #[derive(Clone, Copy)]
-pub(crate) struct Replicas<'a> {
+pub(crate) struct Cluster<'a> {
     pub(crate) count: u32,
     pub(crate) regions: &'a [Region],
     /// `None` if the scenario's protocol is invalid.
     pub(crate) protocol: Option<&'static Protocol>,
 }
 
-impl Replicas<'_> {
-    /// Creates a context with neither regions nor a protocol.
-    pub(crate) fn without_regions(count: u32) -> Replicas<'static> {
-        Replicas { count, regions: &[], protocol: None }
+impl Cluster<'_> {
+    /// Creates a cluster with neither regions nor a protocol.
+    pub(crate) fn without_regions(count: u32) -> Cluster<'static> {
+        Cluster { count, regions: &[], protocol: None }
     }
 
     pub(crate) fn all_nodes(&self) -> NodeSet {
@@ -32,8 +33,8 @@ impl Replicas<'_> {
     }
 
     /// Parses a dynamic target: `"leader"`, `"fact:NAME"` (the node that most recently stated the fact) or `"there"` (the node at
-    /// which the trigger fired). An optional suffix, as in `"leader+1"`, selects nodes by their distance from the target in node
-    /// numbers. Returns the selector and the distances.
+    /// which the trigger fired). An optional suffix, as in `"leader+1"`, selects nodes by their distance from the target, which
+    /// is an offset added to its node number. Returns the selector and the set of distances.
     pub(crate) fn parse_selector(&self, value: &SpannedValue<'_>, has_trigger: bool) -> ParseResult<(TargetSelector, NodeSet)> {
         let text = value.text()?;
         let (name, distance) = text.split_once('+').map_or((text, None), |(name, distance)| (name, Some(distance)));
@@ -144,19 +145,19 @@ impl Replicas<'_> {
 }
 
 /// Parses a set of nodes, which must not be empty.
-pub(crate) fn parse_node_set(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<NodeSet> {
-    let Some(items) = value.list() else { return Ok(NodeSet::from_ranges(parse_ranges(value, replicas)?)) };
-    parse_union(value, &items, replicas)
+pub(crate) fn parse_node_set(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<NodeSet> {
+    let Some(items) = value.list() else { return Ok(NodeSet::from_ranges(parse_ranges(value, cluster)?)) };
+    parse_union(value, &items, cluster)
 }
 
 /// Returns the union of the list's items. Fails if the list is empty or contains a node twice.
-pub(super) fn parse_union(value: &SpannedValue<'_>, items: &[SpannedValue<'_>], replicas: &Replicas<'_>) -> ParseResult<NodeSet> {
+pub(super) fn parse_union(value: &SpannedValue<'_>, items: &[SpannedValue<'_>], cluster: &Cluster<'_>) -> ParseResult<NodeSet> {
     if items.is_empty() {
         return Err(value.problem("the set of nodes is empty; write at least one, such as [0] or \"0..3\""));
     }
     let mut listed_ranges = Vec::new();
     for item in items {
-        listed_ranges.extend(parse_ranges(item, replicas)?);
+        listed_ranges.extend(parse_ranges(item, cluster)?);
     }
     let mut sorted = listed_ranges.clone();
     sorted.sort_unstable();
@@ -167,9 +168,9 @@ pub(super) fn parse_union(value: &SpannedValue<'_>, items: &[SpannedValue<'_>], 
 }
 
 /// Parses a single item (a region, a node, a range or `"all"`) into half-open ranges of node numbers.
-fn parse_ranges(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<Vec<(u32, u32)>> {
-    let Some(name) = replicas.parse_region(value)? else { return Ok(vec![parse_range(value, replicas.count)?]) };
-    let regions = replicas.regions.iter().filter(|region| region.matches(name));
+fn parse_ranges(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Vec<(u32, u32)>> {
+    let Some(name) = cluster.parse_region(value)? else { return Ok(vec![parse_range(value, cluster.count)?]) };
+    let regions = cluster.regions.iter().filter(|region| region.matches(name));
     let ranges: Vec<_> = regions.flat_map(|region| region.nodes.ranges()).copied().collect();
     if ranges.is_empty() {
         return Err(value.problem(format!("the region {} has no nodes at the start of the run; choose another", quoted(name))));

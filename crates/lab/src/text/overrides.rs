@@ -8,27 +8,26 @@ use crate::units::quoted;
 /// Applies all valid overrides and returns a problem for each invalid override.
 pub(crate) fn apply_overrides(root: &mut SyntaxNode, overrides: &[Override]) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for (index, change) in overrides.iter().enumerate() {
-        let assignment = Assignment { text: format!("{}={}", change.key, change.value), key: change.key.trim() };
+    for (index, requested) in overrides.iter().enumerate() {
+        let assignment = Assignment { text: format!("{}={}", requested.key, requested.value), key: requested.key.trim() };
         if overrides[..index].iter().any(|earlier| earlier.key.trim() == assignment.key) {
             problems.push(*assignment.problem("duplicate key; remove one"));
             continue;
         }
-        if let Err(problem) = assignment.set(root, change.value.trim()) {
+        if let Err(problem) = assignment.set(root, requested.value.trim()) {
             problems.push(*problem);
         }
     }
     problems
 }
 
-/// An override that is being applied.
 struct Assignment<'a> {
     /// The override as typed: `key=value`.
     text: String,
     key: &'a str,
 }
 
-/// A segment of a key path.
+/// One step of a key path: a key in a table, or an index in a list.
 enum PathSegment<'a> {
     Key(&'a str),
     Index(usize),

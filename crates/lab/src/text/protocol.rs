@@ -6,16 +6,16 @@ use quorate_engine::time::format_duration;
 use quorate_harness::options::{Choice, Field, FieldKind, Value, Values};
 use quorate_harness::registry::Protocol;
 
-/// The variant without a planted mistake.
+/// The name of a protocol's correct variant, which has no planted bug.
 pub(crate) const RIGHT_VARIANT: &str = "right";
 
-/// Maximum number of combinations of random options. Validation tries them all.
+/// Maximum number of combinations of randomised options. The limit exists because validation tries every combination.
 const COMBINATIONS_MAX: u64 = 4_096;
 
 /// The protocol of a scenario and its options.
 pub(crate) struct ProtocolChoice {
     pub(crate) protocol: &'static Protocol,
-    /// The option values. A random option holds its first candidate.
+    /// The option values. A randomised option holds its first candidate value.
     pub(crate) options: Values,
     /// The candidate values of each random option.
     pub(crate) random_options: Vec<(&'static str, Vec<Value>)>,

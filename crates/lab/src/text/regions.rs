@@ -2,7 +2,7 @@
 
 use super::error::{ParseResult, Problems};
 use super::is_plain_name;
-use super::nodes::{Replicas, parse_node_set};
+use super::nodes::{Cluster, parse_node_set};
 use super::spanned_value::SpannedValue;
 use crate::plan::{NodeSelection, Region};
 use crate::units::quoted;
@@ -11,7 +11,7 @@ use quorate_engine::id::NodeSet;
 /// Maximum number of regions and zones. Memory grows quadratically, because each pair can have its own link with sampling tables.
 const REGIONS_MAX: usize = 500;
 
-/// Returns `None` if there are too many regions, in which case the caller stops parsing.
+/// Parses the regions in file order. Returns `None` if there are too many, in which case the caller stops parsing.
 pub(crate) fn parse_regions(section: Option<SpannedValue<'_>>, node_count: u32, problems: &mut Problems) -> Option<Vec<Region>> {
     let Some(section) = section else { return Some(Vec::new()) };
     let count = section.entries().count();
@@ -26,7 +26,8 @@ pub(crate) fn parse_regions(section: Option<SpannedValue<'_>>, node_count: u32, 
     Some(regions)
 }
 
-/// Creates one region per node, for a headerless matrix file whose rows are nodes. Errors point at the matrix's `figures` key.
+/// Creates one region per node, for a headerless matrix file whose rows are nodes. `figures` is the matrix's key of that name,
+/// which errors point at.
 pub(crate) fn region_per_node(figures: &SpannedValue<'_>, node_count: u32) -> ParseResult<Vec<Region>> {
     if node_count as usize > REGIONS_MAX {
         let message =
@@ -65,7 +66,7 @@ fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], no
     }
     // An empty region is allowed, because nodes can move there during the run.
     let is_empty = value.list().is_some_and(|nodes| nodes.is_empty());
-    let set = if is_empty { NodeSet::default() } else { parse_node_set(value, &Replicas::without_regions(node_count))? };
+    let set = if is_empty { NodeSet::default() } else { parse_node_set(value, &Cluster::without_regions(node_count))? };
     for other in earlier {
         if let Some(node) = set.iter().find(|node| other.nodes.contains(*node)) {
             return Err(value.problem(format!("node {} is already in {}; remove it from one", node.0, quoted(&other.name))));
@@ -75,18 +76,18 @@ fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], no
 }
 
 /// Parses a set of nodes, but keeps regions by name, because their nodes can change during the run.
-pub(crate) fn parse_node_selection(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<NodeSelection> {
+pub(crate) fn parse_node_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<NodeSelection> {
     let items = value.items();
     if items.is_empty() {
         // This call always fails, with the standard error for an empty set.
-        parse_node_set(value, replicas)?;
+        parse_node_set(value, cluster)?;
     }
     let mut selection = NodeSelection::default();
     let mut ranges = Vec::new();
     for item in &items {
-        match replicas.parse_region(item)? {
+        match cluster.parse_region(item)? {
             Some(name) => selection.regions.push(name.to_string()),
-            None => ranges.extend_from_slice(parse_node_set(item, replicas)?.ranges()),
+            None => ranges.extend_from_slice(parse_node_set(item, cluster)?.ranges()),
         }
     }
     selection.nodes = NodeSet::from_ranges(ranges);

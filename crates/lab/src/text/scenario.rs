@@ -5,7 +5,7 @@ use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
 use super::expectations::{parse_ci, parse_expectations};
 use super::hosts::{parse_host_group, parse_node_groups};
-use super::nodes::Replicas;
+use super::nodes::Cluster;
 use super::schedule::parse_schedule;
 use super::schema::words::{STOP_CONDITIONS, TIE_BREAKS};
 use super::spanned_value::SpannedValue;
@@ -16,7 +16,7 @@ use crate::plan::{Plan, ProtocolRef, SCHEMA, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
 
-/// Approximate memory per node, covering the engine's state and events and a small replica.
+/// Approximate memory per node in bytes, covering the engine's state and events and a small replica.
 pub(crate) const NODE_BYTES: u64 = 400;
 
 /// Memory limit for a scenario, in bytes.
@@ -44,15 +44,15 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         (None, Some(figures)) => problems.record(regions::region_per_node(&figures, nodes))?,
         (section, _) => regions::parse_regions(section, nodes, problems)?,
     };
-    let replicas = Replicas { count: nodes, regions: &regions, protocol: protocol.as_ref().map(|choice| choice.protocol) };
-    let network = network::parse_network(root.get("network"), &replicas, duration, problems);
-    let hosts = parse_node_groups(root.get("hosts"), &replicas, problems, parse_host_group);
-    let disks = parse_node_groups(root.get("disks"), &replicas, problems, parse_disk_group);
-    let clocks = parse_node_groups(root.get("clocks"), &replicas, problems, parse_clock_group);
+    let cluster = Cluster { count: nodes, regions: &regions, protocol: protocol.as_ref().map(|choice| choice.protocol) };
+    let network = network::parse_network(root.get("network"), &cluster, duration, problems);
+    let hosts = parse_node_groups(root.get("hosts"), &cluster, problems, parse_host_group);
+    let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
+    let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
     let client_rtt = network.client_latency.as_ref().map_or(0, |latency| (2.0 * latency.distribution().mean()) as Nanos);
     let Workload { planned_operations, editing_session, populations } =
-        parse_workload(root.get("workload"), &replicas, duration, client_rtt, problems);
-    let context = faults::FaultContext { replicas: &replicas, hosts: &hosts, disks: &disks, duration };
+        parse_workload(root.get("workload"), &cluster, duration, client_rtt, problems);
+    let context = faults::FaultContext { cluster: &cluster, hosts: &hosts, disks: &disks, duration };
     let parsed_faults = faults::parse_faults(root, context, problems);
     let has_clients = !planned_operations.is_empty() || editing_session.is_some() || !populations.is_empty();
     let timeline_context = timeline::TimelineContext { nodes, has_clients, hosts: &hosts, disks: &disks };

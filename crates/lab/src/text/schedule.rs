@@ -78,7 +78,7 @@ fn add_outcomes<T>(
     Ok(())
 }
 
-/// Parses a sender or receiver: a node number, or a client such as `client-0`. Client ids start after the last node id.
+/// Parses a sender or receiver: a node number, or a client such as `client-0`. Client IDs start after the last node ID.
 fn parse_endpoint(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<NodeId> {
     let client = value.text().ok().and_then(|text| text.strip_prefix("client-")?.parse::<u32>().ok()?.checked_add(node_count));
     client.map_or_else(|| value.integer(0..=node_count - 1), Ok).map(NodeId)
@@ -93,11 +93,11 @@ pub(crate) fn endpoint_json(endpoint: NodeId, node_count: u32) -> serde_json::Va
 }
 
 const LOST: &str = "lost";
-/// The fate of a message that a full queue dropped.
+/// The keyword for a message that a full queue dropped.
 const OVERFLOW: &str = "overflow";
-/// Suffix of the delay if the message is corrupted and the receiver detects it.
+/// Follows the delay if the message is corrupted and the receiver detects the corruption.
 const CORRUPT_SUFFIX: &str = "/corrupt";
-/// Suffix of the delay if corruption goes undetected. The random number that determines the forged content follows.
+/// Follows the delay if corruption goes undetected. The suffix ends with the random number that determines the forged content.
 const FORGED_SUFFIX: &str = "/forged-";
 
 /// Parses the fate of a message: `lost`, a delay such as `1ms`, or two delays such as `1ms+5ms` for a duplicated message.

@@ -1,4 +1,4 @@
-//! Parses `sends` of `[[workload.clients]]`: operations that the clients send at given times.
+//! Parses the `sends` key of `[[workload.clients]]`, which lists operations that the clients send at fixed times.
 
 use super::clients::DEFAULT_TRANSACTION_LENGTH;
 use super::error::ParseResult;
@@ -33,8 +33,8 @@ fn parse_listed_operation(
     node_count: u32,
     run_duration: Nanos,
 ) -> ParseResult<ListedOperation> {
-    let found: Vec<_> = OPERATION_KEYS.iter().filter_map(|name| Some((*name, value.get(name)?))).collect();
-    let [(name, operand)] = &found[..] else {
+    let given_operations: Vec<_> = OPERATION_KEYS.iter().filter_map(|name| Some((*name, value.get(name)?))).collect();
+    let [(name, operand)] = &given_operations[..] else {
         return Err(value.problem(format!("needs exactly one operation; write one of {}", OPERATION_KEYS.join(", "))));
     };
     let key = || operand.integer(0..=u32::MAX);
@@ -73,7 +73,7 @@ fn parse_accesses(value: &SpannedValue<'_>) -> ParseResult<Vec<ClientOperation>>
 
 /// Returns a mix with weight 1 for each kind of operation in the list. The mix is used to check that the protocol supports these
 /// kinds.
-pub(crate) fn kinds_of(operations: &[ListedOperation]) -> OperationMix {
+pub(crate) fn mix_of_operations(operations: &[ListedOperation]) -> OperationMix {
     let mut mix = OperationMix { transaction_length: DEFAULT_TRANSACTION_LENGTH, ..OperationMix::EMPTY };
     let mut lengths = Vec::new();
     for listed in operations {

@@ -62,17 +62,17 @@ impl<'a> SpannedValue<'a> {
         self.get(key).and_then(|value| value.list()).unwrap_or_default()
     }
 
-    /// The keys and values of a table, in the order of the file.
+    /// Iterates over the keys and values of a table in file order.
     pub(crate) fn entries(&self) -> impl Iterator<Item = (&'a str, SpannedValue<'a>)> + '_ {
         self.node.entries().iter().map(|entry| (entry.key.as_str(), self.child(&entry.node, self.child_path(&entry.key))))
     }
 
-    /// The path of a key in this table.
+    /// Returns the path that `key` has, or would have, in this table.
     pub(crate) fn child_path(&self, key: &str) -> String {
         if self.path.is_empty() { key.to_string() } else { format!("{}.{key}", self.path) }
     }
 
-    /// The items of a list, or `None` for any other value.
+    /// Returns the items of a list, or `None` for any other value.
     pub(crate) fn list(&self) -> Option<Vec<SpannedValue<'a>>> {
         match &self.node.content {
             Content::List(items) => {
@@ -83,7 +83,7 @@ impl<'a> SpannedValue<'a> {
         }
     }
 
-    /// The items of a list, or the value itself if it is not a list.
+    /// Returns the items of a list. Any other value is treated as a list of one item.
     pub(crate) fn items(&self) -> Vec<SpannedValue<'a>> {
         self.list().unwrap_or_else(|| vec![self.clone()])
     }
@@ -98,7 +98,6 @@ impl<'a> SpannedValue<'a> {
         matches!(self.node.content, Content::Table(_))
     }
 
-    /// Creates a problem that points at this value.
     pub(crate) fn problem(&self, message: impl Into<String>) -> Box<Problem> {
         self.node.position.problem(&self.path, message).with_label("here")
     }
@@ -342,7 +341,7 @@ impl<'a> SpannedValue<'a> {
 
 const EXPECTED_DURATION: &str = "a duration such as \"5ms\"";
 
-/// How to parse a quantity with a unit.
+/// The functions and error wording needed to parse one kind of quantity, such as a duration.
 struct QuantityParser<T> {
     parse_literal: fn(&str) -> Result<T, String>,
     /// Converts the result of an expression. The second argument is the expression's text, for error messages.

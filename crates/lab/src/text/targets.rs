@@ -3,15 +3,15 @@
 //! `"leader+1..3"`.
 
 use super::error::ParseResult;
-use super::nodes::{Replicas, is_dynamic_target, parse_union};
+use super::nodes::{Cluster, is_dynamic_target, parse_union};
 use super::spanned_value::SpannedValue;
 use quorate_engine::fault::{DynamicTarget, TargetSelector};
 use quorate_engine::id::NodeSet;
 
 /// Parses the node sets of one fault and collects their dynamic target. A fault has at most one dynamic target.
 pub(crate) struct TargetParser<'a> {
-    pub(crate) replicas: &'a Replicas<'a>,
-    /// `"there"` is valid only if the fault has a trigger.
+    pub(crate) cluster: &'a Cluster<'a>,
+    /// Whether the fault has a trigger. The target `"there"` is valid only if it does.
     has_trigger: bool,
     /// Index of the fault in `[[faults]]`.
     entry_index: u32,
@@ -46,11 +46,11 @@ impl TargetSet {
 }
 
 impl<'a> TargetParser<'a> {
-    pub(crate) fn new(replicas: &'a Replicas<'a>, has_trigger: bool, entry_index: u32) -> TargetParser<'a> {
-        TargetParser { replicas, has_trigger, entry_index, target: None }
+    pub(crate) fn new(cluster: &'a Cluster<'a>, has_trigger: bool, entry_index: u32) -> TargetParser<'a> {
+        TargetParser { cluster, has_trigger, entry_index, target: None }
     }
 
-    /// Parses and finishes the node set of a fault that has only one set.
+    /// Parses the node set of a fault that has only one, and calls [`TargetParser::finish`] on it.
     pub(crate) fn parse_only_set(&mut self, value: &SpannedValue<'_>) -> ParseResult<NodeSet> {
         let set = self.parse_set(value)?;
         self.finish(value, vec![set]).map(|mut sets| sets.remove(0))
@@ -62,7 +62,7 @@ impl<'a> TargetParser<'a> {
             value.items().into_iter().partition(is_dynamic_target);
         let (mut selector, mut distances) = (None, NodeSet::default());
         for item in &dynamic_items {
-            let (item_selector, item_distances) = self.replicas.parse_selector(item, self.has_trigger)?;
+            let (item_selector, item_distances) = self.cluster.parse_selector(item, self.has_trigger)?;
             if selector.is_some_and(|selector| selector != item_selector) {
                 return Err(item.problem(TWO_TARGETS_MESSAGE));
             }
@@ -75,9 +75,9 @@ impl<'a> TargetParser<'a> {
         let nodes = if static_items.is_empty() && !dynamic_items.is_empty() {
             NodeSet::default()
         } else {
-            parse_union(value, &static_items, self.replicas)?
+            parse_union(value, &static_items, self.cluster)?
         };
-        if nodes.len() == u64::from(self.replicas.count) && !dynamic_items.is_empty() {
+        if nodes.len() == u64::from(self.cluster.count) && !dynamic_items.is_empty() {
             return Err(value.problem("names all nodes and also a single node; remove one of them"));
         }
         Ok(TargetSet { nodes, selector, distances })
@@ -85,7 +85,7 @@ impl<'a> TargetParser<'a> {
 
     /// Returns all nodes except the static members of `set`. Fails if no node would remain during the run.
     pub(crate) fn complement(&self, value: &SpannedValue<'_>, set: &TargetSet) -> ParseResult<TargetSet> {
-        let nodes = self.replicas.all_nodes().without(&set.nodes);
+        let nodes = self.cluster.all_nodes().without(&set.nodes);
         if nodes.len() <= set.distances.len() {
             return Err(value.problem("contains all nodes, so the other side would be empty; write fewer nodes"));
         }

@@ -64,7 +64,7 @@ fn parse_options(options: &TopologyOptions<'_>) -> ParseResult<Topology> {
 /// Parses the options that all random graph models share.
 fn parse_random_graph(options: &TopologyOptions<'_>, model: RandomGraphModel) -> ParseResult<Topology> {
     let seed = options.value.optional("seed", |seed| seed.integer(0..=u64::MAX))?;
-    // Sparse Erdős-Rényi graphs are almost never connected.
+    // Sparse Erdős-Rényi graphs are almost never connected, so they do not require connectivity by default.
     let connected_by_default = !matches!(model, RandomGraphModel::ErdosRenyi(_));
     Ok(Topology::Random { model, connected: options.flag_or("connected", connected_by_default)?, seed })
 }

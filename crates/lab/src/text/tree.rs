@@ -18,7 +18,7 @@ pub(crate) struct SyntaxNode {
 #[derive(Clone, Debug)]
 pub(crate) enum Content {
     Text(String),
-    /// `None` if the number overflows `i128`.
+    /// An integer, or `None` if it overflows `i128`.
     Integer(Option<i128>),
     Float(f64),
     Boolean(bool),
@@ -57,7 +57,7 @@ impl Position {
 }
 
 impl SyntaxNode {
-    /// The entries of a table. Empty for any other value.
+    /// Returns the entries of a table, or an empty slice for any other value.
     pub(crate) fn entries(&self) -> &[Entry] {
         match &self.content {
             Content::Table(entries) => entries,
@@ -73,7 +73,7 @@ impl SyntaxNode {
         self.entries().iter().all(is_inside_table_span)
     }
 
-    /// The type of the value, for error messages.
+    /// Names the type of the value for error messages.
     pub(crate) fn kind(&self) -> &'static str {
         match self.content {
             Content::Text(_) => "text",
@@ -87,10 +87,9 @@ impl SyntaxNode {
     }
 }
 
-/// Maximum nesting of tables and lists. Scenarios need 6 levels.
+/// Maximum nesting depth of tables and lists. Real scenarios need only 6 levels.
 pub(super) const DEPTH_MAX: usize = 32;
 
-/// Parses a TOML file.
 pub(crate) fn parse_document(text: &str) -> ParseResult<SyntaxNode> {
     let table = DeTable::parse(text).map_err(|error| syntax_problem(text, &error))?;
     let entries = FILE_BUILDER.build_entries(table.get_ref(), 0)?;

@@ -5,7 +5,7 @@ use super::clients::parse_clients;
 use super::editing_session::{self, EditingSession};
 use super::error::{ParseResult, Problems};
 use super::files::IncludedFile;
-use super::nodes::{Replicas, parse_node_set};
+use super::nodes::{Cluster, parse_node_set};
 use super::scenario::MEMORY_MAX;
 use super::spanned_value::SpannedValue;
 use crate::plan::{OperationEntry, PopulationEntry, SessionEntry};
@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// Maximum number of operations in a run.
 pub(crate) const OPERATIONS_MAX: u64 = 10_000_000;
 
-/// Maximum number of reads, and of updates, in one transaction.
+/// Maximum number of registers that one transaction may read, and also the maximum that it may update.
 const TRANSACTION_REGISTERS_MAX: u32 = 100_000;
 
 /// Approximate memory per operation, including its outcome and, for an update, its propagation.
@@ -31,18 +31,18 @@ pub(crate) struct OperationCount(u64);
 
 impl OperationCount {
     /// Adds the operations of an entry. Fails if the total exceeds a limit.
-    pub(super) fn add(&mut self, value: &SpannedValue<'_>, replicas: &Replicas<'_>, operations: u64) -> ParseResult<()> {
+    pub(super) fn add(&mut self, value: &SpannedValue<'_>, cluster: &Cluster<'_>, operations: u64) -> ParseResult<()> {
         self.0 = self.0.saturating_add(operations);
         let total = self.0;
         if total > OPERATIONS_MAX {
             return Err(value.problem(format!("too many operations: {total} up to this entry; plan at most {OPERATIONS_MAX}")));
         }
         // Each operation also needs one bit per node, which records whether the node has received it.
-        let bytes = u128::from(total) * u128::from(u64::from(replicas.count) / 8 + OPERATION_BYTES);
+        let bytes = u128::from(total) * u128::from(u64::from(cluster.count) / 8 + OPERATION_BYTES);
         if bytes > u128::from(MEMORY_MAX) {
             return Err(value.problem(format!(
                 "{total} operations with {} nodes need about {} GiB, and the limit is {}; plan fewer",
-                replicas.count,
+                cluster.count,
                 bytes >> 30,
                 MEMORY_MAX >> 30
             )));
@@ -51,7 +51,6 @@ impl OperationCount {
     }
 }
 
-/// The parsed `[workload]` section.
 #[derive(Default)]
 pub(crate) struct Workload {
     pub(crate) planned_operations: Vec<OperationEntry>,
@@ -59,19 +58,19 @@ pub(crate) struct Workload {
     pub(crate) populations: Vec<PopulationEntry>,
 }
 
-/// `client_rtt` is the mean round-trip time between a client and its home replica.
+/// Parses the section. `client_rtt` is the mean round-trip time between a client and its home replica.
 pub(crate) fn parse_workload(
     section: Option<SpannedValue<'_>>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     run_duration: Nanos,
     client_rtt: Nanos,
     problems: &mut Problems,
 ) -> Workload {
     let Some(section) = section else { return Workload::default() };
     let mut total = OperationCount::default();
-    let planned_operations = parse_entries(&section, replicas, run_duration, &mut total, problems);
-    let editing_session = problems.optional(&section, "trace", |trace| parse_editing_session(trace, replicas, &mut total));
-    let populations = parse_clients(&section, replicas, run_duration, client_rtt, &mut total, problems);
+    let planned_operations = parse_entries(&section, cluster, run_duration, &mut total, problems);
+    let editing_session = problems.optional(&section, "trace", |trace| parse_editing_session(trace, cluster, &mut total));
+    let populations = parse_clients(&section, cluster, run_duration, client_rtt, &mut total, problems);
     if let Some(trace) = section.get("trace") {
         problems.record(check_no_other_writes(&trace, &planned_operations, &populations));
     }
@@ -79,12 +78,12 @@ pub(crate) fn parse_workload(
 }
 
 /// Parses the keys of an entry that are specific to its kind of operation.
-type OperationParser = fn(&SpannedValue<'_>, &Replicas<'_>) -> ParseResult<ClientOperation>;
+type OperationParser = fn(&SpannedValue<'_>, &Cluster<'_>) -> ParseResult<ClientOperation>;
 
 /// Parses the entries with planned operations. The result is grouped by kind, and in file order within each kind.
 fn parse_entries(
     workload: &SpannedValue<'_>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     run_duration: Nanos,
     total: &mut OperationCount,
     problems: &mut Problems,
@@ -103,8 +102,8 @@ fn parse_entries(
     for (kind, parse_operation) in kinds {
         let Some(value) = workload.get(kind) else { continue };
         for value in value.items() {
-            let entry = problems.record(parse_entry(&value, replicas, run_duration, parse_operation).and_then(|entry| {
-                total.add(&value, replicas, entry.from.len().saturating_mul(u64::from(entry.count))).map(|()| entry)
+            let entry = problems.record(parse_entry(&value, cluster, run_duration, parse_operation).and_then(|entry| {
+                total.add(&value, cluster, entry.from.len().saturating_mul(u64::from(entry.count))).map(|()| entry)
             }));
             entries.extend(entry);
         }
@@ -112,10 +111,9 @@ fn parse_entries(
     entries
 }
 
-/// Parses the recorded editing session to replay.
 fn parse_editing_session(
     value: &SpannedValue<'_>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     total: &mut OperationCount,
 ) -> ParseResult<SessionEntry> {
     let (json, file, session) = match value.inline_json() {
@@ -126,13 +124,13 @@ fn parse_editing_session(
             (json, Some(file.name().to_string()), session)
         }
     };
-    if session.agents > replicas.count {
+    if session.agents > cluster.count {
         return Err(value.problem(format!(
             "the recorded session has {0} agents but the scenario only {1} nodes; write nodes = {0}",
-            session.agents, replicas.count
+            session.agents, cluster.count
         )));
     }
-    total.add(value, replicas, session.transactions.len() as u64)?;
+    total.add(value, cluster, session.transactions.len() as u64)?;
     Ok(SessionEntry { written: json.to_string(), file, session: Arc::new(session) })
 }
 
@@ -170,7 +168,7 @@ fn parse_session_file<'a>(file: &IncludedFile<'a>) -> ParseResult<(&'a str, Edit
 /// Parses the timing and receivers of an entry, and calls `parse_operation` for the operation itself.
 fn parse_entry(
     value: &SpannedValue<'_>,
-    replicas: &Replicas<'_>,
+    cluster: &Cluster<'_>,
     run_duration: Nanos,
     parse_operation: OperationParser,
 ) -> ParseResult<OperationEntry> {
@@ -183,11 +181,11 @@ fn parse_entry(
     let timeout = value.optional("timeout", SpannedValue::positive_duration)?;
     Ok(OperationEntry {
         at,
-        from: parse_node_set(&value.require("from")?, replicas)?,
+        from: parse_node_set(&value.require("from")?, cluster)?,
         count,
         every,
         timeout,
-        ask: parse_operation(value, replicas)?,
+        ask: parse_operation(value, cluster)?,
     })
 }
 
@@ -258,7 +256,7 @@ fn parse_transaction(value: &SpannedValue<'_>) -> ParseResult<ClientOperation> {
 type CommandConstructor = fn(NodeSet) -> AdminCommand;
 
 /// Parses a membership change or leadership transfer. Fails unless the entry has exactly one command.
-fn parse_admin_command(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<ClientOperation> {
+fn parse_admin_command(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<ClientOperation> {
     let kinds: [(&str, CommandConstructor); 4] = [
         ("add", AdminCommand::AddMembers),
         ("learn", AdminCommand::AddLearners),
@@ -268,11 +266,11 @@ fn parse_admin_command(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> Par
     let mut commands = Vec::new();
     for (name, make_command) in kinds {
         if let Some(nodes) = value.get(name) {
-            commands.push(make_command(parse_node_set(&nodes, replicas)?));
+            commands.push(make_command(parse_node_set(&nodes, cluster)?));
         }
     }
     if let Some(node) = value.get("lead") {
-        commands.push(AdminCommand::TransferLeadership(NodeId(node.integer(0..=replicas.count - 1)?)));
+        commands.push(AdminCommand::TransferLeadership(NodeId(node.integer(0..=cluster.count - 1)?)));
     }
     match commands.len() {
         1 => Ok(ClientOperation::Administer(commands.remove(0))),
@@ -306,8 +304,8 @@ pub(crate) fn schedule_operations(entries: &[OperationEntry], session: Option<&S
 }
 
 /// Converts a recorded session to operations. Each edit waits at its agent's replica until the replica has the version that the
-/// agent saw. All edits are submitted at time 0, because a replica without a waiting edit would apply remote edits that the
-/// author of its next edit had not seen.
+/// agent saw. All edits are submitted at time 0: a replica with no waiting edit would run ahead and apply remote edits that the
+/// author of its next edit had not yet seen.
 fn session_edits<'a>(
     session_entry: &'a SessionEntry,
     clients: &'a ClientNumbers,

@@ -1,4 +1,4 @@
-//! Exact decimal numbers, without exponents.
+//! Parses decimal numbers without exponents exactly, avoiding floating-point rounding.
 
 use crate::arithmetic::Rational;
 
@@ -16,7 +16,7 @@ pub(super) enum ScaleError {
 }
 
 impl Decimal {
-    /// Parses an optional minus, digits, and optionally a point and more digits.
+    /// Parses a number such as `-12.5`. The sign and the fractional part are optional.
     pub(super) fn parse(text: &str) -> Option<Decimal> {
         let (is_negative, unsigned) = match text.strip_prefix('-') {
             Some(rest) => (true, rest),

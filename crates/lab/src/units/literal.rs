@@ -146,7 +146,6 @@ pub(crate) fn corrected_spelling(text: &str) -> Option<String> {
         .then(|| format!("{corrected_number}{}", unit_symbol.unwrap_or(unit.trim())))
 }
 
-/// Splits a text into a number and a unit.
 pub(super) fn split_number(text: &str) -> (&str, &str) {
     let end = text.find(|c: char| !(c.is_ascii_digit() || c == '.' || c == '-')).unwrap_or(text.len());
     text.split_at(end)

@@ -24,7 +24,7 @@ pub(crate) use rates::{
 /// Parses a set of nodes in scenario syntax: numbers and half-open ranges, separated by commas.
 ///
 /// # Errors
-/// If a part is neither a number nor a range with at least one node.
+/// Fails if a part is neither a number nor a non-empty range.
 pub fn parse_node_set(text: &str) -> Result<NodeSet, String> {
     let error = || format!("{text:?} is not a set of nodes; write numbers and ranges, such as 0,3..6");
     let parse_number = |text: &str| text.trim().parse::<u32>().map_err(|_| error());
@@ -45,7 +45,8 @@ pub fn parse_node_set(text: &str) -> Result<NodeSet, String> {
 /// Parses a duration such as `5ms`, `1.5s` or `2m`. Returns nanoseconds.
 ///
 /// # Errors
-/// If the text is not a number with a unit, or the value is negative, above 584 years, or not a whole number of nanoseconds.
+/// Fails if the text is not a number with a unit, or if the value is negative, above 584 years, or not a whole number of
+/// nanoseconds.
 pub fn parse_duration(text: &str) -> Result<Nanos, String> {
     nonnegative_nanos(DURATION_UNITS.parse(text)?, text)
 }
@@ -65,7 +66,7 @@ fn nonnegative_nanos(nanos: i128, text: &str) -> Result<Nanos, String> {
 /// Parses a duration that may be negative, such as a clock's offset: `-50ms`.
 ///
 /// # Errors
-/// As for [`parse_duration`], with a limit of 292 years in both directions.
+/// Fails in the same cases as [`parse_duration`], except that the allowed range is ±292 years.
 pub fn parse_signed_duration(text: &str) -> Result<i64, String> {
     signed_nanos(DURATION_UNITS.parse(text)?, text)
 }
@@ -82,7 +83,7 @@ fn signed_nanos(nanos: i128, text: &str) -> Result<i64, String> {
 /// Parses a size such as `200B`, `1KB` (1000) or `1KiB` (1024). Returns bytes.
 ///
 /// # Errors
-/// As for [`parse_duration`].
+/// Fails if the text is not a number with a unit, or if the value is negative, too large, or not a whole number of bytes.
 pub fn parse_bytes(text: &str) -> Result<u64, String> {
     nonnegative_bytes(BYTE_UNITS.parse(text)?, text)
 }
@@ -102,7 +103,7 @@ fn nonnegative_bytes(bytes: i128, text: &str) -> Result<u64, String> {
 /// Converts a number to a probability.
 ///
 /// # Errors
-/// If the value is outside the range 0 to 1.
+/// Fails if the value is outside the range 0 to 1.
 pub fn to_probability(value: f64) -> Result<Probability, String> {
     Probability::from_f64(value).map_err(|_| {
         let example =
@@ -114,7 +115,7 @@ pub fn to_probability(value: f64) -> Result<Probability, String> {
 /// Converts parts per million to whole parts per billion.
 ///
 /// # Errors
-/// If the value has more than 3 decimals or does not fit into 64 bits.
+/// Fails if the value has more than 3 decimal places or the result does not fit into 64 bits.
 pub fn ppm_to_ppb(ppm: f64) -> Result<i64, String> {
     let ppb = ppm * 1e3;
     if ppb.is_nan() || ppb.abs() >= 9e18 {
@@ -156,22 +157,20 @@ pub fn format_bytes(bytes: i128) -> String {
     format!("{}{name}", bytes / scale)
 }
 
-/// Returns `None` if `unit` is not a unit of time.
+/// Returns the length of a time unit in nanoseconds, or `None` for any other unit.
 pub(crate) fn nanos_per_unit(unit: &str) -> Option<i128> {
     DURATION_UNITS.scale(unit)
 }
 
-/// Returns `None` if `unit` is not a unit of size.
+/// Returns the size of a data unit in bytes, or `None` for any other unit.
 pub(crate) fn bytes_per_unit(unit: &str) -> Option<i128> {
     BYTE_UNITS.scale(unit)
 }
 
-/// Builds the error message for a duration that lacks its unit.
 pub(crate) fn missing_duration_unit_message(number: &str) -> String {
     DURATION_UNITS.missing_unit_message(number)
 }
 
-/// Builds the error message for a size that lacks its unit.
 pub(crate) fn missing_size_unit_message(number: &str) -> String {
     BYTE_UNITS.missing_unit_message(number)
 }
@@ -201,7 +200,6 @@ pub(crate) fn parse_any_quantity(text: &str) -> Result<Quantity, String> {
     }
 }
 
-/// Parses a plain decimal number.
 fn parse_number(number: &str, text: &str) -> Result<Rational, String> {
     let decimal = Decimal::parse(number).ok_or_else(|| format!("invalid number {}", quoted(text)))?;
     decimal.to_rational().ok_or_else(|| too_many_digits_message(text))
@@ -213,7 +211,7 @@ fn too_many_digits_message(text: &str) -> String {
 
 /// Converts a float to a fraction via its shortest round-trip decimal, which recovers the number that the user wrote.
 pub(crate) fn float_to_rational(number: f64) -> Option<Rational> {
-    // `Display` never writes an exponent.
+    // `Display` for `f64` never writes an exponent, which `Decimal` could not parse.
     Decimal::parse(&format!("{number}"))?.to_rational()
 }
 

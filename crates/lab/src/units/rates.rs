@@ -10,7 +10,7 @@ use quorate_engine::time::Nanos;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rate {
     pub count: u64,
-    /// Time for `count` events, in nanoseconds. At least 1.
+    /// The time in which `count` events occur, in nanoseconds. Always at least 1.
     pub per: Nanos,
 }
 
@@ -31,19 +31,17 @@ pub(crate) fn is_period(word: &str) -> bool {
     PERIODS_NS.iter().any(|(name, _)| *name == word)
 }
 
-/// Whether a text looks like a rate, valid or not: a number, an optional unit, a slash and a word.
+/// Whether the text has the form of a rate (a number, an optional unit, a slash and a word), even if the units are invalid.
 pub(crate) fn looks_like_rate(text: &str) -> bool {
     let Some((amount, period)) = text.split_once('/') else { return false };
     let (number, unit) = split_number(amount);
     !number.is_empty() && unit.chars().chain(period.chars()).all(|c| c.is_alphabetic() || c == ' ')
 }
 
-/// Builds the error message for a rate that lacks its unit.
 pub(crate) fn missing_rate_unit_message(number: &str) -> String {
     missing_period_message(number, "rate", RATE_EXAMPLES)
 }
 
-/// Builds the error message for a bandwidth that lacks its unit.
 pub(crate) fn missing_bandwidth_unit_message(number: &str) -> String {
     missing_period_message(number, "bandwidth", BANDWIDTH_EXAMPLES)
 }
@@ -55,7 +53,7 @@ const BANDWIDTH_EXAMPLES: &str = "10MB/s\" or \"1Gbit/s";
 /// Parses a rate of events such as `500/s`, `0.5/s` or `2/min`.
 ///
 /// # Errors
-/// If the unit is missing or unknown, or the value is negative or does not fit into 64 bits.
+/// Fails if the unit is missing or unknown, or if the value is negative or does not fit into 64 bits.
 pub fn parse_rate(text: &str) -> Result<Rate, String> {
     let Some((amount, period)) = text.split_once('/') else { return Err(missing_period_message(text, "rate", RATE_EXAMPLES)) };
     let (number, unit) = split_number(amount);
@@ -82,7 +80,7 @@ pub(crate) fn to_rate(value: Rational, text: &str) -> Result<Rate, String> {
 /// Parses a bandwidth such as `10MB/s` or `1Gbit/s`. Returns bytes per second.
 ///
 /// # Errors
-/// As for [`parse_rate`], and if the value is below 1 or not a whole number of bytes per second.
+/// Fails in the same cases as [`parse_rate`], and also if the value is not a positive whole number of bytes per second.
 pub fn parse_bytes_per_second(text: &str) -> Result<u64, String> {
     let Some((amount, period)) = text.split_once('/') else {
         return Err(missing_period_message(text, "bandwidth", BANDWIDTH_EXAMPLES));
@@ -113,7 +111,6 @@ pub(crate) fn to_bytes_per_second(value: Rational, text: &str) -> Result<u64, St
     }
 }
 
-/// Parses a rate or a bandwidth in an expression.
 pub(super) fn parse_rate_or_bandwidth(text: &str) -> Result<Quantity, String> {
     let (amount, period) = text.split_once('/').unwrap_or((text, ""));
     let (number, unit) = split_number(amount);
@@ -127,7 +124,7 @@ pub(super) fn parse_rate_or_bandwidth(text: &str) -> Result<Quantity, String> {
     per_nanosecond(size, period, text).map(|value| Quantity { value, dimension: Dimension::Bandwidth })
 }
 
-/// The inverse of [`parse_rate`]. Writes an expression if there is no exact literal.
+/// The inverse of [`parse_rate`]. Falls back to a quotient if no literal is exact.
 pub fn format_rate(rate: Rate) -> String {
     match Rational::new(i128::from(rate.count), i128::from(rate.per)) {
         Some(value) => Quantity { value, dimension: Dimension::Rate }.to_literal(),
@@ -158,7 +155,7 @@ fn parse_period(period_name: &str, amount: &str, text: &str) -> Result<Rational,
     })
 }
 
-/// Accepts both byte and bit units, so the result may be a fraction.
+/// Returns the size of a byte or bit unit in bytes, which is a fraction for `bit`.
 fn bytes_per_bandwidth_unit(unit: &str) -> Option<Rational> {
     let bits = BIT_UNITS.iter().find(|(name, _)| *name == unit).and_then(|&(_, bits)| Rational::new(bits, 8));
     bits.or_else(|| Rational::from_integer(BYTE_UNITS.scale(unit)?))
@@ -199,7 +196,7 @@ fn unknown_bandwidth_unit_message(text: &str, number: &str, unit: &str, period: 
     format!("unknown unit in {}{correction}; units are {BANDWIDTH_UNITS}", quoted(text))
 }
 
-/// The unit for which an abbreviation with a lowercase `b` stands, such as `kbit` for `Kb`.
+/// Expands an abbreviation with a lowercase `b` to its bit unit, such as `Kb` to `kbit`.
 fn bit_unit_for(abbreviation: &str) -> Option<&'static str> {
     let spelled_out = format!("{}bit", abbreviation.strip_suffix('b')?);
     BIT_UNITS.iter().map(|(name, _)| *name).find(|name| name.eq_ignore_ascii_case(&spelled_out))

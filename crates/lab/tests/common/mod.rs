@@ -73,7 +73,7 @@ pub(crate) fn assert_round_trips(plan: &Plan) {
     }
 }
 
-/// An error case: a substring that occurs once in the example, and the invalid text that replaces it.
+/// An error case, as `Case(original, invalid)`. `original` must occur exactly once in the example, and `invalid` replaces it.
 pub(crate) struct Case(pub(crate) &'static str, pub(crate) &'static str);
 
 /// Applies each case to `example`, and compares the errors with the golden file `tests/data/errors/NAME.txt`.
@@ -132,7 +132,7 @@ pub(crate) fn read_included_files(bytes: &[u8], folder: &Path) -> Files {
     files
 }
 
-/// The repository's `scenarios/` folder.
+/// Returns the path of the repository's `scenarios/` folder.
 pub(crate) fn scenarios_folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios")
 }

@@ -31,7 +31,7 @@ impl MultiRunReport<'_> {
     pub fn to_json(&self) -> Value {
         let plan = self.plan;
         let multi_run_fields = |result: &ExpectationVerdict| {
-            object(json!({
+            into_map(json!({
                 "value": result.value.map(number_json),
                 "interval": result.interval.map(interval_json),
                 "failed": result.failed,
@@ -70,8 +70,7 @@ fn pooled_latencies_json(operations: &OperationLatencies) -> Value {
     json!({ "answered": operations.answered, "latency": latency })
 }
 
-/// Converts a JSON object to a map, so that the caller can add entries.
-fn object(value: Value) -> Map<String, Value> {
+fn into_map(value: Value) -> Map<String, Value> {
     value.as_object().cloned().unwrap_or_default()
 }
 
@@ -83,7 +82,7 @@ fn expectations_json(
 ) -> Vec<Value> {
     let expectation_json = |(Expectation { name, text, .. }, result): (&Expectation, &ExpectationVerdict)| {
         let verdict = result.standing.name();
-        let mut entry = object(json!({ "name": name, "text": text, "verdict": verdict, "observed": result.observed }));
+        let mut entry = into_map(json!({ "name": name, "text": text, "verdict": verdict, "observed": result.observed }));
         entry.extend(extra_fields(result));
         entry.into()
     };
@@ -123,7 +122,7 @@ fn summary_json(summary: &Summary) -> Value {
     })
 }
 
-/// The unit's name in the metric registry.
+/// Returns the name that the metric registry and JSON reports use for the unit.
 pub(crate) fn unit_name(unit: Unit) -> &'static str {
     match unit {
         Unit::Seconds => "s",

@@ -1,6 +1,6 @@
-//! The report on one run as JSON.
+//! Serializes the report of a single run as JSON.
 
-use super::{SCHEMA, expectations_json, metrics_json, object};
+use super::{SCHEMA, expectations_json, into_map, metrics_json};
 use crate::plan::Plan;
 use crate::report::access::{self, OperationCounts};
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
@@ -102,24 +102,24 @@ fn waits_json(waits: &WaitTimes) -> Value {
 
 /// Counts messages per link class between replicas (within a region, between regions, …), omitting unused classes.
 fn links_json(ledger: &Ledger) -> Value {
-    let used = ledger.classes().filter(|class| class.joins_replicas() && ledger.over(*class) != MessageCounts::default());
+    let used_classes = ledger.classes().filter(|class| class.joins_replicas() && ledger.over(*class) != MessageCounts::default());
     let link_class_json = |class| {
         let mut entry = message_counts_json(&ledger.over(class));
         entry.insert("delays".into(), histogram_json(ledger.delays_over(class)));
         (ledger.name(class).to_string(), Value::Object(entry))
     };
-    Value::Object(used.map(link_class_json).collect())
+    Value::Object(used_classes.map(link_class_json).collect())
 }
 
 fn kinds_json(ledger: &Ledger) -> Vec<Value> {
-    let link_entry = |(class, counts): (LinkClass, &MessageCounts)| {
+    let link_class_entry = |(class, counts): (LinkClass, &MessageCounts)| {
         let is_used = *counts != MessageCounts::default();
         is_used.then(|| (ledger.name(class).to_string(), Value::Object(message_counts_json(counts))))
     };
     let kind = |(index, (kind, total)): (usize, (quorate_engine::MessageKind, MessageCounts))| {
-        let mut entry = object(json!({ "name": kind.name, "role": kind.purpose.name() }));
+        let mut entry = into_map(json!({ "name": kind.name, "role": kind.purpose.name() }));
         entry.extend(message_counts_json(&total));
-        entry.insert("links".into(), Value::Object(ledger.of(index).filter_map(link_entry).collect()));
+        entry.insert("links".into(), Value::Object(ledger.of(index).filter_map(link_class_entry).collect()));
         entry.into()
     };
     ledger.by_kind().enumerate().map(kind).collect()
@@ -128,7 +128,7 @@ fn kinds_json(ledger: &Ledger) -> Vec<Value> {
 fn message_counts_json(counts: &MessageCounts) -> Map<String, Value> {
     let dropped: Map<String, Value> =
         DropCause::ALL.iter().zip(counts.dropped).map(|(cause, count)| (cause.name().to_string(), count.into())).collect();
-    object(json!({
+    into_map(json!({
         "sent": counts.sent,
         "delivered": counts.delivered,
         "duplicated": counts.duplicated,
@@ -174,8 +174,8 @@ fn coverage_json(update: &UpdateCoverage) -> Value {
 fn operations_json(plan: &Plan, outcome: &Outcome) -> Value {
     let sum = |field: fn(&OperationOutcome) -> u64| outcome.operations.iter().map(field).sum::<u64>();
     let delays_max = answered_operations(outcome).map(|operation| operation.delays).max();
-    let mut entry = object(operation_counts_json(&outcome.operations));
-    entry.extend(object(json!({
+    let mut entry = into_map(operation_counts_json(&outcome.operations));
+    entry.extend(into_map(json!({
         "attempts": sum(|operation| u64::from(operation.attempts)),
         "redirects": sum(|operation| u64::from(operation.redirects)),
         "latency": summarise_latencies(outcome).map(|latencies| json!({
@@ -275,7 +275,7 @@ fn kind_totals_json((kind, totals): &(&'static str, FaultTotals)) -> Value {
     })
 }
 
-/// Bounds that were exceeded are listed first.
+/// Serializes the error bounds that nodes stated for their clocks. Bounds that were exceeded are listed first.
 fn clock_bounds_json(bounds: &[ClockBound]) -> Value {
     let mut listed: Vec<&ClockBound> = bounds.iter().collect();
     listed.sort_by_key(|bound| (bound.exceeded_at.unwrap_or(Time::NEVER), bound.node));

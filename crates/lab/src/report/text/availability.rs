@@ -10,7 +10,8 @@ use quorate_engine::time::format_duration;
 const PERIODS_MAX: usize = 6;
 const SIDES_MAX: usize = 4;
 
-/// Returns a line for each period in which nodes were partitioned or down, followed by a line of totals.
+/// Returns a line for each period in which nodes were partitioned or down. If there are several periods, a line of totals
+/// follows.
 pub(super) fn by_side(sides: &Sides) -> Vec<String> {
     let mut lines = Vec::new();
     // If there are too many periods, keep those with the most requests.
@@ -27,13 +28,13 @@ pub(super) fn by_side(sides: &Sides) -> Vec<String> {
         };
         let describe_side =
             |side: &Side| format!("{} {:#} {}", side.reachability.name(), side.nodes, describe_requests(&side.requests));
-        let shown: Vec<String> = period.sides.iter().take(SIDES_MAX).map(describe_side).collect();
+        let side_texts: Vec<String> = period.sides.iter().take(SIDES_MAX).map(describe_side).collect();
         let omission_note = match period.sides.len().saturating_sub(SIDES_MAX) {
             0 => String::new(),
-            more => format!("; and {}", count_with_noun(more as u64, "more side")),
+            omitted_count => format!("; and {}", count_with_noun(omitted_count as u64, "more side")),
         };
         let time_range = format!("{} to {}{repetition}:", format_nanos(period.from.0), format_nanos(period.to.0));
-        lines.push(format!("{time_range} {}{omission_note}", shown.join("; ")));
+        lines.push(format!("{time_range} {}{omission_note}", side_texts.join("; ")));
     }
     if sides.periods.len() > PERIODS_MAX {
         let omitted = count_with_noun((sides.periods.len() - PERIODS_MAX) as u64, "more pattern");
@@ -60,15 +61,15 @@ pub(super) fn operation_counts(counts: &OperationCounts) -> String {
     format!("{} asked: {}", format_count(total), list_counts(&results))
 }
 
-/// Heat map characters, from zero operations to the maximum.
+/// The characters of the heat map, from lightest (no operations) to darkest (the maximum).
 const SHADES: [char; 9] = [' ', '.', ':', '-', '=', '+', '*', '#', '@'];
 
 /// Draws a heat map with a row for each operation status that occurred and a column for each time slice.
 pub(super) fn over_time(operations: &OperationsOverTime) -> Part {
     let total = operations.series(|counts| counts.total);
     let max = total.iter().copied().max().unwrap_or(0).max(1);
-    let (slice, darkest) = (format_duration(operations.slice), count_with_noun(max, "operation"));
-    let caption = format!("over time, by when they were asked: a column is {slice}, and @ is {darkest}");
+    let (slice, darkest_meaning) = (format_duration(operations.slice), count_with_noun(max, "operation"));
+    let caption = format!("over time, by when they were asked: a column is {slice}, and @ is {darkest_meaning}");
     let (ok, refused) = (operations.series(|counts| counts.ok), operations.series(|counts| counts.refused));
     let unknown = operations.series(|counts| counts.unknown);
     let mut lines = String::new();

@@ -11,8 +11,8 @@ pub(super) fn section(outcome: &Outcome) -> Section {
     let ledger = &outcome.ledger;
     let mut total = MessageCounts::default();
     ledger.by_kind().for_each(|(_, counts)| total.add(&counts));
-    let has_column = |cause: &DropCause| CAUSES_ALWAYS_SHOWN.contains(cause) || total.dropped[*cause as usize] > 0;
-    let causes: Vec<DropCause> = DropCause::ALL.into_iter().filter(has_column).collect();
+    let gets_column = |cause: &DropCause| CAUSES_ALWAYS_SHOWN.contains(cause) || total.dropped[*cause as usize] > 0;
+    let causes: Vec<DropCause> = DropCause::ALL.into_iter().filter(gets_column).collect();
     let mut header = vec!["messages", "sent", "delivered"];
     header.extend(causes.iter().map(|cause| cause_name(*cause)));
     header.push("bytes");
@@ -52,8 +52,8 @@ pub(super) fn section(outcome: &Outcome) -> Section {
     }
     add_waits(&mut section, "link or interface", &outcome.link_waits);
     add_waits(&mut section, "host", &outcome.host_waits);
-    if let Some((node, busy)) = outcome.busiest_host {
-        let utilisation = busy as f64 / outcome.ended.0.max(1) as f64;
+    if let Some((node, busy_ns)) = outcome.busiest_host {
+        let utilisation = busy_ns as f64 / outcome.ended.0.max(1) as f64;
         let percent = format_number(libm::round(utilisation * 1e3) / 10.0);
         section.add_text(format!("the busiest host, {node}, worked {percent} % of the time"));
     }

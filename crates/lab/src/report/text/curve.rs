@@ -17,16 +17,16 @@ pub(crate) fn update_to_show(convergence: &ConvergenceOutcome) -> Option<&Update
 /// Draws the full chart, with a row for each round in which the number of holders changed. `...` marks skipped rounds.
 pub(super) fn chart(update: &UpdateCoverage, node_count: u32, round_length: Nanos) -> String {
     let mut text = format!("  {:>6}  {:>9}  {:>9}\n", "round", "at", "nodes");
-    let mut previous = None;
-    for index in rounds_to_show(&update.by_round, ROWS_MAX) {
-        if previous.is_some_and(|before| before + 1 < index) {
+    let mut previous_round = None;
+    for round in rounds_to_show(&update.by_round, ROWS_MAX) {
+        if previous_round.is_some_and(|previous| previous + 1 < round) {
             text += &format!("  {:>6}\n", "...");
         }
-        previous = Some(index);
-        let holders = update.by_round[index];
-        let at = format_nanos((update.at + round_length * index as u64).0);
+        previous_round = Some(round);
+        let holders = update.by_round[round];
+        let at = format_nanos((update.at + round_length * round as u64).0);
         let bar = bar(holders, node_count);
-        text += format!("  {index:>6}  {at:>9}  {:>9}  {bar}", format_count(u64::from(holders))).trim_end();
+        text += format!("  {round:>6}  {at:>9}  {:>9}  {bar}", format_count(u64::from(holders))).trim_end();
         text.push('\n');
     }
     text
@@ -34,9 +34,9 @@ pub(super) fn chart(update: &UpdateCoverage, node_count: u32, round_length: Nano
 
 /// Draws a compact version of [`chart`] with at most [`BARS_MAX`] rows: time, number of holders and bar.
 pub(super) fn bars(update: &UpdateCoverage, node_count: u32, round_length: Nanos) -> String {
-    let row = |index: usize| {
-        let holders = update.by_round[index];
-        let at = format_nanos((update.at + round_length * index as u64).0);
+    let row = |round: usize| {
+        let holders = update.by_round[round];
+        let at = format_nanos((update.at + round_length * round as u64).0);
         format!("  {at:>8}  {:>5}  {}\n", format_count(u64::from(holders)), bar(holders, node_count))
     };
     rounds_to_show(&update.by_round, BARS_MAX).into_iter().map(row).collect()

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of faults that a section lists one by one.
 const FAULTS_LISTED_MAX: usize = 24;
-/// The maximum number of faults that the short report lists individually. Heals, restarts and the like count too.
+/// The maximum number of faults, including repairs such as heals and restarts, that the short report lists individually.
 const SUMMARY_FAULTS_MAX: usize = 4;
 
 /// Returns the section "Faults injected" and, if needed, the section "Faults without effect".
@@ -68,7 +68,7 @@ pub(super) fn summary(plan: &Plan, outcome: &Outcome) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
-/// Returns `(effective, ineffective)` faults.
+/// Splits the run's faults into those that had an effect and those that did not.
 fn split_by_effect(outcome: &Outcome) -> (Vec<&FaultRecord>, Vec<&FaultRecord>) {
     outcome.strikes.iter().partition(|record| FaultResult::of(record, outcome.ended) == FaultResult::Effective)
 }
@@ -92,25 +92,25 @@ fn format_time(at: Time) -> String {
 /// Merges faults with the same description, such as the repeated partitions of a flapping link. Returns each description with its
 /// totals.
 fn merge_equal_faults(records: &[&FaultRecord], ended: Time, facts: &[FactKind]) -> Vec<(String, FaultTotals)> {
-    let mut by_number: Vec<(String, FaultTotals)> = Vec::new();
+    let mut groups: Vec<(String, FaultTotals)> = Vec::new();
     let mut indices = BTreeMap::new();
     for record in records {
         let description = fault_text::describe_injected(record, facts);
-        // Heals of different partitions share a description, so the first pass also groups by partition number. The second pass
-        // merges groups whose first and last injections coincide.
+        // Heals of different partitions share a description, so this first pass also groups by the ID of the partition. The
+        // second pass then merges groups whose first and last injections coincide.
         let number = match record.planned.fault {
             Fault::Heal(number) | Fault::Mend(number) => Some(number),
             _ => None,
         };
-        let index = *indices.entry((description.clone(), number)).or_insert(by_number.len());
-        if index == by_number.len() {
-            by_number.push((description, FaultTotals::default()));
+        let index = *indices.entry((description.clone(), number)).or_insert(groups.len());
+        if index == groups.len() {
+            groups.push((description, FaultTotals::default()));
         }
-        by_number[index].1.add(record, ended);
+        groups[index].1.add(record, ended);
     }
     let mut merged: Vec<(String, FaultTotals)> = Vec::new();
     let mut indices = BTreeMap::new();
-    for (description, totals) in by_number {
+    for (description, totals) in groups {
         let index = *indices.entry((description.clone(), totals.first, totals.last)).or_insert(merged.len());
         match merged.get_mut(index) {
             Some((_, existing)) => existing.merge(&totals),
@@ -126,8 +126,7 @@ fn describe_faults(description: &str, totals: &FaultTotals) -> (Time, String) {
         Some(last) => format!(", {} times until {}", format_count(totals.injections), format_time(last)),
         None => String::new(),
     };
-    // Each node counts once, however often it was hit.
-    // The first word of a description is the name of the fault.
+    // The first word of a description is the name of the fault. Each affected node counts once, however often it was hit.
     let changed = match description.split([' ', ',']).next() {
         Some("heal") => format!("ended {}", count_with_noun(totals.changed_count, "partition")),
         Some("mend") => format!("ended {}", count_with_noun(totals.changed_count, "degradation")),
@@ -153,10 +152,10 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
     if outcome.overflows > 0 {
         lines.push(format!("{} because an inbox was full", count_with_noun(outcome.overflows.into(), "crash")));
     }
-    let mut exceeded: Vec<_> = outcome.clock_bounds.iter().filter_map(|bound| Some((bound.exceeded_at?, bound))).collect();
-    exceeded.sort_by_key(|(at, bound)| (*at, bound.node));
-    if let Some((at, first)) = exceeded.first() {
-        let more = match exceeded.len() - 1 {
+    let mut exceeded_bounds: Vec<_> = outcome.clock_bounds.iter().filter_map(|bound| Some((bound.exceeded_at?, bound))).collect();
+    exceeded_bounds.sort_by_key(|(at, bound)| (*at, bound.node));
+    if let Some((at, first)) = exceeded_bounds.first() {
+        let more = match exceeded_bounds.len() - 1 {
             0 => String::new(),
             more => format!("; {} more clocks exceeded their bounds", format_count(more as u64)),
         };
@@ -173,13 +172,13 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
 
 /// Lists the faults that had no effect, each with the reason. Groups them by reason if there are many.
 fn ineffective_section(plan: &Plan, outcome: &Outcome, ineffective: &[&FaultRecord]) -> Option<Section> {
-    // If a fault has a trigger or a target, list only its start and not the fault that ends it.
+    // For a fault with a trigger or a dynamic target, list only the start and omit the matching repair.
     let starts = outcome.strikes.iter().filter(|record| !ends_another_fault(&record.planned.fault));
     let start_keys: BTreeSet<String> = starts.filter_map(|record| pair_key(&record.planned)).collect();
     let is_listed = |record: &&&FaultRecord| {
         !ends_another_fault(&record.planned.fault) || pair_key(&record.planned).is_none_or(|key| !start_keys.contains(&key))
     };
-    // (time, description, reason)
+    // Each entry is (scheduled time, description, reason for having no effect).
     let mut listed: Vec<(Time, String, String)> = Vec::new();
     let mut listed_keys = BTreeSet::new();
     let facts = plan.protocol.facts;
@@ -187,7 +186,7 @@ fn ineffective_section(plan: &Plan, outcome: &Outcome, ineffective: &[&FaultReco
         let mut planned = record.planned.clone();
         planned.fault = record.template.clone().unwrap_or(planned.fault);
         let description = fault_text::describe_planned(&planned, facts);
-        // A fault and its end that wait for the same trigger are listed once.
+        // A fault and its repair wait for the same trigger and differ only in the delay. Ignore the delay to list the pair once.
         planned.trigger.iter_mut().for_each(|trigger| trigger.delay = 0);
         let reason = FaultResult::of(record, outcome.ended).reason(&planned).unwrap_or_default();
         if listed_keys.insert((fault_text::describe_planned(&planned, facts), reason.clone(), planned.at)) {
@@ -199,7 +198,7 @@ fn ineffective_section(plan: &Plan, outcome: &Outcome, ineffective: &[&FaultReco
     let mut rows: Vec<(Time, String)> = if listed.len() <= FAULTS_LISTED_MAX {
         listed.into_iter().map(|(at, description, reason)| (at, format!("{description}: {reason}"))).collect()
     } else {
-        // (time of the first fault, number of faults, reason)
+        // Each entry is (time of the first fault, number of faults, shared reason).
         let mut by_reason: Vec<(Time, u64, String)> = Vec::new();
         for (at, _, reason) in listed {
             match by_reason.iter_mut().find(|(.., existing)| *existing == reason) {

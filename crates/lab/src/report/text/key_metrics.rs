@@ -7,7 +7,7 @@ use crate::expect::MetricRef;
 use crate::metrics::{COMMON, LEADERS, Unit};
 use crate::plan::Plan;
 
-/// A metric with its value in one run, or its median over many.
+/// A metric selected for the short report. `value` is the run's value, or the median if there are several runs.
 #[derive(Clone, PartialEq, Debug)]
 pub struct KeyMetric {
     pub name: String,
@@ -22,7 +22,7 @@ const PROTOCOL_METRICS_MAX: usize = 2;
 /// How many of the [`METRICS_MAX`] slots are reserved for common metrics.
 const COMMON_SLOTS_RESERVED: usize = 4;
 
-/// Common metrics, the most informative first.
+/// The common metrics in the order in which they are considered, most informative first.
 const BY_IMPORTANCE: [&str; 12] = [
     "convergence.time",
     "convergence.after_heal",
@@ -52,12 +52,12 @@ pub(super) fn key_metrics(plan: &Plan, shown_elsewhere: &[&str], value_of: impl 
     let declared_metrics = plan.protocol.metrics.iter();
     let mut protocol_metrics: Vec<KeyMetric> =
         declared_metrics.filter_map(|metric| informative_metric(metric.name, Unit::of_metric(metric))).collect();
-    let (mut counts_seen, mut means_seen) = (0, 0);
+    let (mut unreferenced_counts, mut unreferenced_means) = (0, 0);
     protocol_metrics.retain(|metric| {
         // Treat whole numbers as counts.
-        let seen = if metric.value.fract() == 0.0 { &mut counts_seen } else { &mut means_seen };
-        *seen += usize::from(!is_referenced(&metric.name));
-        is_referenced(&metric.name) || *seen <= PROTOCOL_METRICS_MAX
+        let unreferenced_count = if metric.value.fract() == 0.0 { &mut unreferenced_counts } else { &mut unreferenced_means };
+        *unreferenced_count += usize::from(!is_referenced(&metric.name));
+        is_referenced(&metric.name) || *unreferenced_count <= PROTOCOL_METRICS_MAX
     });
     protocol_metrics.truncate(METRICS_MAX - COMMON_SLOTS_RESERVED);
 
@@ -68,18 +68,21 @@ pub(super) fn key_metrics(plan: &Plan, shown_elsewhere: &[&str], value_of: impl 
         let metric = COMMON.iter().chain(LEADERS).find(|metric| metric.name == *name)?;
         Some((*name, Unit::of_metric(metric)))
     });
-    let mut common: Vec<KeyMetric> = Vec::new();
+    let mut common_metrics: Vec<KeyMetric> = Vec::new();
     for (name, unit) in referenced_common.chain(by_importance) {
         // Skip metrics with equal values, which are often redundant: with a single operation, all latency percentiles are equal.
-        let is_new = |metric: &KeyMetric| common.iter().all(|known| known.name != metric.name && known.value != metric.value);
+        let is_distinct = |metric: &KeyMetric| {
+            common_metrics.iter().all(|selected| selected.name != metric.name && selected.value != metric.value)
+        };
         let prefix = |name: &str| name.split_once('.').map(|(prefix, _)| prefix.to_string());
         let repeats_protocol_metric = |metric: &KeyMetric| {
             protocol_metrics.iter().any(|shown| shown.value == metric.value && prefix(&shown.name) == prefix(&metric.name))
         };
-        common.extend(informative_metric(name, unit).filter(|metric| is_new(metric) && !repeats_protocol_metric(metric)));
+        common_metrics
+            .extend(informative_metric(name, unit).filter(|metric| is_distinct(metric) && !repeats_protocol_metric(metric)));
     }
-    common.truncate(METRICS_MAX - protocol_metrics.len());
-    protocol_metrics.into_iter().chain(common).collect()
+    common_metrics.truncate(METRICS_MAX - protocol_metrics.len());
+    protocol_metrics.into_iter().chain(common_metrics).collect()
 }
 
 /// Formats the metrics in two columns, filled top to bottom, or in one column if two do not fit.

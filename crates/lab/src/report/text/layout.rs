@@ -37,7 +37,7 @@ impl Style {
     }
 }
 
-/// The heading of a section, after an empty line.
+/// Formats a section heading, preceded by an empty line.
 pub(crate) fn heading(style: Style, text: &str) -> String {
     format!("\n{}\n", style.heading(text))
 }

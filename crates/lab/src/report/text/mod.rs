@@ -31,8 +31,8 @@ fn headline(style: Style, status: VerdictStatus, subject: &str, reason: &str) ->
     wrap_after(&format!("{}  ", style.verdict(status, &word)), word.len() + 2, &format!("{subject}: {reason}"))
 }
 
-/// Explains a `held` verdict. If a planted mistake was enabled, points out that the mistake went undetected, because the verdict
-/// then says nothing about the protocol's correctness.
+/// Explains a `held` verdict. If the run used a variant with a planted bug, points out that the bug went undetected, because the
+/// verdict then says nothing about the protocol's correctness.
 fn describe_held(plan: &Plan, seeds: u64, summary: &str) -> String {
     match (plan.variant, seeds) {
         ("right", _) => summary.to_string(),
@@ -112,7 +112,7 @@ fn describe_held_counts(expectations: &[ExpectationVerdict], checks: &[CheckResu
     format!("{expectations} and {} held", count_with_noun(judged_checks as u64, "check"))
 }
 
-/// A section with a line for each expectation or check.
+/// Formats a titled section from the verdict lines of expectations or checks.
 fn verdict_section(style: Style, title: &str, lines: impl Iterator<Item = String>) -> String {
     let lines: String = lines.collect();
     heading(style, title) + if lines.is_empty() { "  none\n" } else { &lines }

@@ -1,4 +1,4 @@
-//! The full report on several runs.
+//! Renders the full text report for several runs.
 
 use super::layout::{Style, paragraph};
 use super::numbers::{self, count_with_noun, format_count};
@@ -14,7 +14,7 @@ use crate::run::{CheckSummary, MultiRunReport, OperationLatencies};
 use crate::statistics::{Interval, Quantile, Summary};
 
 impl MultiRunReport<'_> {
-    /// The full report. `replay_command` returns the command line that replays a seed.
+    /// Renders the full report. `replay_command` returns the command line that replays a given seed.
     pub fn to_text(&self, style: Style, replay_command: impl Fn(u64) -> String) -> String {
         let mut text = headline(style, self.verdict, &self.subject(), &self.reason());
         text += &scenario_lines(self.plan, None);
@@ -91,9 +91,9 @@ impl MultiRunReport<'_> {
     /// Builds the "Metrics" section: statistics of each metric across runs, and the pooled operation latencies.
     pub fn metrics(&self) -> Section {
         let mut rows = vec![["", "mean", "95 % of mean", "p50", "p90", "p99"].map(String::from).to_vec()];
-        let mut missing = Vec::new();
+        let mut missing_notes = Vec::new();
         let is_measured = |name: &str| self.metrics.iter().any(|(metric, summary)| *metric == name && summary.is_some());
-        // If all operations are writes, metrics of writes would repeat those of all operations.
+        // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = is_measured("reads.availability") && is_measured("writes.availability");
         for (metric, (name, summary)) in metrics::for_protocol(self.plan.protocol.0).zip(&self.metrics) {
             if !has_reads_and_writes && metrics::covers_reads_or_writes_only(name) {
@@ -104,31 +104,31 @@ impl MultiRunReport<'_> {
                 Some(summary) => {
                     rows.push(metric_row(name, summary, Unit::of_metric(metric)));
                     if summary.count < self.seeds {
-                        missing.push(format!("{name} in {}", format_count(self.seeds - summary.count)));
+                        missing_notes.push(format!("{name} in {}", format_count(self.seeds - summary.count)));
                     }
                 }
                 None if numbers::is_unused_feature(name, None) => {}
-                None => missing.push(format!("{name} in all")),
+                None => missing_notes.push(format!("{name} in all")),
             }
         }
-        let mut slices = Vec::new();
+        let mut message_count_rows = Vec::new();
         for (slice, summary) in self.plan.message_counts.iter().zip(&self.slices) {
             match summary {
-                Some(summary) => slices.push(metric_row(&slice.name, summary, slice.unit)),
-                None => missing.push(format!("{} in all", slice.name)),
+                Some(summary) => message_count_rows.push(metric_row(&slice.name, summary, slice.unit)),
+                None => missing_notes.push(format!("{} in all", slice.name)),
             }
         }
-        let is_shown = |marker: &str| rows.iter().chain(&slices).skip(1).any(|row| row[2].ends_with(marker));
+        let is_shown = |marker: &str| rows.iter().chain(&message_count_rows).skip(1).any(|row| row[2].ends_with(marker));
         let shown_markers = INTERVAL_MARKERS.into_iter().filter(|(marker, _)| is_shown(marker));
         let footnotes: Vec<&str> = shown_markers.map(|(_, footnote)| footnote).collect();
-        // Filtered message counts (slices) have long names, so a separate table keeps the main table narrow.
-        let mut section = Section { heading: "Metrics", parts: vec![Part::Table(rows), Part::Rows(slices)] };
+        // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
+        let mut section = Section { heading: "Metrics", parts: vec![Part::Table(rows), Part::Rows(message_count_rows)] };
         section.parts.extend(self.operations.as_ref().map(latency_paragraph));
         if !footnotes.is_empty() {
             section.add_text(footnotes.join("; "));
         }
-        if !missing.is_empty() {
-            section.add_text(format!("runs without a value: {}", missing.join(", ")));
+        if !missing_notes.is_empty() {
+            section.add_text(format!("runs without a value: {}", missing_notes.join(", ")));
         }
         section
     }
@@ -158,15 +158,15 @@ fn latency_paragraph(operations: &OperationLatencies) -> Part {
 
 fn metric_row(name: &str, summary: &Summary, unit: Unit) -> Vec<String> {
     let Interval { low, high } = summary.ci95;
-    let (below, above) = (summary.mean - low, high - summary.mean);
+    let (margin_below, margin_above) = (summary.mean - low, high - summary.mean);
     // The confidence interval of a proportion is asymmetric, so show its wider side.
-    let sign = match (below > 0.0, above > 0.0) {
+    let sign = match (margin_below > 0.0, margin_above > 0.0) {
         (true, false) => "-",
         (false, true) => "+",
         _ => "+-",
     };
     let skew_marker = if summary.doubtful_below.is_some() { "?" } else { "" };
-    let margin = below.max(above);
+    let margin = margin_below.max(margin_above);
     let interval =
         if margin.is_finite() { format!("{sign}{}{skew_marker}", numbers::format_value(margin, unit)) } else { "-".to_string() };
     let percentiles = [summary.p50, summary.p90, summary.p99].map(|value| numbers::format_value(value, unit));

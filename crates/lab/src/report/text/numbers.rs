@@ -20,7 +20,7 @@ pub fn format_value(value: f64, unit: Unit) -> String {
 pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
     let is_optional = ["links.", "hosts.", "disk.", "messages.relayed"].iter().any(|prefix| metric.starts_with(prefix));
     match value {
-        // A missing censored metric means that the event never happened, which is worth showing.
+        // A censored metric is missing when its event never happened, such as a recovery. That absence is worth showing.
         None => metric.starts_with("availability.") && !is_censored(metric),
         Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",
     }
@@ -40,7 +40,7 @@ pub(super) fn format_nanos(nanos: Nanos) -> String {
     format_seconds(seconds(nanos))
 }
 
-/// A duration in a suitable unit: `12.35s`, `5.321ms`.
+/// Formats a duration in a suitable unit, such as `12.35s` or `5.321ms`.
 pub(super) fn format_seconds(seconds: f64) -> String {
     let (units_per_second, unit) = time_unit(seconds);
     format!("{}{unit}", format_number(seconds * units_per_second))
@@ -95,7 +95,7 @@ pub(crate) fn format_count(count: u64) -> String {
     group_thousands(&count.to_string())
 }
 
-/// A count with its noun: `1 message`, `2 messages`.
+/// Formats a count with its noun in the singular or plural, such as `1 message` or `2 messages`.
 pub(crate) fn count_with_noun(count: u64, noun: &str) -> String {
     let plural_ending = match count {
         1 => "",

@@ -1,4 +1,4 @@
-//! The full report on one run.
+//! Renders the full text report for a single run.
 
 use super::layout::{Style, heading, paragraph};
 use super::numbers::{self, count_with_noun, format_count, format_nanos};
@@ -22,7 +22,7 @@ use quorate_harness::registry::Check;
 use serde_json::Value;
 
 impl RunReport<'_> {
-    /// The full report. `replay_command` is the command line that replays this seed.
+    /// Renders the full report. `replay_command` is the command line that replays this seed.
     pub fn to_text(&self, style: Style, replay_command: &str) -> String {
         let subject = format!("{}, seed {}", self.plan.name, self.seed);
         let mut text = headline(style, self.verdict, &subject, &self.reason());
@@ -41,7 +41,7 @@ impl RunReport<'_> {
         text + &replay_line(replay_command)
     }
 
-    /// All sections except the verdicts.
+    /// Returns all sections of the report except those with the verdicts of expectations and checks.
     pub fn sections(&self) -> Vec<Section> {
         let mut sections = vec![cost::section(&self.outcome), self.operations()];
         sections.extend(faults::sections(self.plan, &self.outcome));
@@ -80,11 +80,11 @@ impl RunReport<'_> {
             return section;
         }
         let round_length = self.plan.round_length(self.seed);
-        let live = format_count(convergence.live.into());
-        let describe_updates = |count: u32| count_with_noun(count.into(), "acknowledged update");
+        let live_count = format_count(convergence.live.into());
+        let count_updates = |count: u32| count_with_noun(count.into(), "acknowledged update");
         let gone = match convergence.gone {
             0 => String::new(),
-            gone => format!("; {} gone with the only replicas that held them", describe_updates(gone)),
+            gone => format!("; {} gone with the only replicas that held them", count_updates(gone)),
         };
         if let (Some(since), Some(time)) = (convergence.since, convergence.time) {
             let rounds = convergence.rounds.map(|rounds| count_with_noun(rounds, "round"));
@@ -92,18 +92,18 @@ impl RunReport<'_> {
             let completeness_note = match (convergence.missing, convergence.gone) {
                 (0, 0) => " and held every acknowledged update".to_string(),
                 (0, _) => " and held every acknowledged update that survived".to_string(),
-                (missing, _) => format!(" on a state without {}, which the protocol may lose", describe_updates(missing)),
+                (missing, _) => format!(" on a state without {}, which the protocol may lose", count_updates(missing)),
             };
             let (time, since) = (format_nanos(time), format_nanos(since.0));
             section.add_text(format!(
-                "{time} after the last update{rounds}: at {since} all {live} live replicas agreed{completeness_note}, and it stayed so{gone}"
+                "{time} after the last update{rounds}: at {since} all {live_count} live replicas agreed{completeness_note}, and it stayed so{gone}"
             ));
         } else {
             section.add_text(format!(
-                "never{}: at the end {live} live replicas are in {}; {} missing on some replica, {} overwritten by older ones{gone}",
+                "never{}: at the end {live_count} live replicas are in {}; {} missing on some replica, {} overwritten by older ones{gone}",
                 self.no_guarantee_note(),
                 count_with_noun(convergence.states.into(), "state"),
-                describe_updates(convergence.missing),
+                count_updates(convergence.missing),
                 format_count(convergence.lost.into()),
             ));
         }
@@ -160,7 +160,7 @@ impl RunReport<'_> {
         section
     }
 
-    /// Returns one line for reads and one for writes, or nothing unless the run had both.
+    /// Returns one line for reads and one for writes. The result is empty unless the run had both kinds of operation.
     fn reads_and_writes(&self) -> Vec<String> {
         let count = |access| OperationCounts::of(access::operations(self.plan, &self.outcome, access));
         let (reads, writes) = (count(Access::Read), count(Access::Write));
@@ -195,7 +195,7 @@ impl RunReport<'_> {
         let row = |name: &str, value: Option<f64>, unit: Unit| {
             vec![name.to_string(), value.map_or_else(|| "-".to_string(), |value| numbers::format_value(value, unit))]
         };
-        // If all operations are writes, metrics of writes would repeat those of all operations.
+        // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = ["reads.availability", "writes.availability"].iter().all(|kind| self.metric(kind).is_some());
         let is_shown = |name: &str, value: Option<f64>| {
             !numbers::is_unused_feature(name, value) && (has_reads_and_writes || !metrics::covers_reads_or_writes_only(name))
@@ -203,7 +203,7 @@ impl RunReport<'_> {
         let metrics = metrics::for_protocol(self.plan.protocol.0).map(Unit::of_metric).zip(&self.metrics);
         let metrics = metrics.filter(|(_, (name, value))| is_shown(name, *value));
         let rows: Vec<Vec<String>> = metrics.map(|(unit, (name, value))| row(name, *value, unit)).collect();
-        // Filtered message counts (slices) have long names, so a separate table keeps the main table narrow.
+        // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
         let slices = self.plan.message_counts.iter().zip(&self.slices);
         let slices: Vec<Vec<String>> = slices.map(|(slice, (name, value))| row(name, *value, slice.unit)).collect();
         Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(slices)] }
@@ -227,7 +227,7 @@ fn evidence_section(style: Style, evidence: &Value) -> String {
 /// Evidence lists with more characters appear only in the JSON report.
 const LIST_CHARS_MAX: usize = 200;
 
-/// Formats a short list of plain values. Tables and long lists are left to the JSON report.
+/// Formats a short list of scalars. Returns `None` for nested or long lists, which appear only in the JSON report.
 fn short_list(items: &[Value]) -> Option<String> {
     let is_flat = items.iter().all(|item| !item.is_array() && !item.is_object());
     let words: Vec<String> = items.iter().map(Value::to_string).collect();

@@ -27,7 +27,7 @@ const CURVE_POINTS_MIN: usize = 4;
 struct Finding {
     /// Name of the check, or `None` for an expectation.
     check: Option<&'static str>,
-    /// For example `linearizable is violated`.
+    /// A short statement of the problem, such as `linearizable is violated`.
     problem: String,
     /// The operations or values that demonstrate the problem. May span several lines and include a drawing.
     evidence: String,
@@ -40,14 +40,14 @@ pub struct Overview {
     pub reason: String,
     /// The evidence of the failures, as indented lines. Empty if there is none.
     pub evidence: String,
-    /// `(label, sentence)` for the protocol, convergence, operations and faults.
+    /// One `(label, sentence)` pair each for the protocol, convergence, operations and faults.
     pub facts: Vec<(&'static str, String)>,
-    /// The most informative metrics; for several runs, their medians.
+    /// The most informative metrics. For several runs, the values are medians.
     pub metrics: Vec<KeyMetric>,
 }
 
 impl Overview {
-    /// The headline, the evidence and the facts.
+    /// Renders the headline, the evidence and the facts, but not the metrics.
     fn to_text(&self, style: Style, verdict: VerdictStatus, subject: &str) -> String {
         let facts: String = self.facts.iter().map(|(label, content)| paragraph_with_label(label, content)).collect();
         format!("{}{}\n{facts}", headline(style, verdict, subject, &self.reason), self.evidence)
@@ -55,7 +55,7 @@ impl Overview {
 }
 
 impl RunReport<'_> {
-    /// The report on one screen.
+    /// Renders the short report, which fits on one screen.
     pub fn to_summary(&self, style: Style) -> String {
         let overview = self.overview();
         let mut text = overview.to_text(style, self.verdict, &format!("{}, seed {}", self.plan.name, self.seed));
@@ -67,7 +67,7 @@ impl RunReport<'_> {
         text
     }
 
-    /// The content of the short report.
+    /// Collects the content of the short report without laying it out.
     pub fn overview(&self) -> Overview {
         let findings = self.findings();
         let reason = describe_findings(&findings)
@@ -112,25 +112,26 @@ impl RunReport<'_> {
     fn describe_convergence(&self) -> Option<String> {
         let convergence = &self.outcome.convergence;
         let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
-        let live = count_with_noun(convergence.live.into(), "live replica");
+        let live_replicas = count_with_noun(convergence.live.into(), "live replica");
         let (Some(time), true) = (convergence.time, convergence.since.is_some()) else {
             let guarantee_note = self.no_guarantee_note();
             return Some(match convergence.states {
                 0 | 1 => {
                     format!(
-                        "never{guarantee_note}: {live} lack {}",
+                        "never{guarantee_note}: {live_replicas} lack {}",
                         count_with_noun(convergence.missing.into(), "acknowledged update")
                     )
                 }
-                states => format!("never{guarantee_note}: {live} ended in {states} different states"),
+                states => format!("never{guarantee_note}: {live_replicas} ended in {states} different states"),
             });
         };
-        let mut text = format!("{live} agreed {} after the last update", format_nanos(time));
-        if let (Some(after_heal), Some(heal)) = (convergence.after_heal, convergence.last_heal.filter(|heal| *heal > last_update))
+        let mut text = format!("{live_replicas} agreed {} after the last update", format_nanos(time));
+        if let (Some(after_heal), Some(healed_at)) =
+            (convergence.after_heal, convergence.last_heal.filter(|healed_at| *healed_at > last_update))
         {
             let ends_outage = |fault: &Fault| matches!(fault, Fault::Heal(_) | Fault::Restart(_) | Fault::Resume(_));
             let was_last_heal = |record: &&FaultRecord| {
-                ends_outage(&record.planned.fault) && record.applications.iter().any(|(at, _)| *at == heal)
+                ends_outage(&record.planned.fault) && record.applications.iter().any(|(at, _)| *at == healed_at)
             };
             if after_heal > 0 {
                 let last_heal = self.outcome.strikes.iter().rfind(was_last_heal);
@@ -158,7 +159,7 @@ impl RunReport<'_> {
 }
 
 impl MultiRunReport<'_> {
-    /// The report on one screen.
+    /// Renders the short report, which fits on one screen.
     pub fn to_summary(&self, style: Style) -> String {
         let overview = self.overview();
         let mut text = overview.to_text(style, self.verdict, &self.subject());
@@ -177,7 +178,7 @@ impl MultiRunReport<'_> {
         text
     }
 
-    /// The content of the short report, without the expectations.
+    /// Collects the content of the short report, except for the list of expectations.
     pub fn overview(&self) -> Overview {
         let findings = self.findings();
         let reason = describe_findings(&findings).unwrap_or_else(|| {
@@ -195,7 +196,7 @@ impl MultiRunReport<'_> {
         Overview { reason, evidence: describe_evidence(&findings), facts, metrics }
     }
 
-    /// The summary of a metric, or of a filtered message count, over the runs.
+    /// Looks up the statistics of a metric or of a filtered message count by name.
     fn summary_of(&self, name: &str) -> Option<&Summary> {
         let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
         let slices = self.plan.message_counts.iter().map(|slice| &*slice.name).zip(&self.slices);
@@ -243,7 +244,11 @@ impl MultiRunReport<'_> {
                     Claim::Compare(Comparison { subject: subject @ (Subject::Statistic(..) | Subject::Operations(_)), .. }),
                 ) => result.value.map(|value| numbers::format_value(value, subject.unit())),
                 (VerdictStatus::Held, _) => None,
-                _ => result.observed.split("; in the first: ").next().map(|observed| shorten(observed, EVIDENCE_CHARS_MAX[1])),
+                _ => result
+                    .observed
+                    .split("; in the first: ")
+                    .next()
+                    .map(|observed| truncate_at_word(observed, EVIDENCE_CHARS_MAX[1])),
             };
             let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
             let line = format!("{}{observation}", one_line(expectation.text.trim()));
@@ -256,7 +261,7 @@ impl MultiRunReport<'_> {
     }
 }
 
-/// Completes a sentence about a check or expectation that did not hold.
+/// Returns the verb phrase for a check or expectation that did not hold.
 fn describe_status(verdict: VerdictStatus) -> &'static str {
     match verdict {
         VerdictStatus::Undecided => "is undecided",
@@ -295,7 +300,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
     if !first.evidence.is_empty() {
         text.push('\n');
         let mut evidence_lines = first.evidence.lines();
-        text += &paragraph("  ", &shorten(evidence_lines.next().unwrap_or_default(), EVIDENCE_CHARS_MAX[0]));
+        text += &paragraph("  ", &truncate_at_word(evidence_lines.next().unwrap_or_default(), EVIDENCE_CHARS_MAX[0]));
         // The first line of the evidence states the problem. If an indented drawing follows, show the drawing and the caption
         // line above it. Otherwise show only the second line.
         let rest: Vec<&str> = evidence_lines.collect();
@@ -304,7 +309,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
             let caption = rest[drawing_start.saturating_sub(1)..drawing_start].iter();
             text += &caption.chain(drawn).map(|line| format_drawing_line(line)).collect::<String>();
         } else if let Some(line) = rest.first() {
-            text += &paragraph("  ", &shorten(line, EVIDENCE_CHARS_MAX[0]));
+            text += &paragraph("  ", &truncate_at_word(line, EVIDENCE_CHARS_MAX[0]));
         }
     }
     if !further_findings.is_empty() {
@@ -315,7 +320,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
             Some(line) => format!("{}: {line}", finding.problem),
             None => finding.problem.clone(),
         };
-        text += &paragraph("  - ", &shorten(&content, EVIDENCE_CHARS_MAX[1]));
+        text += &paragraph("  - ", &truncate_at_word(&content, EVIDENCE_CHARS_MAX[1]));
     }
     match further_findings.len().saturating_sub(FURTHER_FAILURES_MAX) {
         0 => text,
@@ -329,13 +334,13 @@ fn format_drawing_line(line: &str) -> String {
 }
 
 /// Truncates text at a word boundary to at most `chars_max` characters, and appends an ellipsis.
-fn shorten(text: &str, chars_max: usize) -> String {
+fn truncate_at_word(text: &str, chars_max: usize) -> String {
     let Some((end, _)) = text.char_indices().nth(chars_max) else { return text.to_string() };
     let cut = if text[end..].starts_with(' ') { end } else { text[..end].rfind(' ').unwrap_or(end) };
     format!("{} …", text[..cut].trim_end_matches([',', ' ']))
 }
 
-/// The protocol, its planted mistake if one is enabled, and the size of the run.
+/// Describes the protocol, its planted bug if one is enabled, and the size of the run.
 fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");
@@ -374,8 +379,8 @@ mod tests {
 
     #[test]
     fn long_texts_are_cut_between_words() {
-        assert_eq!(shorten("one, two, three", 9), "one, two …");
-        assert_eq!(shorten("one, two", 9), "one, two");
-        assert_eq!(shorten("ééééé", 3), "ééé …");
+        assert_eq!(truncate_at_word("one, two, three", 9), "one, two …");
+        assert_eq!(truncate_at_word("one, two", 9), "one, two");
+        assert_eq!(truncate_at_word("ééééé", 3), "ééé …");
     }
 }

@@ -43,7 +43,7 @@ pub(super) fn parse_degraded_links(value: &SpannedValue<'_>, targets: &mut Targe
         }
         [None, None, None, None, Some(around)] => {
             let set = targets.parse_set(around)?;
-            let all_nodes = set.with_nodes(targets.replicas.all_nodes());
+            let all_nodes = set.with_nodes(targets.cluster.all_nodes());
             ([set, all_nodes], true)
         }
         _ => return Err(value.problem(NO_LINKS_MESSAGE)),

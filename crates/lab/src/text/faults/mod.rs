@@ -7,7 +7,7 @@ mod trigger;
 use super::clocks;
 use super::error::{ParseResult, Problems};
 use super::latency::parse_random_duration;
-use super::nodes::{Replicas, parse_node_set};
+use super::nodes::{Cluster, parse_node_set};
 use super::schema;
 use super::schema::words::TAILS;
 use super::spanned_value::SpannedValue;
@@ -36,14 +36,14 @@ pub(crate) struct ParsedFault<'a> {
 /// The parts of the scenario that faults refer to.
 #[derive(Clone, Copy)]
 pub(crate) struct FaultContext<'a> {
-    pub(crate) replicas: &'a Replicas<'a>,
+    pub(crate) cluster: &'a Cluster<'a>,
     pub(crate) hosts: &'a [HostGroup],
     pub(crate) disks: &'a [DiskGroup],
     /// Duration of the run.
     pub(crate) duration: Nanos,
 }
 
-/// Invalid entries are reported and skipped.
+/// Parses all entries of `[[faults]]`. Invalid entries are reported and skipped.
 pub(crate) fn parse_faults<'a>(
     root: &SpannedValue<'a>,
     context: FaultContext<'_>,
@@ -54,10 +54,10 @@ pub(crate) fn parse_faults<'a>(
 }
 
 fn parse_entry<'a>(index: u32, value: &SpannedValue<'a>, context: FaultContext<'_>) -> ParseResult<ParsedFault<'a>> {
-    let FaultContext { replicas, duration: run_duration, .. } = context;
+    let FaultContext { cluster, duration: run_duration, .. } = context;
     let (kind, action_value) = require_single_fault(value)?;
     let when = value.get("when");
-    let trigger = value.optional("when", |when| parse_trigger(when, replicas))?;
+    let trigger = value.optional("when", |when| parse_trigger(when, cluster))?;
     let time_value = value.get("at").or(when.clone());
     let time_value = time_value.ok_or_else(|| value.problem("needs a time; write at = \"5s\", or \"when\" for a trigger"))?;
     let at = value.optional("at", |at| at.time_before(run_duration))?.unwrap_or(Time::ZERO);
@@ -73,7 +73,7 @@ fn parse_entry<'a>(index: u32, value: &SpannedValue<'a>, context: FaultContext<'
     let duration = value.optional("for", |value| parse_fault_duration(value, kind, Time(earliest_start), run_duration))?;
     let flapping_value = if kind == "partition" { action_value.get("flapping") } else { None };
     let flapping = flapping_value.map(|value| parse_flapping(&value, duration)).transpose()?;
-    let mut targets = TargetParser::new(replicas, trigger.is_some(), index);
+    let mut targets = TargetParser::new(cluster, trigger.is_some(), index);
     let action = parse_action(kind, index, &action_value, &mut targets, context)?;
     let entry = FaultEntry { at, trigger, duration, target: targets.target, flapping, action };
     Ok(ParsedFault { entry, time_value, duration_value: value.get("for").unwrap_or_else(|| value.clone()), action_value })
@@ -111,7 +111,8 @@ fn parse_fault_duration(value: &SpannedValue<'_>, kind: &str, earliest_start: Ti
     value.duration_until(earliest_start, run_duration)
 }
 
-/// Parses the value of the key `kind`. The entry's `index` identifies a partition or degradation.
+/// Parses the value of the fault key named `kind`, such as `crash`. `index` is the entry's position, which also serves as the ID
+/// of a partition or degradation.
 fn parse_action(
     kind: &str,
     index: u32,
@@ -119,12 +120,12 @@ fn parse_action(
     targets: &mut TargetParser<'_>,
     context: FaultContext<'_>,
 ) -> ParseResult<FaultAction> {
-    let replicas = context.replicas;
+    let cluster = context.cluster;
     let mut parse_nodes = || targets.parse_only_set(&value.require("nodes")?);
-    let require_disk_records = |purpose: &str| replicas.require_disk_usage(value, purpose);
+    let require_disk_usage = |purpose: &str| cluster.require_disk_usage(value, purpose);
     // A fault that ends another fault, as `restart` ends `crash`, cannot have a dynamic target.
     let parse_static_nodes =
-        |started_by: &str| reject_dynamic_targets(value, started_by).and_then(|()| parse_node_set(value, replicas));
+        |started_by: &str| reject_dynamic_targets(value, started_by).and_then(|()| parse_node_set(value, cluster));
     Ok(FaultAction::Single(match kind {
         "heal" => return value.one_of(["all"]).map(|_| FaultAction::HealAll),
         "mend" => return value.one_of(["all"]).map(|_| FaultAction::MendAll),
@@ -144,22 +145,22 @@ fn parse_action(
         }
         "degrade" => Fault::Degrade(index, parse_link_effects(value, parse_degraded_links(value, targets)?)?),
         "slow-disk" => {
-            require_disk_records("forced write to slow down")?;
+            require_disk_usage("forced write to slow down")?;
             if context.disks.iter().all(|disks| disks.sync.is_none()) {
                 return Err(value.problem("disks cannot be slow without a write time; add [disks] sync = \"2ms\""));
             }
             Fault::SlowDisk(parse_nodes()?, parse_slowdown_factor(&value.require("factor")?)?)
         }
         "full-disk" => {
-            require_disk_records("disk to fill")?;
+            require_disk_usage("disk to fill")?;
             Fault::FullDisk(targets.parse_only_set(value)?)
         }
         "corrupt" => {
-            require_disk_records("record to corrupt")?;
+            require_disk_usage("record to corrupt")?;
             Fault::Corrupt(parse_nodes()?, parse_bits(value)?)
         }
         "wipe" => {
-            require_disk_records("disk to wipe")?;
+            require_disk_usage("disk to wipe")?;
             Fault::Wipe(targets.parse_only_set(value)?)
         }
         "clock-jump" => Fault::ClockJump(parse_nodes()?, clocks::parse_jump_ns(&value.require("by")?)?),
@@ -174,7 +175,6 @@ pub(crate) fn parse_tail(value: &SpannedValue<'_>) -> ParseResult<UnsyncedTail> 
     Ok(value.optional("tail", |tail| tail.choice(TAILS))?.unwrap_or(UnsyncedTail::Lost))
 }
 
-/// Parses the number of bits to flip on each disk.
 pub(crate) fn parse_bits(value: &SpannedValue<'_>) -> ParseResult<u32> {
     Ok(value.optional("bits", |bits| bits.integer(1..=u32::MAX))?.unwrap_or(1))
 }

@@ -28,7 +28,7 @@ pub(super) fn parse_partition(value: &SpannedValue<'_>, targets: &mut TargetPars
     }
 }
 
-/// The keys that select the form of the partition. Only `from` and `to` can be combined.
+/// The keys that select the form of the partition. They are mutually exclusive, except for `from` and `to`.
 const PARTITION_KEYS: [&str; 7] = ["groups", "from", "to", "isolate", "bridge", "ring-of-majorities", "partial"];
 
 /// Parses `isolate`, which cuts a set off from all other nodes.
@@ -66,16 +66,16 @@ fn parse_bridge(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> Par
     let is_static = set.distances.is_empty();
     // If the bridge is a dynamic target, the halves consist of distances from the target instead of node numbers.
     let bridge = if is_static { &set.nodes } else { &set.distances };
-    let others: Vec<NodeId> = targets.replicas.all_nodes().without(bridge).iter().collect();
+    let others: Vec<NodeId> = targets.cluster.all_nodes().without(bridge).iter().collect();
     if others.len() < 2 {
         return Err(value.problem("a bridge needs at least 3 nodes in the scenario"));
     }
-    let (low, high) = others.split_at(others.len().div_ceil(2));
+    let (lower_half, upper_half) = others.split_at(others.len().div_ceil(2));
     let half = |nodes: &[NodeId]| match add_nodes(bridge, nodes) {
         half if is_static => set.with_nodes(half),
         half => set.at_distances(half),
     };
-    targets.finish(value, vec![half(low), half(high)]).map(Partition::Groups)
+    targets.finish(value, vec![half(lower_half), half(upper_half)]).map(Partition::Groups)
 }
 
 fn add_nodes(set: &NodeSet, nodes: &[NodeId]) -> NodeSet {
@@ -118,7 +118,7 @@ fn parse_partial(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> Pa
     }
 }
 
-/// Maximum number of down/up cycles.
+/// Maximum number of down/up cycles of a flapping partition.
 const FLAPS_MAX: u64 = 10_000;
 
 /// Parses the phases of a partition that repeatedly heals and returns during `fault_duration`.
@@ -147,9 +147,8 @@ pub(super) fn parse_flapping(value: &SpannedValue<'_>, fault_duration: Option<Na
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::nodes::Replicas;
+    use crate::text::nodes::Cluster;
 
-    /// Whether two nodes share a group.
     fn can_reach(groups: &[NodeSet], from: u32, to: u32) -> bool {
         groups.iter().any(|group| group.contains(NodeId(from)) && group.contains(NodeId(to)))
     }
@@ -164,7 +163,7 @@ mod tests {
         let context = ValueContext { parameters, files, registry: &quorate_harness::registry::Registry::new() };
         parse_partition(
             &SpannedValue::root(&document, context),
-            &mut TargetParser::new(&Replicas::without_regions(node_count), false, 0),
+            &mut TargetParser::new(&Cluster::without_regions(node_count), false, 0),
         )
     }
 

@@ -1,33 +1,28 @@
 //! Parses `when`, the trigger of a fault. The facts and message kinds that a trigger names must exist in the protocol.
 
 use crate::text::error::ParseResult;
-use crate::text::nodes::{Replicas, parse_node_set};
+use crate::text::nodes::{Cluster, parse_node_set};
 use crate::text::spanned_value::SpannedValue;
 use crate::text::tree::Content;
 use quorate_engine::fault::{Trigger, TriggerEvent};
 
-pub(super) fn parse_trigger(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<Trigger> {
+pub(super) fn parse_trigger(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<Trigger> {
     if !value.is_table() {
-        return Ok(Trigger {
-            event: TriggerEvent::Fact(replicas.parse_fact(value)?),
-            nodes: None,
-            occurrence: Some(1),
-            delay: 0,
-        });
+        return Ok(Trigger { event: TriggerEvent::Fact(cluster.parse_fact(value)?), nodes: None, occurrence: Some(1), delay: 0 });
     }
     Ok(Trigger {
-        event: parse_event(value, replicas)?,
-        nodes: value.optional("by", |by| parse_node_set(by, replicas))?,
+        event: parse_event(value, cluster)?,
+        nodes: value.optional("by", |by| parse_node_set(by, cluster))?,
         occurrence: value.optional("nth", parse_occurrence)?.unwrap_or(Some(1)),
         delay: value.optional("after", SpannedValue::duration)?.unwrap_or(0),
     })
 }
 
-/// The keys that select an event.
+/// The keys that name the kind of event that fires a trigger.
 const EVENT_KEYS: [&str; 5] = ["fact", "sent", "received", "sync", "synced"];
 
 /// Parses the event that fires the trigger. Fails unless exactly one event is given.
-fn parse_event(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult<TriggerEvent> {
+fn parse_event(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<TriggerEvent> {
     let events: Vec<_> = EVENT_KEYS.iter().filter_map(|name| Some((*name, value.get(name)?))).collect();
     let (name, event) = match &events[..] {
         [only] => only,
@@ -38,14 +33,14 @@ fn parse_event(value: &SpannedValue<'_>, replicas: &Replicas<'_>) -> ParseResult
         }
     };
     match *name {
-        "fact" => replicas.parse_fact(event).map(TriggerEvent::Fact),
-        "sent" => replicas.parse_message_kind(event).map(TriggerEvent::Sent),
-        "received" => replicas.parse_message_kind(event).map(TriggerEvent::Received),
+        "fact" => cluster.parse_fact(event).map(TriggerEvent::Fact),
+        "sent" => cluster.parse_message_kind(event).map(TriggerEvent::Sent),
+        "received" => cluster.parse_message_kind(event).map(TriggerEvent::Received),
         _ => {
             if !event.boolean()? {
                 return Err(event.problem(format!("expected true; write {name} = true, or remove the key")));
             }
-            replicas.require_disk_usage(event, "forced write to wait for")?;
+            cluster.require_disk_usage(event, "forced write to wait for")?;
             Ok(if *name == "sync" { TriggerEvent::SyncStarted } else { TriggerEvent::SyncCompleted })
         }
     }

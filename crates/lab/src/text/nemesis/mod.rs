@@ -21,7 +21,7 @@ use quorate_engine::time::{Nanos, Time, format_duration};
 /// Maximum number of entries per pattern.
 const ENTRIES_PER_PATTERN_MAX: usize = 8;
 
-/// Each entry gets a unique number: the pattern's index, plus this stride times the entry's index within the pattern.
+/// Each entry gets a unique ID, computed as `pattern index + ENTRY_NUMBER_STRIDE * index of the entry within its pattern`.
 const ENTRY_NUMBER_STRIDE: usize = 32;
 
 /// Maximum expected number of faults per entry.
@@ -37,11 +37,11 @@ struct NemesisContext<'a> {
     start: Time,
     /// Time from `start` until the quiet period at the end of the run.
     window: Nanos,
-    /// The `max_unavailable` key: how many nodes may be unavailable at once. `None` means no limit.
+    /// The value of the `spare` key: how many nodes may be unavailable at once. `None` means no limit.
     max_unavailable: Option<u32>,
 }
 
-/// Invalid patterns are reported and skipped.
+/// Parses the section, if present. Invalid patterns are reported and skipped.
 pub(crate) fn parse_nemesis(
     section: Option<SpannedValue<'_>>,
     context: FaultContext<'_>,
@@ -51,10 +51,10 @@ pub(crate) fn parse_nemesis(
     let (from, until) = problems.record(parse_window(&section, context.duration))?;
     let swarm = problems.optional(&section, "swarm", SpannedValue::boolean).unwrap_or(false);
     let max_unavailable =
-        problems.optional(&section, "spare", |spare| parse_max_unavailable(spare, context.replicas.count)).flatten();
+        problems.optional(&section, "spare", |spare| parse_max_unavailable(spare, context.cluster.count)).flatten();
     let context = NemesisContext {
         scenario: context,
-        regions: Region::with_zones(context.replicas.regions),
+        regions: Region::with_zones(context.cluster.regions),
         start: from,
         window: until.0 - from.0,
         max_unavailable,
@@ -95,18 +95,17 @@ fn parse_window(section: &SpannedValue<'_>, run_duration: Nanos) -> ParseResult<
     }
 }
 
-/// Parses `max_unavailable`, the maximum number of nodes that may be unavailable at once. `None` means no limit.
+/// Parses `spare`, the maximum number of nodes that may be unavailable at once. `None` means no limit.
 fn parse_max_unavailable(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<Option<u32>> {
     match &value.node.content {
         Content::Text(word) if word == "none" => Ok(None),
         Content::Text(word) if word == "minority" => Ok(Some((node_count - 1) / 2)),
-        // The text is neither a keyword nor a valid expression. `one_of` fails and lists the keywords.
+        // The text is neither a keyword nor a valid expression, so let `one_of` produce an error that lists the keywords.
         Content::Text(_) if value.integer(0..=node_count).is_err() => value.one_of(["minority", "none"]).map(|_| None),
         _ => value.integer(0..=node_count).map(Some),
     }
 }
 
-/// Parses an entry of the pattern `name`.
 fn parse_pattern_entry(
     value: &SpannedValue<'_>,
     name: &str,
@@ -116,7 +115,7 @@ fn parse_pattern_entry(
     let targets = parse_targets(value, name, context)?;
     let nodes = match &targets {
         TargetNodes::Nodes(nodes) => nodes.clone(),
-        TargetNodes::LastToState(_) => context.scenario.replicas.all_nodes(),
+        TargetNodes::LastToState(_) => context.scenario.cluster.all_nodes(),
     };
     let pattern = parse_pattern(value, name, &targets, context)?;
     let default_count = if matches!(pattern, Pattern::Degrade(_)) { nodes.len() as u32 } else { 1 };
@@ -142,8 +141,8 @@ fn parse_pattern_entry(
 
 /// Parses the nodes that a pattern can affect: a fixed set, or a dynamic target that is resolved at each fault.
 fn parse_targets(value: &SpannedValue<'_>, name: &str, context: &NemesisContext<'_>) -> ParseResult<TargetNodes> {
-    let replicas = context.scenario.replicas;
-    let Some(nodes) = value.get("nodes") else { return Ok(TargetNodes::Nodes(replicas.all_nodes())) };
+    let cluster = context.scenario.cluster;
+    let Some(nodes) = value.get("nodes") else { return Ok(TargetNodes::Nodes(cluster.all_nodes())) };
     if let Some(target) = nodes.list().unwrap_or_default().iter().find(|item| is_dynamic_target(item)) {
         return Err(
             target.problem(format!("{} cannot be combined with other nodes; write another entry for it", target.describe()))
@@ -153,9 +152,9 @@ fn parse_targets(value: &SpannedValue<'_>, name: &str, context: &NemesisContext<
         return Err(nodes.problem("\"there\" needs a trigger, which a nemesis does not have; write \"leader\" or \"fact:NAME\""));
     }
     if !is_dynamic_target(&nodes) {
-        return parse_node_set(&nodes, replicas).map(TargetNodes::Nodes);
+        return parse_node_set(&nodes, cluster).map(TargetNodes::Nodes);
     }
-    match (replicas.parse_selector(&nodes, false)?, name) {
+    match (cluster.parse_selector(&nodes, false)?, name) {
         (_, "rolling-restart" | "churn") => Err(nodes.problem(format!(
             "{name} needs a set of nodes, not {}; write crash = {{ every = \"10s\", lasts = \"1s\", nodes = {0} }}",
             nodes.describe()
@@ -173,7 +172,7 @@ fn parse_count(value: &SpannedValue<'_>, set_size: u32) -> ParseResult<u32> {
         Content::Text(word) if word == "all" => set_size,
         Content::Text(word) if word == "majority" => set_size / 2 + 1,
         Content::Text(word) if word == "minority" => (set_size - 1) / 2,
-        // The text is neither a keyword nor a valid expression. `one_of` fails and lists the keywords.
+        // The text is neither a keyword nor a valid expression, so let `one_of` produce an error that lists the keywords.
         Content::Text(_) if value.integer(1..=u32::MAX).is_err() => {
             return value.one_of(["minority", "majority", "all"]).map(|_| 0);
         }

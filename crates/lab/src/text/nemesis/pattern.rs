@@ -19,7 +19,7 @@ pub(super) fn parse_pattern(
     context: &NemesisContext<'_>,
 ) -> ParseResult<Pattern> {
     let random_duration = |key: &str| parse_random_duration(&value.require(key)?);
-    let require_disk_records = |purpose: &str| context.scenario.replicas.require_disk_usage(value, purpose);
+    let require_disk_usage = |purpose: &str| context.scenario.cluster.require_disk_usage(value, purpose);
     Ok(match name {
         "partition" => Pattern::Partition(parse_partition_shapes(value, targets)?),
         "flapping-link" => Pattern::FlappingLink { down: random_duration("down")?, up: random_duration("up")? },
@@ -48,7 +48,7 @@ pub(super) fn parse_pattern(
             Pattern::Slow(parse_slowdown_factor(&value.require("factor")?)?)
         }
         "slow-disk" => {
-            require_disk_records("forced write to slow down")?;
+            require_disk_usage("forced write to slow down")?;
             let disks_with_sync_time = context.scenario.disks.iter().filter(|disks| disks.sync.is_some());
             if !can_affect_any(targets, disks_with_sync_time.map(|disks| &disks.nodes)) {
                 return Err(
@@ -58,15 +58,15 @@ pub(super) fn parse_pattern(
             Pattern::SlowDisk(parse_slowdown_factor(&value.require("factor")?)?)
         }
         "full-disk" => {
-            require_disk_records("disk to fill")?;
+            require_disk_usage("disk to fill")?;
             Pattern::FullDisk
         }
         "corrupt" => {
-            require_disk_records("record to corrupt")?;
+            require_disk_usage("record to corrupt")?;
             Pattern::Corrupt(parse_bits(value)?)
         }
         "wipe" => {
-            require_disk_records("disk to wipe")?;
+            require_disk_usage("disk to wipe")?;
             Pattern::Wipe
         }
         "clock-jump" => {
@@ -129,7 +129,7 @@ pub(super) fn check_possible(
     set_size: u64,
     context: &NemesisContext<'_>,
 ) -> ParseResult<()> {
-    let node_count = u64::from(context.scenario.replicas.count);
+    let node_count = u64::from(context.scenario.cluster.count);
     let max_unavailable = context.max_unavailable.map_or(u64::MAX, u64::from);
     let makes_unavailable = matches!(
         kind.pattern,
@@ -179,7 +179,7 @@ fn has_dynamic_target(kind: &FaultKind) -> bool {
 
 /// Explains why the nemesis can never create a partition of this shape. Returns `None` if the shape is possible.
 fn impossibility_reason(shape: PartitionShape, kind: &FaultKind, set_size: u64, context: &NemesisContext<'_>) -> Option<String> {
-    let node_count = u64::from(context.scenario.replicas.count);
+    let node_count = u64::from(context.scenario.cluster.count);
     let max_unavailable = context.max_unavailable.map_or(u64::MAX, u64::from);
     let nodes_min = shape.nodes_min();
     if set_size < nodes_min {
@@ -200,7 +200,7 @@ fn impossibility_reason(shape: PartitionShape, kind: &FaultKind, set_size: u64, 
             Some("\"spare\" is 0".to_string())
         }
         PartitionShape::RingOfMajorities => {
-            // Mirrors the engine: a node reaches a bare majority or, in a large ring, 17 of the ring's 32 segments.
+            // This mirrors the engine, in which a node reaches a bare majority or, in a large ring, 17 of the ring's 32 segments.
             let reached_count = if set_size <= RING_MAX { 2 * (set_size / 2 + 2).div_ceil(2) - 1 } else { set_size * 17 / 32 };
             let cut_off_count = set_size - reached_count;
             (cut_off_count > max_unavailable).then(|| {
@@ -219,16 +219,16 @@ fn impossibility_reason(shape: PartitionShape, kind: &FaultKind, set_size: u64, 
     }
 }
 
-/// Ignores empty regions.
+/// Returns the size of the smallest non-empty region.
 fn smallest_region_size(regions: &[NodeSet]) -> Option<u64> {
     regions.iter().map(NodeSet::len).filter(|size| *size > 0).min()
 }
 
 /// Estimates the number of faults per run from the pattern's mean intervals and durations.
 pub(super) fn expected_faults(kind: &FaultKind, context: &NemesisContext<'_>) -> f64 {
-    let mean = |span: &RandomDuration| span.distribution().mean().max(1.0);
+    let mean = |random_duration: &RandomDuration| random_duration.distribution().mean().max(1.0);
     let window = context.window as f64;
-    let nodes = match &kind.targets {
+    let node_count = match &kind.targets {
         TargetNodes::Nodes(nodes) => nodes.len() as f64,
         TargetNodes::LastToState(_) => 1.0,
     };
@@ -238,10 +238,10 @@ pub(super) fn expected_faults(kind: &FaultKind, context: &NemesisContext<'_>) ->
         Pattern::FlappingLink { down, up } => episodes * (duration.min(window) / (mean(down) + mean(up))).max(1.0),
         Pattern::CrashStorm { gap, .. } => episodes * (duration.min(window) / mean(gap)).max(1.0),
         Pattern::RollingRestart { gap, .. } => {
-            let round_duration = nodes * (duration + mean(gap));
-            nodes * (window / (mean(&kind.interval) + round_duration)).max(1.0)
+            let round_duration = node_count * (duration + mean(gap));
+            node_count * (window / (mean(&kind.interval) + round_duration)).max(1.0)
         }
-        Pattern::Churn { up, away, .. } => nodes * window / (mean(up) + mean(away)),
+        Pattern::Churn { up, away, .. } => node_count * window / (mean(up) + mean(away)),
         Pattern::Byzantine(_) => 1.0,
         Pattern::Drift(_) | Pattern::ClockJump { .. } => episodes * f64::from(kind.node_count),
         _ => episodes,

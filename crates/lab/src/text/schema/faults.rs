@@ -1,9 +1,9 @@
-//! The keys of `[[faults]]`.
+//! Declares the keys of `[[faults]]`.
 
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
 use super::{Key, key, latency_key};
 
-/// An entry of `[[faults]]`: `at` or `when`, optionally `for`, and exactly one fault.
+/// The keys of an entry of `[[faults]]`. An entry needs `at` or `when` and exactly one fault, and may have `for`.
 pub const FAULT: &[Key] = &[
     key("at", "duration", "Time of the fault. With `when`: time from which the fault waits. Default with `when`: \"0s\"."),
     key("when", "FACT or { fact = \"wrote\", nth = 2 }",

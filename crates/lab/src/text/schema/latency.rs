@@ -1,4 +1,4 @@
-//! The keys of a latency, in the scenario's network, hosts, disks and workload.
+//! Declares the keys of a latency distribution, which the network, hosts, disks and workload all use.
 
 use super::{Key, ValueShape, key};
 
@@ -50,12 +50,12 @@ static TRUNCATED: [Key; 3] = [
     nested_latency(),
 ];
 
-/// An optional key whose value is a latency.
+/// Declares an optional key whose value is a latency.
 pub(super) const fn latency_key(name: &'static str, doc: &'static str) -> Key {
     key(name, "latency", doc).value_or_table(LATENCY)
 }
 
-/// The required `latency` key of a distribution that wraps another latency.
+/// Declares the required `latency` key of a distribution that wraps another latency.
 const fn nested_latency() -> Key {
     key("latency", "latency", "The latency: a duration or a distribution.").required().value_or_table(&DISTRIBUTIONS)
 }

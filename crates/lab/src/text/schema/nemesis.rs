@@ -1,11 +1,11 @@
-//! The keys of `[nemesis]`.
+//! Declares the keys of `[nemesis]`.
 
 use super::faults::{BEHAVIOUR_KEY, BITS_KEY, DELAY_KEY, FACTOR_KEY, TAIL_KEY};
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
 use super::scenario::SPREAD;
 use super::{Key, key, latency_key};
 
-/// `[nemesis]`: its window and limits, and a key for each pattern of random faults.
+/// The keys of `[nemesis]`: its time window, its limits, and one key per pattern of random faults.
 pub const NEMESIS: &[Key] = &[
     key("from", "duration", "Time of the first possible fault. Default: \"0s\"."),
     key("quiet", "duration", "Time without faults at the end of the run, in which the system can recover.").required(),

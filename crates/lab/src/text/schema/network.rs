@@ -1,8 +1,8 @@
-//! The keys of `[network]`.
+//! Declares the keys of `[network]` and `[hosts]`.
 
 use super::{Key, LATENCY, TOPOLOGY, ValueShape, key, latency_key};
 
-/// `[network]`
+/// The keys of `[network]`.
 pub const NETWORK: &[Key] = &[
     key("topology", "\"ring\", { small-world = { degree = 6, rewire = 0.1 } }",
         "Which nodes are linked. Default: \"mesh\".").value_or_table(TOPOLOGY),
@@ -113,14 +113,14 @@ const CORRUPTION: &[Key] = &[
         "Probability that the checksum misses the change and the receiver accepts the message. Others are dropped. Default: 0."),
 ];
 
-/// What a host does with work that does not fit into its inbox.
+/// The policies for messages and requests that arrive when a host's inbox is full.
 pub const OVERFLOW: &[Key] = &[
     key("shed", "no options", "The work is dropped.").table(&[]),
     key("crash", "{ restart-after = \"2s\" }", "The host crashes.").table(OVERFLOW_CRASH),
 ];
 const OVERFLOW_CRASH: &[Key] = &[key("restart-after", "duration", "Time after which the host restarts. Default: never.")];
 
-/// `[hosts]`, or an entry of `[[hosts]]`.
+/// The keys of `[hosts]`, or of an entry of `[[hosts]]`.
 pub const HOSTS: &[Key] = &[
     key("nodes", "SET", "The nodes that have these hosts. Default: all."),
     latency_key("service", "Time to process a message or request. They are processed one by one. Default: 0."),

@@ -1,10 +1,10 @@
-//! The keys of scenario files: the top level and the smaller sections.
+//! Declares the top-level keys of a scenario file and the keys of its smaller sections.
 
 use super::schedule::SCHEDULE;
 use super::workload::WORKLOAD;
 use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, latency_key};
 
-/// The top level of a scenario.
+/// The top-level keys of a scenario.
 pub const SCENARIO: &[Key] = &[
     key("schema", "1", "Version of the file format.").required(),
     key("name", "a-z, 0-9 and -", "Name of the scenario, used in reports and file names.").required(),
@@ -40,14 +40,12 @@ pub const SCENARIO: &[Key] = &[
     key("ci", "[ci]", "How `quorate check` runs the scenario.").table(CI),
 ];
 
-/// `[disks]`, or an entry of `[[disks]]`.
 const DISKS: &[Key] = &[
     key("nodes", "SET", "The nodes that have these disks. Default: all."),
     latency_key("sync", "Duration of a forced write (fsync). Writes queue behind each other. Default: 0."),
     key("capacity", "bytes", "Size of the disk. Each record takes 12 bytes besides its content. Default: unlimited."),
 ];
 
-/// `[clocks]`, or an entry of `[[clocks]]`.
 const CLOCKS: &[Key] = &[
     key("nodes", "SET", "The nodes that have these clocks. Default: all."),
     key("offset", "duration, negative allowed, or distribution",
@@ -78,7 +76,6 @@ pub(super) const SPREAD: &[Key] = &[
 const NORMAL: &[Key] =
     &[key("mean", "value", "The mean.").required(), key("stddev", "value", "The standard deviation.").required()];
 
-/// `[ci]`
 const CI: &[Key] = &[
     key("seeds", "whole number", "Maximum number of seeds to run. Default: 20."),
     key("skip", "true or false", "Whether to skip the scenario. Default: false."),

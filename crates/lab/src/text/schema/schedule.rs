@@ -1,8 +1,7 @@
-//! The keys of `[schedule]`.
+//! Declares the keys of `[schedule]`, which replaces random draws with scripted outcomes.
 
 use super::{Key, key};
 
-/// `[schedule]`
 pub(super) const SCHEDULE: &[Key] = &[
     key("digest", "text", "Digest of the recorded run, with which `quorate replay` compares its own."),
     key("messages", "[[schedule.messages]]", "Fates of single messages. All others cross the network as usual.").tables(MESSAGES),

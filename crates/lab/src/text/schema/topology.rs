@@ -1,4 +1,4 @@
-//! The keys of `[network.topology]`.
+//! Declares the keys of `[network.topology]`.
 
 use super::{Key, ValueShape, key};
 

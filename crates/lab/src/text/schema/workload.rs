@@ -1,8 +1,7 @@
-//! The keys of `[workload]`.
+//! Declares the keys of `[workload]`. Each constant lists the keys of the subsection that it is named after.
 
 use super::{Key, ValueShape, key, latency_key};
 
-/// `[workload]`
 pub(super) const WORKLOAD: &[Key] = &[
     key("updates", "[workload.updates]", "Updates of the replicated state.").table_or_tables(UPDATES),
     key("removes", "[workload.removes]",
@@ -21,15 +20,12 @@ pub(super) const WORKLOAD: &[Key] = &[
     key("clients", "[[workload.clients]]", "Clients that generate random operations.").tables(CLIENTS),
 ];
 
-/// `[workload.updates]`
 const UPDATES: &[Key] =
     &[AT, FROM, COUNT, EVERY, KEY, key("amount", "whole number", "Amount to add to a counter. Default: 1."), TIMEOUT];
 
-/// `[workload.removes]`
 const REMOVES: &[Key] =
     &[AT, FROM, COUNT, EVERY, KEY, key("amount", "whole number", "Amount to take from a counter. Default: 1."), TIMEOUT];
 
-/// `[workload.edits]`
 const EDITS: &[Key] = &[
     AT, FROM, COUNT, EVERY,
     key("place", "whole number", "Position of the edit: the number of characters before it. Default: random."),
@@ -38,7 +34,6 @@ const EDITS: &[Key] = &[
     TIMEOUT,
 ];
 
-/// `[workload.moves]`
 const MOVES: &[Key] = &[
     AT, FROM, COUNT, EVERY,
     key("key", "whole number", "Tree node to move, created if missing. The root, 0, cannot move.").required(),
@@ -46,10 +41,9 @@ const MOVES: &[Key] = &[
     TIMEOUT,
 ];
 
-/// `[workload.reads]`, `[workload.clears]`
+/// `[workload.clears]` has the same keys as `[workload.reads]`.
 const READS: &[Key] = &[AT, FROM, COUNT, EVERY, KEY, TIMEOUT];
 
-/// `[workload.transactions]`
 const TRANSACTIONS: &[Key] = &[
     AT, FROM, COUNT, EVERY, KEY,
     key("reads", "whole number", "Number of registers to read, from `key` on. Default: 0."),
@@ -58,7 +52,7 @@ const TRANSACTIONS: &[Key] = &[
     TIMEOUT,
 ];
 
-/// `[workload.changes]`: exactly one of `add`, `learn`, `remove`, `members` and `lead`.
+/// An entry needs exactly one of `add`, `learn`, `remove`, `members` and `lead`.
 const CHANGES: &[Key] = &[
     AT, FROM, COUNT, EVERY,
     key("add", "SET", "Nodes to add as voting members."),
@@ -76,7 +70,7 @@ const EVERY: Key = key("every", "duration", "Time between two operations. Requir
 const KEY: Key = key("key", "whole number", "Key of the register or other object. Default: 0.");
 const TIMEOUT: Key = key("timeout", "duration", "Time after which the client gives up; the outcome is unknown. Default: never.");
 
-/// An entry of `[[workload.clients]]`: exactly one of `rate`, `every`, `think` and `sends`.
+/// An entry needs exactly one of `rate`, `every`, `think` and `sends`.
 const CLIENTS: &[Key] = &[
     key("name", "a-z, 0-9 and -",
         "Seeds these clients' random choices, so that other entries can change without changing them. Default: the entry's position."),
@@ -106,7 +100,7 @@ const CLIENTS: &[Key] = &[
         "How clients retry failed attempts. Default: no retries.").table(RETRIES),
 ];
 
-/// An entry of `sends`. It needs exactly one operation key: `read` or any key listed after `read`.
+/// An entry needs exactly one operation key. The operation keys are `read` and all keys listed after it.
 const SENDS: &[Key] = &[
     key("at", "duration", "Time of the operation.").required(),
     key("client", "whole number", "Which of these clients sends it, from 0. Default: 0."),

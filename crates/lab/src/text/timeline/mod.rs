@@ -23,7 +23,7 @@ pub(crate) struct TimelineContext<'a> {
     pub(crate) disks: &'a [DiskGroup],
 }
 
-/// Maximum number of starts and ends of faults.
+/// Maximum number of timeline events. The start and the end of a fault count separately.
 const TIMELINE_LENGTH_MAX: usize = 1_000_000;
 
 /// Builds the timeline, sorted by time.
@@ -142,7 +142,7 @@ pub(crate) fn ending_fault(fault: &Fault) -> Option<Fault> {
     })
 }
 
-/// A slowdown factor of 1, in thousandths.
+/// The slowdown factor that restores normal speed: 1, in thousandths.
 const NORMAL_SPEED: u32 = 1_000;
 
 /// Adds the repeated heals and partitions of a flapping entry. Each fault is paired with its delay from the entry's start.
@@ -163,7 +163,8 @@ fn with_flapping(entry: &FaultEntry, mut faults: Vec<(Nanos, Fault)>) -> Vec<(Na
     faults
 }
 
-/// Whether the fault is still in effect when its duration expires. Only a flapping partition in its `up` phase is not.
+/// Whether the fault is still in effect when its duration expires. This is false only for a flapping partition that ends in its
+/// `up` phase.
 fn is_active_at_end(entry: &FaultEntry) -> bool {
     let (Some(Flapping { down, up }), Some(duration)) = (entry.flapping, entry.duration) else { return true };
     let phase = duration % down.saturating_add(up);

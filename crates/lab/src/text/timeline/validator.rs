@@ -10,7 +10,8 @@ use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of node classes that the active partitions may distinguish. The engine stores the classes in a 64-bit mask.
+/// Maximum number of node classes (see `check_class_count`) that the active partitions may distinguish. The engine stores the
+/// classes in a 64-bit mask.
 const CLASSES_MAX: usize = 64;
 
 /// A state that a node can be in. A node can be in several at once.
@@ -23,9 +24,9 @@ enum State {
     SlowDisk,
     FullDisk,
     Byzantine,
-    /// The host takes time to process messages. Faults do not change this.
+    /// The node's host takes time to process messages. Faults never change this state.
     HasServiceTime,
-    /// The disk takes time for forced writes. Faults do not change this.
+    /// The node's disk takes time for forced writes. Faults never change this state.
     HasSyncTime,
 }
 
@@ -45,7 +46,7 @@ const IS_MEMBER: Condition = NotIn(State::Absent, "is not a member");
 const JOIN_HELP: &str =
     "a node can join after it left, or if \"join\" is its first fault: then it is absent at the start of the run";
 
-/// The conditions that each node of a fault must satisfy.
+/// Returns the preconditions that every node affected by the fault must satisfy.
 fn required_conditions(fault: &Fault) -> &'static [Condition] {
     match fault {
         Fault::Crash(..) => &[IS_MEMBER, NotIn(State::Down, "is already down")],
@@ -111,9 +112,9 @@ pub(super) struct TimelineValidator<'a> {
     in_state: [Intervals; STATE_COUNT],
     /// Nodes that were absent at the start of the run and have not joined yet.
     not_joined: Intervals,
-    /// Indexed by [`State`]: true if only the run itself can tell which nodes are in the state. Conditions on such a state are
-    /// skipped.
-    uncertain: [bool; STATE_COUNT],
+    /// For each [`State`], whether the set of nodes in that state is unknown until the run. Conditions on such a state are not
+    /// checked.
+    is_uncertain: [bool; STATE_COUNT],
     /// The active partitions, each with its entry index.
     partitions: Vec<(usize, &'a Partition)>,
     /// The `Heal` faults for triggered partitions, any of which may be active.
@@ -138,7 +139,7 @@ impl<'a> TimelineValidator<'a> {
         for disks in disks.iter().filter(|disks| disks.sync.is_some()) {
             in_state[State::HasSyncTime as usize].insert(&disks.nodes);
         }
-        let (mut seen, mut not_joined) = (Intervals::default(), Intervals::default());
+        let (mut nodes_with_earlier_faults, mut not_joined) = (Intervals::default(), Intervals::default());
         for parsed in entries_by_start {
             let FaultAction::Single(fault @ (Fault::Crash(set, _) | Fault::Restart(set) | Fault::Leave(set) | Fault::Join(set))) =
                 &parsed.entry.action
@@ -150,18 +151,18 @@ impl<'a> TimelineValidator<'a> {
                 continue;
             }
             if let Fault::Join(set) = fault {
-                let absent = seen.split(set).1;
+                let absent = nodes_with_earlier_faults.split(set).1;
                 in_state[State::Absent as usize].insert(&absent);
                 not_joined.insert(&absent);
             }
-            seen.insert(set);
+            nodes_with_earlier_faults.insert(set);
         }
         TimelineValidator {
             nodes,
             has_clients,
             in_state,
             not_joined,
-            uncertain: [false; STATE_COUNT],
+            is_uncertain: [false; STATE_COUNT],
             partitions: Vec::new(),
             triggered_heals: Vec::new(),
             degradations: Vec::new(),
@@ -172,8 +173,8 @@ impl<'a> TimelineValidator<'a> {
 
     /// Records that nodes may stop without a fault, which makes the down and paused states uncertain.
     pub(super) fn allow_unplanned_stops(&mut self) {
-        self.uncertain[State::Down as usize] = true;
-        self.uncertain[State::Paused as usize] = true;
+        self.is_uncertain[State::Down as usize] = true;
+        self.is_uncertain[State::Paused as usize] = true;
     }
 
     /// Validates and applies a fault without a trigger. Returns the faults for the engine.
@@ -249,16 +250,16 @@ impl<'a> TimelineValidator<'a> {
         Ok(set.clone())
     }
 
-    /// Updates the states after a fault. `uncertain` is true if the fault's nodes or time are known only during the run.
-    fn change_states(&mut self, fault: &Fault, set: &NodeSet, uncertain: bool) {
-        let (entered, left) = state_changes(fault);
-        for state in left {
+    /// Updates the states after a fault. `is_uncertain` is true if the fault's nodes or time are known only during the run.
+    fn change_states(&mut self, fault: &Fault, set: &NodeSet, is_uncertain: bool) {
+        let (entered_state, left_states) = state_changes(fault);
+        for state in left_states {
             self.in_state[*state as usize].remove(set);
-            self.uncertain[*state as usize] |= uncertain;
+            self.is_uncertain[*state as usize] |= is_uncertain;
         }
-        if let Some(state) = entered {
+        if let Some(state) = entered_state {
             self.in_state[state as usize].insert(set);
-            self.uncertain[state as usize] |= uncertain;
+            self.is_uncertain[state as usize] |= is_uncertain;
         }
         // Most protocols stop if they cannot write to their log.
         if matches!(fault, Fault::FullDisk(_)) {
@@ -266,8 +267,8 @@ impl<'a> TimelineValidator<'a> {
         }
     }
 
-    /// Returns the nodes of `set` that satisfy the conditions. Normally every node must satisfy them; if `set` contains all
-    /// nodes, violating nodes are dropped as long as one node remains.
+    /// Returns the nodes of `set` that satisfy the conditions. A violating node is normally an error. If `set` contains all
+    /// nodes, violating nodes are dropped instead, as long as at least one node remains.
     fn applicable_nodes(&self, set: &NodeSet, conditions: &[Condition], parsed: &ParsedFault<'_>) -> ParseResult<NodeSet> {
         let is_all_nodes = set.len() == u64::from(self.nodes);
         // The engine treats a node as initially absent only if `join` is its first fault, so exclude nodes that have yet to join
@@ -276,7 +277,7 @@ impl<'a> TimelineValidator<'a> {
         let mut remaining = if keep_absent { set.clone() } else { self.not_joined.split(set).1 };
         for condition in conditions {
             let (In(state, violation) | NotIn(state, violation)) = *condition;
-            if self.uncertain[state as usize] {
+            if self.is_uncertain[state as usize] {
                 continue;
             }
             let (inside, outside) = self.in_state[state as usize].split(&remaining);
@@ -328,10 +329,10 @@ impl<'a> TimelineValidator<'a> {
             _ => {
                 let Some(state) = state_changes(fault).0 else { return Ok(Vec::new()) };
                 let no_longer_in_state = self.in_state[state as usize].split(&set).1;
-                if let Some(node) = first_node(&no_longer_in_state).filter(|_| !self.uncertain[state as usize]) {
-                    let (state, end) = describe_states(fault);
+                if let Some(node) = first_node(&no_longer_in_state).filter(|_| !self.is_uncertain[state as usize]) {
+                    let (state, state_after_end) = describe_states(fault);
                     let message = format!(
-                        "node {} is not {state} any more at {at}, when it should be {end}; write a shorter \"for\"",
+                        "node {} is not {state} any more at {at}, when it should be {state_after_end}; write a shorter \"for\"",
                         node.0
                     );
                     return Err(parsed.duration_value.problem(message));
@@ -357,7 +358,7 @@ impl<'a> TimelineValidator<'a> {
         boundaries.remove(&self.nodes);
         let class_of = |node: u32| sets.iter().map(|set| set.contains(NodeId(node))).collect::<Vec<bool>>();
         let mut classes: BTreeSet<Vec<bool>> = BTreeSet::new();
-        // Clients are in none of the sets.
+        // Clients belong to none of the sets, so they form a class of their own unless some node is also in none.
         if self.has_clients {
             classes.insert(vec![false; sets.len()]);
         }

@@ -12,7 +12,7 @@ const DEPTH_MAX: usize = 100;
 /// memory.
 const EDGES_MAX: usize = 1 << 24;
 
-/// Whether a text is in DOT format, not an edge list.
+/// Whether the text is a graph in DOT format rather than an edge list.
 pub(super) fn is_dot(text: &str) -> bool {
     let first_token = DotParser::new(text).map(|parser| parser.next_token);
     first_token.is_ok_and(|token| ["strict", "graph", "digraph"].iter().any(|word| token.is_keyword(word))) && text.contains('{')
@@ -46,7 +46,7 @@ fn assign_node_numbers(names: &[Token<'_>]) -> Result<Vec<u32>, EdgeListError> {
     }
 }
 
-/// Accepts only digits, unlike `str::parse`, which allows a leading `+`.
+/// Parses a node name as a number. Accepts only digits, unlike `str::parse`, which allows a leading `+`.
 fn parse_number(name: &str) -> Option<u32> {
     name.bytes().all(|byte| byte.is_ascii_digit()).then(|| name.parse().ok()).flatten()
 }
@@ -57,7 +57,7 @@ enum TokenKind {
     Word,
     /// A name in quotes, which cannot be a keyword.
     Quoted,
-    /// `{`, `--` and others.
+    /// Punctuation, such as `{` or `--`.
     Symbol,
     End,
 }
@@ -95,7 +95,7 @@ struct DotParser<'a> {
     names: Vec<Token<'a>>,
     /// Index of each name in `names`.
     index_by_name: HashMap<&'a str, u32>,
-    /// Edges between indices of `names`.
+    /// The edges so far. Their ends are indices into `names`.
     edges: Vec<Edge>,
     depth: usize,
 }
@@ -113,7 +113,7 @@ impl<'a> DotParser<'a> {
         })
     }
 
-    /// Returns the next token and reads the one after it.
+    /// Consumes and returns the lookahead token, and reads the next one.
     fn advance(&mut self) -> Result<Token<'a>, EdgeListError> {
         self.previous_end = self.next_token.span.end;
         let next = read_token(self.text, self.previous_end)?;
@@ -260,10 +260,10 @@ fn read_token(text: &str, mut position: usize) -> Result<Token<'_>, EdgeListErro
     };
     loop {
         let rest = &text[position..];
-        let Some(first) = rest.chars().next() else { return Ok(token_at(TokenKind::End, position..position)) };
+        let Some(first_char) = rest.chars().next() else { return Ok(token_at(TokenKind::End, position..position)) };
         let line_length = || rest.find('\n').unwrap_or(rest.len());
-        match first {
-            blank if blank.is_whitespace() => position += blank.len_utf8(),
+        match first_char {
+            whitespace if whitespace.is_whitespace() => position += whitespace.len_utf8(),
             // Preprocessor lines count as comments.
             '#' => position += line_length(),
             '/' if rest.starts_with("//") => position += line_length(),
@@ -284,13 +284,13 @@ fn read_token(text: &str, mut position: usize) -> Result<Token<'_>, EdgeListErro
             }
             _ => {
                 let is_word = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
-                let after_first = &rest[first.len_utf8()..];
-                let (kind, length) = if is_word(first) || first == '-' {
+                let after_first = &rest[first_char.len_utf8()..];
+                let (kind, length) = if is_word(first_char) || first_char == '-' {
                     (TokenKind::Word, after_first.find(|c| !is_word(c)).unwrap_or(after_first.len()))
                 } else {
                     (TokenKind::Symbol, 0)
                 };
-                return Ok(token_at(kind, position..position + first.len_utf8() + length));
+                return Ok(token_at(kind, position..position + first_char.len_utf8() + length));
             }
         }
     }

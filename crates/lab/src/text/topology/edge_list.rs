@@ -36,7 +36,7 @@ pub(super) struct Edge {
 /// Parses an edge list, or a graph in Graphviz's DOT format. Edges have no direction: `0 1` and `1 0` together give one edge.
 ///
 /// # Errors
-/// If a line is not an edge, links a node to itself or repeats an edge, or if there are no edges.
+/// Fails if a line is not an edge, links a node to itself or repeats an edge, or if the text has no edges.
 pub fn parse_edge_list(text: &str) -> Result<Vec<(u32, u32)>, EdgeListError> {
     Ok(parse_edges(text)?.into_iter().map(|edge| edge.ends).collect())
 }
@@ -96,7 +96,6 @@ fn parse_rows(text: &str) -> Result<Vec<Vec<Cell<'_>>>, EdgeListError> {
     Ok(rows)
 }
 
-/// Parses a row with two nodes.
 fn parse_edge(text: &str, row: &[Cell<'_>]) -> Result<Edge, EdgeListError> {
     let span = row[0].span.start..row[row.len() - 1].span.end;
     let parse = |cell: &Cell<'_>| parse_node(cell.text).map_err(|message| EdgeListError { span: cell.span.clone(), message });
