@@ -150,7 +150,6 @@ impl Comparison {
         }
     }
 
-    /// Whether the value satisfies the bound.
     pub(super) fn accepts(&self, value: f64) -> bool {
         self.comparator.holds(value, self.bound)
     }

@@ -82,7 +82,6 @@ impl Shrinker<'_> {
     }
 }
 
-/// Counts the messages that have a scripted fate.
 pub(super) fn count_fates(plan: &Plan) -> usize {
     plan.schedule.script.messages.values().map(|fates| fates.len()).sum()
 }

@@ -48,12 +48,10 @@ impl Shrunk {
         self.plan.faults.len() + self.messages()
     }
 
-    /// Counts the messages with a scripted fate.
     pub fn messages(&self) -> usize {
         messages::count_fates(&self.plan)
     }
 
-    /// Counts the client operations.
     pub fn operations(&self) -> usize {
         count_operations(&self.plan)
     }

@@ -8,7 +8,6 @@ use super::interval::{Interval, student_interval};
 use super::share::share_interval;
 use libm::{log, pow, sqrt};
 
-/// The range of values that a metric can have.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Support {
     /// Values lie between 0 and 1.

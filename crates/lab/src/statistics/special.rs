@@ -40,7 +40,6 @@ pub(super) fn t_quantile(tails: f64, degrees_of_freedom: f64) -> f64 {
     sqrt(degrees_of_freedom * y)
 }
 
-/// The logarithm of the beta function.
 pub(super) fn ln_beta(a: f64, b: f64) -> f64 {
     lgamma(a) + lgamma(b) - lgamma(a + b)
 }

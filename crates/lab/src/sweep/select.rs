@@ -91,7 +91,6 @@ impl RankSelection {
         }
     }
 
-    /// Ends a pass, after all values were added.
     pub(super) fn end_pass(&mut self) {
         for mut range in std::mem::take(&mut self.ranges) {
             if range.counts.is_empty() {

@@ -12,7 +12,6 @@ pub(super) const LEVEL: f64 = 0.95;
 /// Points with at most this many runs are kept in memory, so that a single pass is enough.
 const BUFFERED_RUNS_MAX: u64 = 1 << 15;
 
-/// The summary of the runs of a point.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct PointSummary {
     pub point: u64,
@@ -24,7 +23,6 @@ pub struct PointSummary {
     pub metrics: Vec<Option<MetricSummary>>,
 }
 
-/// The summary of a metric over the runs of a point.
 #[derive(Clone, PartialEq, Debug)]
 pub struct MetricSummary {
     /// Number of runs with a value.

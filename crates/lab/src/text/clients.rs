@@ -101,7 +101,6 @@ fn parse_entry(
     }
 }
 
-/// Parses a population's name, which must be unique.
 fn parse_population_name(value: &SpannedValue<'_>, used_numbers: &BTreeSet<u32>) -> ParseResult<String> {
     let name = value.text()?;
     if !is_plain_name(name) {
@@ -165,7 +164,6 @@ fn parse_poisson_rate(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
 
 pub(super) const DEFAULT_TRANSACTION_LENGTH: (u32, u32) = (2, 2);
 
-/// Parses the weights of the kinds of operations, and the length of transactions.
 fn parse_mix(value: &SpannedValue<'_>) -> ParseResult<OperationMix> {
     let weight = |name| value.optional(name, |weight| weight.integer(0..=WEIGHT_MAX)).map(Option::unwrap_or_default);
     let mix = OperationMix {

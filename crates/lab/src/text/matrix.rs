@@ -226,7 +226,6 @@ fn fill_from_reverse_direction(cells: Vec<Vec<Option<Distribution>>>) -> Vec<Vec
     indices.clone().map(|from| indices.clone().map(|to| cell(from, to)).collect()).collect()
 }
 
-/// Parses the names that label the rows and columns.
 fn parse_region_names(value: &SpannedValue<'_>) -> ParseResult<Vec<String>> {
     let items = value.list().ok_or_else(|| value.problem("expected a list of regions, such as [\"eu\", \"us\"]"))?;
     let mut names: Vec<String> = Vec::new();

@@ -148,7 +148,6 @@ pub(crate) fn parse_corruption(value: &SpannedValue<'_>) -> ParseResult<Corrupti
     Ok(Corruption { probability: value.require("probability")?.probability()?, undetected })
 }
 
-/// Parses the payload size and header size of packets.
 fn parse_packets(value: &SpannedValue<'_>) -> ParseResult<Packets> {
     let parse_size = |name: &str, min_bytes: u64| -> ParseResult<u32> {
         let value = value.require(name)?;
@@ -209,7 +208,6 @@ fn parse_class_name(value: &SpannedValue<'_>) -> ParseResult<String> {
     Ok(name.to_string())
 }
 
-/// Parses which links an entry selects.
 fn parse_link_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<LinkSelection> {
     match (value.get("from"), value.get("to"), value.get("between"), value.get("within")) {
         (Some(from), Some(to), None, None) => {
@@ -225,7 +223,6 @@ fn parse_link_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> Pars
     }
 }
 
-/// Parses an entry of `[[network.changes]]`.
 fn parse_change(value: &SpannedValue<'_>, cluster: &Cluster<'_>, run_duration: Nanos, is_mesh: bool) -> ParseResult<ChangeEntry> {
     let at = value.require("at")?.time_before(run_duration)?;
     let change = parse_change_kind(value, cluster, is_mesh)?;
@@ -281,7 +278,6 @@ fn parse_attach(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<
     Ok(ChangeKind::Attach(nodes, to))
 }
 
-/// Parses a list of links, each a pair of nodes.
 fn parse_links(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<Vec<(u32, u32)>> {
     let Some(items) = value.list().filter(|items| !items.is_empty()) else {
         return Err(value.problem("expected a list of links, such as [[0, 1], [1, 2]]"));

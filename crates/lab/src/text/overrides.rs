@@ -21,7 +21,6 @@ pub(crate) fn apply_overrides(root: &mut SyntaxNode, overrides: &[Override]) -> 
     problems
 }
 
-/// An override that is being applied.
 struct Assignment<'a> {
     /// The override as typed: `key=value`.
     text: String,

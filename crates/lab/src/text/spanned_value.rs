@@ -98,7 +98,6 @@ impl<'a> SpannedValue<'a> {
         matches!(self.node.content, Content::Table(_))
     }
 
-    /// Creates a problem that points at this value.
     pub(crate) fn problem(&self, message: impl Into<String>) -> Box<Problem> {
         self.node.position.problem(&self.path, message).with_label("here")
     }

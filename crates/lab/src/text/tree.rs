@@ -90,7 +90,6 @@ impl SyntaxNode {
 /// Maximum nesting depth of tables and lists. Real scenarios need only 6 levels.
 pub(super) const DEPTH_MAX: usize = 32;
 
-/// Parses a TOML file.
 pub(crate) fn parse_document(text: &str) -> ParseResult<SyntaxNode> {
     let table = DeTable::parse(text).map_err(|error| syntax_problem(text, &error))?;
     let entries = FILE_BUILDER.build_entries(table.get_ref(), 0)?;

@@ -51,7 +51,6 @@ impl OperationCount {
     }
 }
 
-/// The parsed `[workload]` section.
 #[derive(Default)]
 pub(crate) struct Workload {
     pub(crate) planned_operations: Vec<OperationEntry>,
@@ -112,7 +111,6 @@ fn parse_entries(
     entries
 }
 
-/// Parses the recorded editing session to replay.
 fn parse_editing_session(
     value: &SpannedValue<'_>,
     cluster: &Cluster<'_>,

@@ -200,7 +200,6 @@ pub(crate) fn parse_any_quantity(text: &str) -> Result<Quantity, String> {
     }
 }
 
-/// Parses a plain decimal number.
 fn parse_number(number: &str, text: &str) -> Result<Rational, String> {
     let decimal = Decimal::parse(number).ok_or_else(|| format!("invalid number {}", quoted(text)))?;
     decimal.to_rational().ok_or_else(|| too_many_digits_message(text))

@@ -111,7 +111,6 @@ pub(crate) fn to_bytes_per_second(value: Rational, text: &str) -> Result<u64, St
     }
 }
 
-/// Parses a rate or a bandwidth in an expression.
 pub(super) fn parse_rate_or_bandwidth(text: &str) -> Result<Quantity, String> {
     let (amount, period) = text.split_once('/').unwrap_or((text, ""));
     let (number, unit) = split_number(amount);

@@ -175,7 +175,6 @@ pub(crate) fn parse_tail(value: &SpannedValue<'_>) -> ParseResult<UnsyncedTail> 
     Ok(value.optional("tail", |tail| tail.choice(TAILS))?.unwrap_or(UnsyncedTail::Lost))
 }
 
-/// Parses the number of bits to flip on each disk.
 pub(crate) fn parse_bits(value: &SpannedValue<'_>) -> ParseResult<u32> {
     Ok(value.optional("bits", |bits| bits.integer(1..=u32::MAX))?.unwrap_or(1))
 }

@@ -149,7 +149,6 @@ mod tests {
     use super::*;
     use crate::text::nodes::Cluster;
 
-    /// Whether two nodes share a group.
     fn can_reach(groups: &[NodeSet], from: u32, to: u32) -> bool {
         groups.iter().any(|group| group.contains(NodeId(from)) && group.contains(NodeId(to)))
     }

@@ -106,7 +106,6 @@ fn parse_max_unavailable(value: &SpannedValue<'_>, node_count: u32) -> ParseResu
     }
 }
 
-/// Parses an entry of the pattern `name`.
 fn parse_pattern_entry(
     value: &SpannedValue<'_>,
     name: &str,

@@ -96,7 +96,6 @@ fn parse_rows(text: &str) -> Result<Vec<Vec<Cell<'_>>>, EdgeListError> {
     Ok(rows)
 }
 
-/// Parses a row with two nodes.
 fn parse_edge(text: &str, row: &[Cell<'_>]) -> Result<Edge, EdgeListError> {
     let span = row[0].span.start..row[row.len() - 1].span.end;
     let parse = |cell: &Cell<'_>| parse_node(cell.text).map_err(|message| EdgeListError { span: cell.span.clone(), message });

@@ -15,7 +15,7 @@ use node::Node;
 use quorate::objects::broadcast::Broadcast;
 use quorate::prelude::*;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Flooding>();
+pub const PROTOCOL: Protocol = Protocol::erased::<Flooding>();
 
 struct Flooding;
 
