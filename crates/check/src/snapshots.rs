@@ -91,9 +91,7 @@ impl<'a> Observations<'a> {
         for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
             let mut add_write = |name: Value| {
                 let write = writes.entry(name).or_insert(Write { first: operation, first_acknowledged: None });
-                if operation.is_ok()
-                    && write.first_acknowledged.is_none_or(|first_acknowledged| operation.response < first_acknowledged.response)
-                {
+                if operation.is_ok() && write.first_acknowledged.is_none_or(|other| operation.response < other.response) {
                     write.first_acknowledged = Some(operation);
                 }
             };
@@ -217,9 +215,7 @@ fn find_causal_reverse(observations: &Observations<'_>, budget: &mut Budget<'_>)
         let ended_before = &by_response[..by_response.partition_point(|(response, _)| *response < latest_write.invoke)];
         let has_ended_before = |name: &Value| {
             let first_acknowledged = observations.writes[name].first_acknowledged;
-            first_acknowledged.is_some_and(|first_acknowledged| {
-                first_acknowledged.response.is_some_and(|response| response < latest_write.invoke)
-            })
+            first_acknowledged.is_some_and(|write| write.response.is_some_and(|response| response < latest_write.invoke))
         };
         let missed = match &snapshot.missed {
             Some(missed) => missed.iter().copied().find(has_ended_before),

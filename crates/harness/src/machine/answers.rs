@@ -5,12 +5,12 @@ use quorate_derive::Wire;
 use quorate_engine::OpId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
-pub(super) struct ResponseCache {
+pub(super) struct Answers {
     /// Each applied operation with its response, in ascending order of operations.
     entries: Vec<(OpId, Response)>,
 }
 
-impl ResponseCache {
+impl Answers {
     pub(super) fn get(&self, operation: OpId) -> Option<&Response> {
         self.search(operation).ok().map(|index| &self.entries[index].1)
     }

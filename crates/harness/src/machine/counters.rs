@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Counters {
     by_key: BTreeMap<u32, i64>,
-    /// All additions, which never supersede each other. The encoding skips them, because [`super::ResponseCache`] lists the same
+    /// All additions, which never supersede each other. The encoding skips them, because [`super::Answers`] lists the same
     /// operations.
     #[wire(skip)]
     pub(super) updates: Vec<Update>,

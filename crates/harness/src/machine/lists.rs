@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Lists {
     by_key: BTreeMap<u32, List>,
-    /// The updates that appended a value. The encoding skips them, because [`super::ResponseCache`] lists the same operations.
+    /// The updates that appended a value. The encoding skips them, because [`super::Answers`] lists the same operations.
     #[wire(skip)]
     pub(super) updates: Vec<Update>,
     /// The wrapping sum of the digests of all lists, maintained incrementally.

@@ -11,7 +11,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 
-use answers::ResponseCache;
+use answers::Answers;
 use counters::Counters;
 use lists::Lists;
 use locks::Locks;
@@ -33,7 +33,7 @@ pub struct Command {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Machine {
     state: State,
-    answers: ResponseCache,
+    answers: Answers,
 }
 
 /// The objects, all of the same kind.
@@ -86,7 +86,7 @@ impl Machine {
             Object::Counter => State::Counters(Counters::default()),
             Object::Lock => State::Locks(Locks::default()),
         };
-        Machine { state, answers: ResponseCache::default() }
+        Machine { state, answers: Answers::default() }
     }
 
     /// The cached response to an operation, or `None` if it has not been applied.
