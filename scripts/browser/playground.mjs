@@ -26,18 +26,20 @@ const tab = (page, name) => act(page, page.getByRole('tab', { name, exact: true 
 const fragmentOf = (link) => link.slice(link.indexOf('#')).trim();
 
 await test('digests', async () => {
-  // Every eighth scenario of each family, and the first of each protocol. ALL=1 takes all.
+  // Every eighth scenario of each family, and the first of each protocol. ALL=1 takes all but the largest, which need minutes.
   const seen = new Set();
   const isNew = (key) => !seen.has(key) && Boolean(seen.add(key));
   const protocolOf = ({ text }) => text.match(/^\[protocol\.([\w-]+)|^protocol = "([\w-]+)/m).slice(1).join('');
   const isChosen = (scenario, index) => [isNew(protocolOf(scenario)), isNew(`/${scenario.name.split('/')[0]}`), index % 8 === 0].includes(true);
-  const chosen = library.scenarios.filter(({ name }) => golden.has(name)).filter((scenario, index) => isChosen(scenario, index) || process.env.ALL);
+  const candidates = library.scenarios.filter(({ name }) => golden.has(name) && !/bench|thousand|million/.test(name));
+  const chosen = candidates.filter((scenario, index) => isChosen(scenario, index) || process.env.ALL);
   assert.ok(chosen.length >= 40);
   const page = await open('#scenario=gossip/push&view=costs');
   const wrong = [];
   for (const { name } of chosen) {
     await go(page, `scenario=${name}&view=costs`);
     if (await digestOf(page) !== golden.get(name)) wrong.push(name);
+    assert.deepEqual(await page.locator('.problems').allTextContents(), [], name);
   }
   assert.deepEqual(wrong, []);
   const families = [...seen].filter((key) => key.startsWith('/')).length;

@@ -153,8 +153,11 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
                 Some("the first fault"),
             )
         }
-        (None, None, Some(at)) => (at, milestone_after(at, milestone_count), Some("the first operations")),
-        (None, None, None) => (start, arrows.get(ARROWS_MAX).map_or(last_time, |arrow| arrow.sent_at), Some("the start")),
+        // A run with many operations and many changes of state, but without faults, may have no milestones.
+        (None, None, Some(at)) if !milestones.is_empty() => {
+            (at, milestone_after(at, milestone_count), Some("the first operations"))
+        }
+        (None, None, _) => (start, arrows.get(ARROWS_MAX).map_or(last_time, |arrow| arrow.sent_at), Some("the start")),
     };
     let selected = select_arrows(trace, arrows, from, until, &role_changes);
     // Extend the interval to contain the selected messages entirely.
