@@ -3,6 +3,7 @@
 
 pub mod bench;
 pub mod explore;
+mod livelock;
 pub mod replay;
 mod run;
 pub mod simulate;

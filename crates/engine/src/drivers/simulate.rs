@@ -1,5 +1,6 @@
 //! The discrete-event simulator: handles events in time order. The order is total, so a seed has exactly one result.
 
+use super::livelock::{Burst, EVENTS_PER_LIVELOCK_CHECK};
 pub use super::run::{HistoryEntry, Run, history};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
@@ -76,9 +77,6 @@ pub(crate) enum StepKind {
 /// Prefetching is enabled if the nodes together exceed this size. Smaller systems fit in the processor's cache.
 const PREFETCH_BYTES_MIN: usize = 512 << 10;
 
-/// The number of events between two livelock checks.
-const EVENTS_PER_LIVELOCK_CHECK: u64 = 1 << 22;
-
 impl<A: Actor, O: Observer> Simulation<A, O> {
     pub fn new(setup: &Setup, options: &A::Options, workload: impl Into<Workload<A::Request>>) -> Simulation<A, O> {
         Simulation::with_trace(setup, options, workload, None)
@@ -129,7 +127,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let checks_convergence =
             setup.until == StopCondition::Converged || !self.world.timeline.is_empty() || !setup.populations.is_empty();
         let mut entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
-        let (mut last_time, mut events_at_this_time) = (Time::ZERO, 0);
+        let mut burst = Burst::default();
         while self.stop_reason.is_none() && self.world.events < limit {
             let entries = entries_until_check.min(limit - self.world.events);
             entries_until_check -= self.process_entries(entries, checks_convergence);
@@ -138,10 +136,10 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             }
             if entries_until_check == 0 {
                 entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
-                events_at_this_time =
-                    if last_time == self.world.now { events_at_this_time + EVENTS_PER_LIVELOCK_CHECK } else { 0 };
-                last_time = self.world.now;
-                self.check_for_livelock(events_at_this_time);
+                let system_size = self.world.nodes.len() + self.world.schedule.len();
+                if let Err(livelock) = burst.check(self.world.now, system_size) {
+                    self.world.fail(livelock);
+                }
             }
         }
         self.world.error.clone().map_or(Ok(self.stop_reason.is_some()), Err)
@@ -245,15 +243,6 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             self.stop(StopReason::Converged);
         }
         ends
-    }
-
-    /// Reports a livelock if more than 64 events per node and pending event have happened at a single instant.
-    #[cold]
-    fn check_for_livelock(&mut self, events_at_this_time: u64) {
-        let system_size = self.world.nodes.len() + self.world.schedule.len();
-        if events_at_this_time > 64 * system_size as u64 {
-            self.world.fail(RunError::Livelock { at: self.world.now, events: events_at_this_time });
-        }
     }
 
     /// The digest of all events so far.
