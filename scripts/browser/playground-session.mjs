@@ -67,7 +67,7 @@ export async function startSession(site) {
 /** Waits until no pane is running, and has not been for longer than the page's pauses after typing. */
 export function settled(page, quietMs = 500) {
   return page.evaluate(async (quietMs) => {
-    const isIdle = (pane) => pane.dataset.state === 'done' || pane.querySelector('.invitation');
+    const isIdle = (pane) => pane.dataset.state === 'done' || (pane.dataset.state === 'empty' && pane.querySelector('.invitation'));
     const began = performance.now();
     for (let busyAt = began, now = began; now - busyAt < quietMs;) {
       await new Promise((later) => setTimeout(later, 25));
