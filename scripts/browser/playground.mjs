@@ -238,28 +238,22 @@ await test('looks', async () => {
 });
 
 await test('loading', async () => {
-  const notes = [];
-  const failures = [];
-  for (const format of ['brotli', 'gzip']) {
-    session.bytesSent.clear();
-    const prepare = async (page) => {
-      const network = await page.context().newCDPSession(page);
-      await network.send('Network.enable');
-      await network.send('Network.emulateNetworkConditions', { offline: false, latency: 30, downloadThroughput: 25e6 / 8, uploadThroughput: 5e6 / 8 });
-      await page.addInitScript((format) => {
-        new MutationObserver(() => { if (document.querySelector('.verdict')) window.firstResultMs ??= performance.now(); }).observe(document, { childList: true, subtree: true });
-        if (format === 'gzip') window.DecompressionStream = class extends DecompressionStream { constructor(name) { super(name.replace('brotli', 'unknown')); } };
-      }, format);
-    };
-    const page = await open('', { prepare });
-    const [bytes, ms] = [[...session.bytesSent.values()].reduce((sum, size) => sum + size), await page.evaluate(() => window.firstResultMs)];
-    const used = [...session.bytesSent.keys()].find((name) => name.startsWith('quorate.wasm')).split('.').pop();
-    notes.push(`${used}: ${(bytes / 1e6).toFixed(2)} MB, first result after ${(ms / 1e3).toFixed(2)} s`);
-    if (format === 'brotli' && (bytes > 1.5e6 || ms > 2000)) failures.push(used);
-    await page.context().close();
-  }
-  assert.deepEqual(failures, [], `the limits are 1.5 MB and 2 s; ${notes.join('; ')}`);
-  return `at 25 Mbit/s and 30 ms, ${notes.join('; ')}`;
+  session.bytesSent.clear();
+  const prepare = async (page) => {
+    const network = await page.context().newCDPSession(page);
+    await network.send('Network.enable');
+    await network.send('Network.emulateNetworkConditions', { offline: false, latency: 30, downloadThroughput: 25e6 / 8, uploadThroughput: 5e6 / 8 });
+    await page.addInitScript(() => {
+      const noteResult = () => { if (document.querySelector('.verdict')) window.firstResultMs ??= performance.now(); };
+      new MutationObserver(noteResult).observe(document, { childList: true, subtree: true });
+    });
+  };
+  const page = await open('', { prepare });
+  const [bytes, ms] = [[...session.bytesSent.values()].reduce((sum, size) => sum + size), await page.evaluate(() => window.firstResultMs)];
+  const format = [...session.bytesSent.keys()].find((name) => name.startsWith('quorate.wasm')).split('.').pop();
+  const note = `${(bytes / 1e6).toFixed(2)} MB with ${format}, first result after ${(ms / 1e3).toFixed(2)} s at 25 Mbit/s and 30 ms`;
+  assert.ok(bytes <= 1.5e6 && ms <= 2000, `the limits are 1.5 MB and 2 s; ${note}`);
+  return note;
 });
 
 await test('speed', async () => {
