@@ -7,6 +7,7 @@ use crate::history::write::{answer_json, call_json, header, name};
 use crate::history::{Answer, Call, History, Init, Operation, Outcome, TimeUnit, Value};
 use serde_json::{Value as Json, json};
 
+/// The syntax of an event log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EventFormat {
     /// Maps in EDN, as in `history.edn`.
