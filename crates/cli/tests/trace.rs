@@ -269,3 +269,10 @@ fn the_extension_of_the_output_file_selects_the_format() {
         assert_eq!(std::fs::read_to_string(folder.path(file)).unwrap(), expected, "{file}");
     }
 }
+
+#[test]
+fn diagrams_of_replicated_data_types_are_drawn() {
+    for name in ["crdt/merkle", "crdt/plus-one"] {
+        assert!(run_successfully(&["trace", name], &[]).contains("</svg>"), "{name}");
+    }
+}
