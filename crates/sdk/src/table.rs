@@ -32,7 +32,7 @@ pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Statu
         TableFormat::Csv => print(&report.to_csv())?,
         TableFormat::Json => print_json(&with_commit(report.to_json()))?,
     }
-    flags.plot.iter().try_for_each(|file| plot::table::write_default_figure(&report, file))?;
+    flags.plot.iter().try_for_each(|file| plot::table::write_default_figure(&plan, &report, file))?;
     Ok(Status::Held)
 }
 

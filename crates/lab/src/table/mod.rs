@@ -11,6 +11,7 @@
 mod answer;
 mod closed_form;
 mod comparison;
+mod growth;
 mod measure;
 mod museum;
 mod plan;
@@ -24,6 +25,8 @@ pub(crate) use answer::AnswerPart;
 pub(crate) use comparison::{Claim, ClaimTest, Guarantee, Mechanism, Network, QuantityColumn, QuantityKind, Tier};
 pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, Prices, QuantityReport};
 pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_BEATEN, QUANTITIES, TRAFFIC_CLASSES};
+pub(crate) use growth::EXPONENT_COLUMN;
+pub use growth::{GrowthFit, GrowthOrder};
 pub use museum::BugFound;
 pub(crate) use museum::COLUMNS as MUSEUM_COLUMNS;
 pub use plan::{Job, TablePlan};
@@ -92,6 +95,10 @@ pub struct Row {
     pub(crate) claimed: Vec<Option<ClaimedValue>>,
     pub(crate) closed: Vec<Option<UnparsedValue>>,
     pub(crate) tolerance: Vec<Option<Tolerance>>,
+    /// The claimed order of growth with the number of nodes.
+    pub growth: Option<GrowthOrder>,
+    /// The names of the columns in which the row runs nothing.
+    pub(crate) without: Vec<String>,
     pub(crate) settings: RunSettings,
 }
 

@@ -29,6 +29,10 @@ impl Table {
             retain_columns(&mut row.tolerance, &kept_columns);
         }
         self.comparison.iter_mut().for_each(|comparison| comparison.leave_out(&without));
+        // An exponent that is fitted to fewer columns is not the one that the answer was written for.
+        if kept_columns.contains(&false) && self.rows.iter().any(|row| row.growth.is_some()) {
+            self.answer = None;
+        }
         self.seeds_max = seeds_max;
 
         let mut remarks: Vec<String> = self.note.take().into_iter().collect();

@@ -8,7 +8,7 @@ use crate::table::{load_plan, run_plan};
 use quorate_engine::outcome::Digest;
 use quorate_harness::registry::Registry;
 use quorate_lab::figures::{Figure, Width, claims_figure, combined_digest, comparison_figure, costs_figure};
-use quorate_lab::table::TableReport;
+use quorate_lab::table::{TablePlan, TableReport};
 use std::path::Path;
 
 /// Runs a table and draws its claims or costs.
@@ -19,7 +19,7 @@ pub(super) fn draw_table(registry: &Registry, flags: &PlotFlags, path: &Path) ->
     let report = run_plan(&plan, flags.threads)?;
     let name_filter = flags.y.as_deref().unwrap_or_default();
     let figure = match flags.kind {
-        None => default_figure(&report, name_filter),
+        None => default_figure(&plan, &report, name_filter),
         Some(_) if report.comparison.is_some() => Err(format!("{} has one kind of figure; remove --kind", report.name)),
         Some(PlotKind::Claims) => claims_figure(&report, name_filter),
         Some(PlotKind::Costs) => costs_figure(&plan, &report, name_filter),
@@ -31,14 +31,15 @@ pub(super) fn draw_table(registry: &Registry, flags: &PlotFlags, path: &Path) ->
 }
 
 /// Writes the figure for `quorate table --plot`.
-pub(crate) fn write_default_figure(report: &TableReport, file: &Path) -> Result<(), CliError> {
-    let figure = default_figure(report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
+pub(crate) fn write_default_figure(plan: &TablePlan, report: &TableReport, file: &Path) -> Result<(), CliError> {
+    let figure = default_figure(plan, report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
     write_file(file, &Figure { width: Width::Double, ..figure }.to_svg())
 }
 
-pub(crate) fn default_figure(report: &TableReport, name_filter: &str) -> Result<Figure, String> {
+pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -> Result<Figure, String> {
     match &report.comparison {
         Some(comparison) => comparison_figure(report, comparison, name_filter),
+        None if report.has_growth() => costs_figure(plan, report, name_filter),
         None => claims_figure(report, name_filter),
     }
 }

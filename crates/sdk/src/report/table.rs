@@ -40,7 +40,9 @@ pub(super) fn table_page(registry: &Registry, flags: &ReportFlags, path: &Path) 
         report.runs,
         report.to_html()
     );
-    let figures: Vec<Figure> = default_figure(&report, "").into_iter().chain(costs_figure(&plan, &report, "")).collect();
+    // The default figure of a table with fitted exponents already is that of its costs.
+    let costs = costs_figure(&plan, &report, "").ok().filter(|_| !report.has_growth());
+    let figures: Vec<Figure> = default_figure(&plan, &report, "").into_iter().chain(costs).collect();
     above += &figures_html(&figures);
 
     let failing_run = first_failed(&plan, &report);

@@ -68,6 +68,7 @@ impl Comparison {
         }
         let claims = self.judge_claims(&mut cells);
         let row_report = |&row: &usize| RowReport {
+            growth: None,
             name: self.mechanisms[row].name().to_string(),
             measure: self.mechanisms[row].protocol.clone(),
             note: None,
