@@ -87,6 +87,7 @@ fn quorums_that_are_too_small_cost_only_the_guarantee_against_liars() {
     assert_eq!(cell(&right, "PBFT", "promise")["word"], "linearizable, one liar");
     // The three others are a quorum, but the client of the fourth cannot reach them.
     assert_eq!(cell(&right, "PBFT", "minority")["word"], "waits");
+    assert_eq!(cell(&run_small(&table, &["--set", "nodes=3"]), "PBFT", "promise")["word"], "linearizable");
     let planted = "[[mechanisms]]\nname = \"PBFT\"\nprotocol = \"pbft\"\nset = { variant = \"three-f\" }\n";
     let wrong = run_small(&format!("{table}\n{planted}"), &["--set", "nodes=4"]);
     assert_eq!(cell(&wrong, "PBFT", "promise")["word"], "linearizable");
@@ -188,6 +189,24 @@ fn advice_follows_the_needs() {
         output.stdout.contains("Advice: ") && output.stdout.lines().all(|line| line.chars().count() <= 80),
         "{}",
         output.stdout
+    );
+}
+
+#[test]
+fn advice_names_ties_and_prefers_no_view_server() {
+    let document = json(&["advise", "--format", "json", "--commutes", "no", "--fresh-reads", "yes"]);
+    assert_eq!(document["advice"], "Raft");
+    assert_eq!(document["tied"], serde_json::json!(["leader, synchronous"]));
+    let pbft = document["alternatives"].as_array().unwrap().iter().find(|other| other["name"] == "PBFT").unwrap();
+    assert_eq!(pbft["gives_up"][0], "changes on both sides of the partition");
+}
+
+#[test]
+fn advice_without_a_terminal_names_all_missing_flags() {
+    common::check(
+        &run(&["advise"]),
+        2,
+        &["--commutes is missing", "--fresh-reads is missing", "--commutes no --fresh-reads yes"],
     );
 }
 

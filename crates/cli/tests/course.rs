@@ -10,6 +10,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 const STEPS: [&str; 4] = ["Predict", "Run", "Change", "Explain"];
+/// May stand between a command and its report or picture, to hide the answer to a question.
+const FOLD: &str = "\n<details>\n<summary>Answer</summary>\n";
 
 fn course_folder() -> PathBuf {
     common::root().join("docs/course")
@@ -68,6 +70,7 @@ fn lessons_show_the_actual_reports_and_pictures() {
             let is_plain = command.chars().all(|character| character.is_ascii_alphanumeric() || " -./=".contains(character));
             assert!(is_plain, "{name}: {command:?} must be one line that needs no quotes");
             let words: Vec<&str> = command.split(' ').collect();
+            let (fold, following) = following.strip_prefix(FOLD).map_or(("", following), |rest| (FOLD, rest));
             let following = match words[..] {
                 ["quorate", "run", ..] => check_report(&words[1..], following),
                 ["quorate", "trace", .., "--out", file] => {
@@ -77,7 +80,7 @@ fn lessons_show_the_actual_reports_and_pictures() {
                 }
                 _ => panic!("{name}: {command:?} is neither `quorate run` nor `quorate trace ... --out FILE`"),
             };
-            actual += &format!("```sh\n{command}\n```\n{following}");
+            actual += &format!("```sh\n{command}\n```\n{fold}{following}");
         }
         common::assert_golden(&course_folder().join(name), &actual);
     }

@@ -98,7 +98,8 @@ pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Panel, mut top: i32) -> i3
     // Half of the top tick's label extends above the axes.
     top += if is_sideways { 2 * POINT } else { 5 * POINT };
     let labels = y.ticks.iter().map(|tick| tick.label.as_str()).chain(panel.lanes.iter().map(|lane| lane.name.as_str()));
-    let name_widths = row_lines.iter().flatten().map(|line| text::width(line, TEXT_STYLE.size));
+    // Renderers without Helvetica or Arial fall back to DejaVu Sans, which is about a seventh wider.
+    let name_widths = row_lines.iter().flatten().map(|line| text::width(line, TEXT_STYLE.size) * 8 / 7);
     let label_width = if is_sideways { name_widths.max() } else { labels.map(|label| text::width(label, TEXT_STYLE.size)).max() };
     let left = MARGIN + label_width.unwrap_or(0).min(width / 2) + if is_sideways { 9 } else { 4 } * POINT;
     // The last label of the horizontal axis is centred below its tick, so half of it may extend beyond the axis.

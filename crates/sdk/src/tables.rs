@@ -97,12 +97,12 @@ pub(crate) fn list(format: Format) -> Result<Status, CliError> {
     let text = || {
         let mut text = String::new();
         append_rows(&mut text, 0, &tables.iter().map(|entry| (&entry.table.name, &entry.table.summary)).collect::<Vec<_>>());
-        if let Some(first) = tables.first() {
+        if let Some(first) = tables.iter().find(|entry| entry.table.name == "costs").or(tables.first()) {
             text.push('\n');
             append_wrapped(
                 &mut text,
                 "",
-                &format!("To run one: {0} table NAME, such as {0} table {1}", program(), first.table.name),
+                &format!("To run one: {0} table NAME. Start with: {0} table {1}", program(), first.table.name),
             );
         }
         text

@@ -5,6 +5,8 @@ use crate::metrics::Unit;
 use crate::table::{ComparisonReport, NOT_BEATEN, QuantityKind, RowReport, TableReport};
 use quorate_figure::{Axis, Mark, NEUTRAL, Panel, Point, Scale, Series};
 
+const LOG_SUFFIX: &str = ", log scale";
+
 /// Draws the numeric columns whose names contain `name_filter`.
 ///
 /// # Errors
@@ -28,7 +30,7 @@ pub fn comparison_figure(report: &TableReport, comparison: &ComparisonReport, na
     let size = comparison.nodes.map(|nodes| format!(", n = {nodes}")).unwrap_or_default();
     let has_zero =
         |name: &str| report.rows.iter().any(|row| report.cell(&row.name, name).is_some_and(|cell| cell.measured == Some(0.0)));
-    let hides_zero = panels.iter().any(|panel| panel.x.scale == Scale::Log && has_zero(&panel.x.label));
+    let hides_zero = panels.iter().any(|panel| panel.x.label.strip_suffix(LOG_SUFFIX).is_some_and(has_zero));
     let zeros = if hides_zero { " A logarithmic axis cannot show 0; such values have no mark." } else { "" };
     let title = report.question.clone().unwrap_or_else(|| labels::capitalise(report.summary.trim_end_matches('.')));
     Ok(figure(title, format!("Table {}{size}.{zeros}", report.name), panels))
@@ -92,7 +94,7 @@ fn panel(
     series.retain(|series| !series.points.is_empty());
     let unit = comparison.quantities[column].kind.unit().unwrap_or(Unit::Count).into();
     let x = match is_log {
-        true => Axis::new(&report.columns[column], unit, Scale::Log),
+        true => Axis::new(format!("{}{LOG_SUFFIX}", report.columns[column]), unit, Scale::Log),
         false => Axis::new(&report.columns[column], unit, Scale::Linear).including([0.0]),
     };
     Panel { x, y: Axis::new("", Unit::Count.into(), Scale::Names(names)), series, lanes: Vec::new() }

@@ -24,6 +24,7 @@ const TIME: &str = "time to answer";
 const MESSAGES: &str = "messages a change";
 const GUARANTEE: &str = "strongest guarantee not refuted";
 const CRASH: &str = "a node is down";
+const MAJORITY: &str = "majority side";
 const MINORITY: &str = "minority side";
 
 /// Among alternatives whose times are within this factor of the shortest, the one with the fewest messages wins.
@@ -39,6 +40,8 @@ struct Assessment<'a> {
     shortcomings: Vec<String>,
     /// What the alternative lacks although the operation does not need it.
     gives_up: Vec<String>,
+    /// The only extra node among the alternatives is the view server of primary-backup, a single point of failure.
+    has_view_server: bool,
     time: f64,
     messages: f64,
 }
@@ -57,12 +60,12 @@ pub(crate) fn advise(registry: &Registry, flags: &AdviseFlags) -> Result<Status,
     let seeds = (needs.nodes > FAULT_NODES_MAX).then_some(1);
     let report = run_plan(&plan_table(registry, &path, table, &texts, &[], seeds)?, flags.threads)?;
     let comparison = report.comparison.as_ref().expect("the generated table is a comparison");
-    let assessments: Vec<Assessment<'_>> = report.rows.iter().map(|row| assess(&needs, &report, comparison, &row.name)).collect();
-    let choice = cheapest(&assessments);
+    let assessments: Vec<Assessment<'_>> = (0..report.rows.len()).map(|row| assess(&needs, &report, comparison, row)).collect();
+    let best = cheapest(&assessments);
     print_as(
         flags.format,
-        || to_text(&needs, &report, comparison, &assessments, choice),
-        || to_json(&needs, &report, &assessments, choice),
+        || to_text(&needs, &report, comparison, &assessments, &best),
+        || to_json(&needs, &report, &assessments, &best),
     )
 }
 
@@ -108,9 +111,10 @@ quantities = [
     {{ name = "{TIME}", shows = "time", section = "What one change costs", {network} }},
     {{ name = "{MESSAGES}", shows = "messages", {network} }},
     {{ name = "bytes", shows = "bytes", {network} }},
-    {{ name = "writes to disk", shows = "forced-writes", {network} }},
+    {{ name = "forced writes", shows = "forced-writes", {network} }},
     {dollars}
     {{ name = "{CRASH}", shows = "crash-writes", nodes = {fault_nodes}, section = "Changes during faults, on {fault_nodes} nodes in one region" }},
+    {{ name = "{MAJORITY}", shows = "majority-writes", nodes = {fault_nodes} }},
     {{ name = "{MINORITY}", shows = "minority-writes", nodes = {fault_nodes} }},
     {{ name = "{GUARANTEE}", shows = "guarantee", nodes = {fault_nodes} }},
 ]
@@ -118,7 +122,8 @@ quantities = [
     )
 }
 
-fn assess<'a>(needs: &Needs, report: &TableReport, comparison: &ComparisonReport, name: &'a str) -> Assessment<'a> {
+fn assess<'a>(needs: &Needs, report: &'a TableReport, comparison: &ComparisonReport, row: usize) -> Assessment<'a> {
+    let name = report.rows[row].name.as_str();
     let cell = |column: &str| -> &Cell { report.cell(name, column).expect("the generated table has this column") };
     let word = |column: &str| cell(column).word.as_deref().unwrap_or("unknown");
     // A word that is not in the list, such as "none", is weaker than all that are.
@@ -128,32 +133,61 @@ fn assess<'a>(needs: &Needs, report: &TableReport, comparison: &ComparisonReport
     };
     let (mut shortcomings, mut gives_up) = (Vec::new(), Vec::new());
     if !is_at_least(required_guarantee(needs).0) {
-        shortcomings.push(format!("its guarantee is only {}", word(GUARANTEE)));
+        shortcomings.push(match needs.liars {
+            true => "does not tolerate a liar".to_string(),
+            false => format!("its guarantee is only {}", word(GUARANTEE)),
+        });
     } else if !is_at_least("linearizable") {
         gives_up.push("fresh reads".to_string());
     }
-    if word(CRASH) != "works" {
-        shortcomings.push("changes fail while a node is down".to_string());
-    }
-    match (word(MINORITY), needs.offline_writes) {
-        ("works", _) => {}
-        (_, true) => shortcomings.push("changes fail on the minority side".to_string()),
-        (_, false) => gives_up.push("changes on the minority side".to_string()),
+    let failure = |column: &str| match word(column) {
+        "works" => None,
+        "waits" => Some("changes wait"),
+        "refuses" => Some("changes are refused"),
+        _ => Some("not all changes succeed"),
+    };
+    shortcomings.extend(failure(CRASH).map(|failure| format!("{failure} while a node is down")));
+    let in_partition = match (failure(MAJORITY), failure(MINORITY)) {
+        (None, None) => None,
+        (None, Some(failure)) => Some((failure, "the minority side")),
+        (Some(failure), None) => Some((failure, "the majority side")),
+        (Some(failure), Some(_)) => Some((failure, "both sides of the partition")),
+    };
+    match in_partition {
+        Some((failure, sides)) if needs.offline_writes => shortcomings.push(format!("{failure} on {sides}")),
+        Some((_, sides)) => gives_up.push(format!("changes on {sides}")),
+        None => {}
     }
     let costs = cell(TIME).measured.zip(cell(MESSAGES).measured);
     if costs.is_none() {
         shortcomings.push("a change did not finish on this network".to_string());
     }
     let (time, messages) = costs.unwrap_or_default();
-    Assessment { name, shortcomings, gives_up, time, messages }
+    Assessment { name, shortcomings, gives_up, has_view_server: comparison.extra_nodes[row] > 0, time, messages }
 }
 
-fn cheapest<'a>(assessments: &'a [Assessment<'a>]) -> Option<&'a Assessment<'a>> {
+/// The alternatives that suffice and tie for the lowest cost. Those without a single point of failure come first.
+fn cheapest<'a>(assessments: &'a [Assessment<'a>]) -> Vec<&'a Assessment<'a>> {
     let sufficient = assessments.iter().filter(|assessment| assessment.shortcomings.is_empty());
-    let shortest_time = sufficient.clone().map(|assessment| assessment.time).reduce(f64::min)?;
-    sufficient
-        .filter(|assessment| assessment.time <= shortest_time * TIME_TIE_FACTOR)
-        .min_by(|a, b| a.messages.total_cmp(&b.messages))
+    let shortest_time = sufficient.clone().map(|assessment| assessment.time).fold(f64::INFINITY, f64::min);
+    let fastest = sufficient.filter(|assessment| assessment.time <= shortest_time * TIME_TIE_FACTOR);
+    let fewest_messages = fastest.clone().map(|assessment| assessment.messages).fold(f64::INFINITY, f64::min);
+    let mut best: Vec<_> = fastest.filter(|assessment| assessment.messages <= fewest_messages).collect();
+    best.sort_by_key(|assessment| assessment.has_view_server);
+    best
+}
+
+fn explain_choice(choice: &Assessment<'_>, tied: &[&Assessment<'_>]) -> String {
+    let mut text = format!("{}. Of the fastest alternatives that suffice, none sends fewer messages.", choice.name);
+    for other in tied {
+        let drawback = if other.has_view_server && !choice.has_view_server {
+            ", but its view server is a single point of failure"
+        } else {
+            ""
+        };
+        text += &format!(" \"{}\" ties with it{drawback}.", other.name);
+    }
+    text
 }
 
 fn to_text(
@@ -161,7 +195,7 @@ fn to_text(
     report: &TableReport,
     comparison: &ComparisonReport,
     assessments: &[Assessment<'_>],
-    choice: Option<&Assessment<'_>>,
+    best: &[&Assessment<'_>],
 ) -> String {
     let (guarantee, reason) = required_guarantee(needs);
     let partition = if needs.offline_writes { ", and on both sides of a partition" } else { "" };
@@ -180,11 +214,14 @@ fn to_text(
     };
     append_rows(&mut text, 2, &assessments.iter().map(|assessment| (assessment.name, verdict(assessment))).collect::<Vec<_>>());
     text.push('\n');
-    let advice = match choice {
-        Some(choice) => format!(
-            "{}. Of the alternatives that suffice, it answers soonest or, in a tie, sends the fewest messages.",
-            choice.name
-        ),
+    append_wrapped(
+        &mut text,
+        "",
+        "The rows \"leader\" are primary-backup. Their failover relies on one view server, which never fails in these runs.",
+    );
+    text.push('\n');
+    let advice = match best.split_first() {
+        Some((choice, tied)) => explain_choice(choice, tied),
         None if needs.liars && needs.nodes < 4 => "none suffices. To outvote one liar takes four nodes.".to_string(),
         None if needs.offline_writes => {
             "none suffices. Two sides that cannot talk cannot both accept changes and keep one order. \
@@ -197,12 +234,13 @@ fn to_text(
     text
 }
 
-fn to_json(needs: &Needs, report: &TableReport, assessments: &[Assessment<'_>], choice: Option<&Assessment<'_>>) -> Value {
+fn to_json(needs: &Needs, report: &TableReport, assessments: &[Assessment<'_>], best: &[&Assessment<'_>]) -> Value {
     let alternative = |assessment: &Assessment<'_>| json!({ "name": assessment.name, "shortcomings": assessment.shortcomings, "gives_up": assessment.gives_up });
     with_commit(json!({
         "quorate": env!("CARGO_PKG_VERSION"),
         "needs": required_guarantee(needs).0,
-        "advice": choice.map(|choice| choice.name),
+        "advice": best.first().map(|choice| choice.name),
+        "tied": best.iter().skip(1).map(|other| other.name).collect::<Vec<_>>(),
         "alternatives": assessments.iter().map(alternative).collect::<Vec<Value>>(),
         "table": report.to_json(),
     }))

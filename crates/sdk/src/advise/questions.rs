@@ -1,5 +1,6 @@
 //! Collects what an operation needs, from flags and from questions on a terminal.
 
+use crate::command_line::program;
 use crate::flags::{AdviseFlags, YesNo};
 use crate::layout::append_wrapped;
 use crate::output::{CliError, print_to_stderr};
@@ -35,6 +36,7 @@ pub(super) enum Network {
 /// Takes each answer from its flag, or else from `terminal`. Without a terminal, the default applies.
 pub(super) fn collect(flags: &AdviseFlags, terminal: Option<&mut dyn BufRead>) -> Result<Needs, CliError> {
     let mut interview = Interview { terminal };
+    let is_interactive = interview.terminal.is_some();
     let mut yes_or_no = |flag: &str, given: Option<YesNo>, question: &str, default: Option<&str>| {
         let given = given.map(|answer| if answer == YesNo::Yes { "yes" } else { "no" });
         interview.ask(flag, given, &format!("{question} (yes or no)"), default, parse_yes_or_no)
@@ -44,6 +46,13 @@ pub(super) fn collect(flags: &AdviseFlags, terminal: Option<&mut dyn BufRead>) -
     let natural_key = "Does each operation concern one key, such as a user, by which the data can be split?";
     let offline_writes = "Must nodes that are cut off from the majority still accept changes?";
     let network = format!("Where are they? ({}, or a one-way latency such as 20ms)", NETWORKS.join(", "));
+    let required = [("--commutes", flags.commutes, commutes), ("--fresh-reads", flags.fresh_reads, fresh_reads)];
+    let missing = required.iter().filter(|(_, given, _)| given.is_none());
+    let missing: Vec<String> = missing.map(|(flag, _, question)| format!("{flag} is missing: {question}")).collect();
+    if !is_interactive && !missing.is_empty() {
+        let example = format!("{} advise --commutes no --fresh-reads yes", program());
+        return Err(CliError::Input(format!("{}\nAnswer yes or no, as in: {example}", missing.join("\n"))));
+    }
     Ok(Needs {
         commutes: yes_or_no("--commutes", flags.commutes, commutes, None)?,
         fresh_reads: yes_or_no("--fresh-reads", flags.fresh_reads, fresh_reads, None)?,

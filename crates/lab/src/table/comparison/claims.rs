@@ -73,7 +73,7 @@ impl Comparison {
                     steps.map(|(lower, upper)| self.judge_step(claim, *lower, *upper, *factor, cells)).collect()
                 }
             };
-            summarise(claim, &parts)
+            summarise(claim, &self.evidence_heading(claim), &parts)
         };
         self.claims.iter().enumerate().map(judge).collect()
     }
@@ -95,8 +95,8 @@ impl Comparison {
             }
             None => (measured == written.text().trim(), written.text().trim().to_string()),
         };
-        let correction = if holds { String::new() } else { format!(", not {claimed}") };
-        Part { holds, evidence: format!("{}: {measured}{correction}", self.label(&self.claims[claim], index)) }
+        let correction = if holds { String::new() } else { format!(" (claimed: {claimed})") };
+        Part { holds, evidence: format!("{} = {measured}{correction}", self.label(&self.claims[claim], index)) }
     }
 
     fn judge_step(&self, claim: &Claim, lower: CellIndex, upper: CellIndex, factor: f64, cells: &Cells) -> Part {
@@ -108,6 +108,16 @@ impl Comparison {
         Part { holds, evidence: format!("from {} to {}", describe(lower), describe(upper)) }
     }
 
+    /// Names the column if the labels do not, and the tolerance for numbers.
+    fn evidence_heading(&self, claim: &Claim) -> String {
+        let [column] = &claim.columns[..] else { return "Measured".to_string() };
+        let is_numeric = self.quantities[self.column_index(column)].kind.unit().is_some();
+        match claim.test {
+            ClaimTest::Values { within, .. } if is_numeric => format!("Measured ({column}; a factor of {within} is tolerated)"),
+            _ => format!("Measured ({column})"),
+        }
+    }
+
     fn label(&self, claim: &Claim, (mechanism, column): CellIndex) -> String {
         match claim.columns.len() {
             1 => self.mechanisms[mechanism].name().to_string(),
@@ -116,7 +126,7 @@ impl Comparison {
     }
 }
 
-fn summarise(claim: &Claim, parts: &[Part]) -> ClaimVerdict {
+fn summarise(claim: &Claim, heading: &str, parts: &[Part]) -> ClaimVerdict {
     let held = parts.iter().filter(|part| part.holds).count();
     let outcome = match held {
         all if all == parts.len() => ClaimOutcome::Right,
@@ -127,9 +137,9 @@ fn summarise(claim: &Claim, parts: &[Part]) -> ClaimVerdict {
     let failed: Vec<&Part> = parts.iter().filter(|part| !part.holds).collect();
     let noun = if matches!(claim.test, ClaimTest::Values { .. }) { "values" } else { "steps" };
     let evidence = match (noun, failed.len()) {
-        ("values", _) if parts.len() <= EVIDENCE_MAX => format!("Measured: {}.", join(parts.iter().collect())),
+        ("values", _) if parts.len() <= EVIDENCE_MAX => format!("{heading}: {}.", join(parts.iter().collect())),
         _ if parts.len() == 1 || (held == 0 && parts.len() <= EXAMPLES_MAX) => {
-            format!("Measured: {}.", join(parts.iter().collect()))
+            format!("{heading}: {}.", join(parts.iter().collect()))
         }
         (_, 0) => format!("All {held} {noun} hold."),
         (_, count) => {

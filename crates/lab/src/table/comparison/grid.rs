@@ -34,7 +34,7 @@ impl Comparison {
                 vec![column(&quantity.name, quantity.kind.unit().is_some(), &|_, cell| format_cell(cell, quantity.kind))];
             if quantity.shows_closed_form {
                 let formula = |row| self.formula((row, index)).map(|formula| formula.text().replace(['*', ' '], ""));
-                columns.push(column("closed form", false, &|row, _| formula(row).unwrap_or_default()));
+                columns.push(column("closed form", false, &|row, _| formula(row).unwrap_or_else(|| "-".to_string())));
             }
             if quantity.shows_claimed {
                 columns

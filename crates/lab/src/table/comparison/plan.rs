@@ -137,7 +137,9 @@ impl Comparison {
         }
         let cluster = Cluster::new(mechanism, column.nodes.unwrap_or(self.nodes));
         let is_needed = |probe: &&Probe| match probe {
-            Probe::Liar => self.guarantees.iter().any(|guarantee| guarantee.is_tested_with_liar(protocol)),
+            Probe::Liar => {
+                cluster.can_outvote_liar() && self.guarantees.iter().any(|guarantee| guarantee.is_tested_with_liar(protocol))
+            }
             Probe::Partition => cluster.can_be_partitioned(),
             Probe::Change | Probe::Crash => true,
         };

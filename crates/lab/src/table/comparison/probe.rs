@@ -68,6 +68,12 @@ impl Cluster {
         self.node_count > 1
     }
 
+    /// Agreement despite f liars takes 3f + 1 replicas. Three can stay safe by requiring every vote, but then the liar can stop
+    /// them, so their passing the checks would show no tolerance.
+    pub(super) fn can_outvote_liar(&self) -> bool {
+        self.replica_count() >= 4
+    }
+
     /// The first two and the last two replicas, which gives each side of the partition a client.
     fn homes(&self) -> Vec<u32> {
         self.replicas.clone().filter(|node| *node < self.replicas.start + 2 || node + 2 >= self.replicas.end).collect()

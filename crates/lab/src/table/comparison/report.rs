@@ -29,6 +29,8 @@ pub struct ComparisonReport {
     pub claims: Vec<ClaimVerdict>,
     /// The names of the guarantees, the strongest first.
     pub guarantees: Vec<String>,
+    /// For each row, the number of nodes besides the replicas, such as a view server.
+    pub extra_nodes: Vec<u32>,
     pub(super) blocks: Vec<Block>,
 }
 
@@ -81,6 +83,7 @@ impl Comparison {
             quantities,
             claims,
             guarantees: self.guarantees.iter().map(|guarantee| guarantee.name.clone()).collect(),
+            extra_nodes: rows.iter().map(|&row| self.mechanisms[row].nodes_before + self.mechanisms[row].nodes_after).collect(),
             blocks: self.blocks(&rows, &cells),
         });
     }
@@ -94,7 +97,7 @@ impl Comparison {
             let of_probe = runs_cell(&plan.scenarios[cell_runs.scenario], results);
             cell.provenance = cell.provenance.or(of_probe.provenance);
             if self.planned.probes[cell_runs.scenario].probe == Probe::Liar {
-                // With too few nodes a liar breaks checks. That costs the guarantee, and is no defect of the protocol.
+                // A check that a liar breaks costs the guarantee, and is not reported as a defect of the protocol.
                 liar_runs.extend(results);
                 continue;
             }
@@ -129,7 +132,8 @@ impl Comparison {
         RankedCell { cell: Cell { word: word.map(str::to_string), ..cell }, rank: rank.map(|rank| rank as f64) }
     }
 
-    /// The weakest of the guarantees that the runs earned. A guarantee against a liar also needs all runs with a liar.
+    /// The weakest of the guarantees that the runs earned. A guarantee against a liar also needs all runs with a liar,
+    /// and is not granted without such runs.
     fn combine_guarantees(&self, runs: &[&SeedResult], liar_runs: &[&SeedResult]) -> usize {
         let weakest = |runs: &[&SeedResult], metric: &str| {
             runs.iter().filter_map(|run| run.metric(metric)).map(|index| index as usize).max().unwrap_or(self.guarantees.len())
