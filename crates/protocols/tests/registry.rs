@@ -153,6 +153,7 @@ const NOT_CAUGHT_HERE: &[(&str, &str)] = &[
     ("two-phase-commit", "early-release"),
     ("paxos-commit", "vote-after-promise"),
     ("paxos", "accept-no-promise"),
+    ("multi-paxos", "accept-no-promise"),
     ("raft", "commit-earlier-term"),
     ("raft", "vote-amnesia"),
     ("raft", "lease-without-bound"),
