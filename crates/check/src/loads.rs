@@ -106,8 +106,9 @@ fn find_overwritten_value(timed_operations: &[TimedOperation], read: usize, valu
     })
 }
 
-/// Generates a history of strings with one hard and one easy violation. All clients append to the first key concurrently, and no
-/// order explains its read. A read of the second key returns a string that was never written.
+/// Generates a key-value history with two violations, one expensive to find and one cheap. All clients append to the first key
+/// concurrently, and no order of the appends explains the later read. A read of the second key returns a string that was never
+/// written.
 pub fn hard_and_wrong(clients: i64) -> History {
     let mut names = ValueTable::default();
     let (hard, easy) = (names.text("hard"), names.text("easy"));

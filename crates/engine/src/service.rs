@@ -6,14 +6,14 @@ use crate::time::{Nanos, Time};
 /// The slowdown of a server at normal speed.
 const NORMAL_SLOWDOWN: u32 = 1_000;
 
-/// Fractional bits of the remaining work, so that rounding errors of many interruptions do not add up. At most 54: a duration of
-/// 64 bits, times 1000, must fit into 128 bits.
+/// The remaining work has this many fractional bits, so that rounding errors do not add up over many interruptions. At most 54,
+/// because a 64-bit duration, shifted left by this count and multiplied by 1000, must fit into 128 bits.
 const FRACTION_BITS: u32 = 48;
 
 /// A server with at most one job.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Server {
-    /// The duration of work, in thousandths of its normal duration.
+    /// The factor on the duration of a job, in thousandths: 1000 is normal speed, and 2000 takes twice as long.
     slowdown_permille: u32,
     /// `None` while the server is idle or paused.
     working_since: Option<Time>,

@@ -57,7 +57,7 @@ struct Execution {
 
 /// The effect of a transaction on the keys, which are numbered in the order of their first access.
 struct Effect {
-    /// The reads of other transactions' writes.
+    /// The external reads, as (key number, value): reads of keys that the transaction has not yet written itself.
     reads: Vec<(u32, Value)>,
     /// The last write to each key.
     writes: Vec<(u32, Value)>,
@@ -137,8 +137,8 @@ fn observed_values(history: &History) -> Vec<(Value, Value)> {
     observed
 }
 
-/// The sorted processes that need a register to enforce their order. Without slack, real time already orders the transactions of
-/// a process, unless one was invoked at the instant when the previous one returned.
+/// Returns, in ascending order, the processes that need a register to enforce process order. Without slack, real time already
+/// orders the transactions of a process, unless one was invoked at the instant when the previous one returned.
 fn processes_needing_registers(history: &History, slack: i64) -> Vec<i64> {
     // Each entry is (process, invocation, response).
     let mut by_process: Vec<(i64, i64, i64)> = history

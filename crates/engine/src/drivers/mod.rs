@@ -1,5 +1,5 @@
 //! Drivers decide which pending event happens next. The simulator follows simulated time, exploration tries every order, replay
-//! follows a recording, and the bench lets the caller decide.
+//! follows a recording, and the test bench lets the caller decide.
 
 pub mod bench;
 pub mod explore;

@@ -52,7 +52,7 @@ pub struct Nemesis {
 /// A kind of fault that recurs in random episodes.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FaultKind {
-    /// Keys the kind's random draws. Must be unique and below [`FAULT_KINDS_MAX`].
+    /// The kind's id, which selects its random draws. Must be unique and below [`FAULT_KINDS_MAX`].
     pub number: u32,
     /// Time from the end of one episode, or from the start of the nemesis, to the next episode: at least 1 ns.
     pub interval: RandomDuration,
@@ -70,10 +70,11 @@ pub const FAULT_KINDS_MAX: u32 = 256;
 #[derive(Clone, Copy, Debug)]
 pub struct NemesisContext<'a> {
     pub node_count: u32,
-    /// Whether the run has clients, which take up one of the limited number of partition classes.
+    /// Whether the run has clients. The engine supports at most 64 partition classes (groups of nodes that are on the same sides
+    /// of every partition), and the clients may need a class of their own.
     pub has_clients: bool,
     pub regions: &'a [NodeSet],
-    /// Used to restore the drift of clocks.
+    /// The scenario's clock settings. When a drift fault ends, the node's clock returns to the drift configured here.
     pub clocks: &'a [ClockGroup],
     /// The scenario's own faults, in ascending order of time. The nemesis does not interfere with them.
     pub scenario_faults: &'a [ScheduledFault],
@@ -123,7 +124,7 @@ fn assign_numbers(planned_faults: &mut [PlannedFault]) {
     }
 }
 
-/// A factor for the time between episodes, in quarters: below 4, episodes are more frequent than usual.
+/// A factor on the time between episodes, in units of 1/4: 4 leaves the time unchanged, 2 halves it, and 8 doubles it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Slowdown(u64);
 

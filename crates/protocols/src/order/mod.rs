@@ -11,8 +11,8 @@
 //! | unique ids | [`ids`] |
 //!
 //! The failure model is crash-recovery with stable storage. A process logs each delivery before the delivery takes effect. A
-//! process is correct if it is up at the end of the run and has never lost its disk. A process that loses its disk withdraws for
-//! good.
+//! process is correct if it is up at the end of the run and has never lost its disk. A process that loses its disk leaves the
+//! protocol permanently (the code says that it *withdraws*).
 
 pub mod broadcast;
 pub mod checks;

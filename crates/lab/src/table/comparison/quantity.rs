@@ -22,16 +22,16 @@ pub(crate) enum QuantityKind {
     BeatenBy,
 }
 
-/// The clients whose operations decide on availability.
+/// The group of clients whose operations an availability column measures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Clients {
-    /// Those at the nodes that are up after a crash.
+    /// The clients whose home node did not crash. In a cluster of one node, all clients.
     Survivors,
     Majority,
     Minority,
 }
 
-/// The values of `shows`.
+/// The names that a column's `shows` key accepts in a comparison file, each with its quantity.
 pub(crate) const QUANTITIES: &[(&str, QuantityKind)] = &[
     ("messages", QuantityKind::Messages),
     ("bytes", QuantityKind::Bytes),
@@ -83,7 +83,7 @@ impl QuantityKind {
         }
     }
 
-    /// `None` if the cells are words.
+    /// The unit of the column's values, or `None` if its cells hold text instead of numbers.
     pub(crate) fn unit(self) -> Option<Unit> {
         match self {
             QuantityKind::Bytes => Some(Unit::Bytes),

@@ -1,4 +1,4 @@
-//! Messages and log records.
+//! The messages and log records of three-phase commit and its termination protocol.
 
 use crate::commit::{AbortReason, Tx, Value, Work};
 use quorate::prelude::*;
@@ -13,8 +13,8 @@ pub enum Vote {
 /// Uniquely identifies an attempt of the termination protocol. A higher epoch preempts a lower one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Epoch {
-    /// Only matters with `skeen`: `true` if the leader has not crashed since it voted. Such a leader is followed only by nodes
-    /// that have not crashed either; a recovered leader is followed only by recovered nodes.
+    /// Under the `skeen` termination rule: whether the leader has stayed up since it voted. Nodes that have stayed up follow only
+    /// such a leader, and recovered nodes follow only a recovered leader. Under the `quorum` rule, every attempt sets `true`.
     pub steady: bool,
     /// One more than the highest attempt number that the leader had seen.
     pub number: u32,
@@ -29,7 +29,7 @@ pub const COORDINATOR_EPOCH: Epoch = Epoch { steady: false, number: 0, node: Nod
 /// The state of a node that does not know the decision. The letters in parentheses are Skeen's (1981, §3).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum State {
-    /// The node is not a participant, but the former coordinator.
+    /// The node is the former coordinator and does not take part in the transaction as a participant.
     Apart,
     /// The node has voted yes (w).
     Ready,
@@ -55,34 +55,36 @@ pub enum Message {
     Vote(Tx, Vote),
     /// Tells a participant that all have voted yes.
     Precommit(Tx),
-    /// The sender is precommitted, on disk.
+    /// The response to `Precommit`: the sender has durably precommitted.
     Acknowledge(Tx),
     #[kind("decision")]
     #[kind("decision-again", recovery, again: true)]
     Decision {
         tx: Tx,
         commit: bool,
-        /// `false` only for the coordinator's decision in its normal course.
+        /// `false` when the coordinator first announces its own decision. `true` when a node repeats or forwards a decision, or
+        /// announces the result of a termination attempt; such a message counts as recovery traffic.
         #[wire(skip)]
         again: bool,
     },
-    /// The leader of an attempt asks for a node's state, and names the participants. From then on, the node obeys this attempt.
+    /// The leader of a termination attempt requests a node's state, and names the participants. A node that joins the attempt
+    /// rejects lower epochs from then on.
     #[kind(recovery)]
     Ask(Tx, Epoch, Vec<NodeId>),
     /// The response to `Ask`.
     #[kind(recovery)]
     State {
         tx: Tx,
-        /// The attempt that asked.
+        /// The epoch of the `Ask` that this message answers.
         epoch: Epoch,
-        /// The attempt that the sender obeys.
+        /// The highest epoch that the sender has adopted. If it exceeds `epoch`, the leader abandons its attempt.
         newest: Epoch,
         report: StateReport,
     },
     /// Asks a participant to precommit if `commit`, or else to preabort. The coordinator uses this to repeat `Precommit`.
     #[kind(recovery)]
     Move { tx: Tx, epoch: Epoch, commit: bool },
-    /// The response to `Move`: the sender is precommitted or preaborted, on disk.
+    /// The response to `Move`: the sender has durably precommitted or preaborted.
     #[kind(recovery)]
     Moved { tx: Tx, epoch: Epoch, commit: bool },
     /// Asks for the decision, and names the participants.

@@ -31,13 +31,13 @@ pub enum Message {
         operation: OpId,
         key: u32,
         amount: i64,
-        /// The generation of the receiver for which the increment is meant. The receiver rejects the increment in a later
-        /// generation, because it may have counted the increment before it lost its disk.
+        /// The receiver's generation, as far as the sender knows. A node starts a new generation when it loses its disk. The
+        /// receiver rejects any other generation than its own, because it may have counted the increment before the loss.
         generation: u8,
     },
-    /// Answers [`Message::Forward`]: `w` vnodes have stored the increment.
+    /// Answers [`Message::Forward`]: a write quorum of vnodes (the option `w`) has stored the increment.
     Done(OpId),
-    /// Rejects [`Message::Forward`], because it was meant for an earlier generation. Contains the current one.
+    /// Rejects a [`Message::Forward`] that names an outdated generation. Carries the rejecting node's current generation.
     #[kind("life")]
     Outdated(u8),
     /// Asks the receiver to merge the counter of a key. If an operation is given, the receiver answers with [`Message::Stored`]

@@ -1,5 +1,5 @@
-//! The lost-update monitor: a write must never be replaced by an older write that it had overwritten. Replicas that merely lack a
-//! write are caught by the `converges` check.
+//! The lost-update monitor: once write B has overwritten write A, no replica may replace B with A. The `converges` check catches
+//! replicas that merely lack a write.
 
 use super::Options;
 use super::actor::Replica;
@@ -19,7 +19,7 @@ pub enum Fact {
     Replaced { old: Update, new: Update },
 }
 
-/// The property that no write is replaced by an older write that it had overwritten.
+/// The property that an overwritten write never replaces a write that overwrote it, directly or through other writes.
 pub const NO_LOST_UPDATE: &str = "no-lost-update";
 
 /// Tracks which write each write has overwritten.
@@ -28,7 +28,7 @@ pub struct OverwriteMonitor {
     /// Maps each write to the write that it overwrote. Invariant: a write is reported after its predecessor, so there is no
     /// cycle.
     overwritten: BTreeMap<Update, Update>,
-    /// The highest sequence number that each node has reported.
+    /// The sequence number of each node's latest write. The number goes back when a node loses its disk and reuses ids.
     latest: BTreeMap<NodeId, u32>,
 }
 

@@ -1,4 +1,5 @@
-//! Reports the cost of an update, the time until all nodes had it, and the time until the contacted node knew that.
+//! Reports the message cost of an update, the time until the update reached all nodes, and the time until the node that the
+//! client contacted learned that all nodes have the update.
 
 use super::monitor::Fact;
 use super::node::Node;
@@ -34,7 +35,7 @@ struct UpdateTimeline {
     fully_spread_at: Option<Time>,
     /// When the contacted node learned that all nodes have the update.
     confirmed_at: Option<Time>,
-    /// The number of holders reported to the client.
+    /// The number of nodes that have the update, according to the response to the client. `None` without a response.
     reported_holder_count: Option<u32>,
 }
 
@@ -119,7 +120,7 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
         let operation = OpId(operation_index);
         let nodes_without_update: Vec<u32> =
             updates_by_node.iter().filter(|(_, updates)| !updates.contains(&operation)).map(|(node_id, _)| *node_id).collect();
-        // `None` if a long run's facts were truncated.
+        // `None` if a live node has no `Stored` fact: the node lacks the update, or the run exceeded `FACTS_KEPT_MAX` facts.
         let received: Option<Vec<Time>> =
             updates_by_node.keys().map(|node| received_at.get(&(operation, NodeId(*node))).copied()).collect();
         Some(UpdateTimeline {

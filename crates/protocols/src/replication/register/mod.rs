@@ -1,4 +1,4 @@
-//! Durable registers on a single node: a baseline for what one copy with a disk can guarantee. The node writes every change to a
+//! Durable registers on a single node, as a baseline for the replicated protocols. The node first appends every change to a
 //! write-ahead log and forces the log to disk before replying to the client (Gray 1978). Reads return only durable values, which
 //! a crash cannot undo. After a restart, the node replays the log. Requests are idempotent: a retry with the same operation id
 //! gets the original reply.
