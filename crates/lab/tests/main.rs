@@ -19,6 +19,7 @@ mod overload;
 mod parameters;
 mod recovery;
 mod regions;
+mod released;
 mod reports;
 mod scaling;
 mod schedule;

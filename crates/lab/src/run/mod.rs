@@ -18,6 +18,13 @@ pub use multi_run::{CheckSummary, MultiRunReport, OperationLatencies, summarise}
 pub(crate) use multi_run::{combined_digest, digest_of_runs, summarise_checks};
 pub use sequential::SequentialRuns;
 
+// Names from version 0.1, kept for existing programs.
+#[doc(hidden)]
+pub use self::{
+    CheckSummary as Tallied, MultiRunReport as ManyReport, ReportDetail as Keep, check_with_protocol as try_out,
+    run_seed_result as run_briefly, run_seed_with_detail as run_seed_keeping, simulate as outcome,
+};
+
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::plan::Plan;
 use crate::statistics::Latencies;

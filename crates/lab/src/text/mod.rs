@@ -36,6 +36,7 @@ mod parameters;
 mod prices;
 mod protocol;
 mod regions;
+mod released;
 mod samples;
 mod scenario;
 pub(crate) mod schedule;
@@ -56,6 +57,8 @@ pub use error::{Errors, Origin, Problem, line_column};
 pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
 pub(crate) use prices::parse_price_file;
 pub(crate) use protocol::RIGHT_VARIANT;
+#[doc(hidden)]
+pub use released::{Base, Needed, files_needed};
 pub(crate) use table::UnparsedValue;
 pub use table::{is_table, parse_table_file};
 pub(crate) use timeline::ending_fault;
