@@ -309,7 +309,7 @@ fn new_never_overwrites_files_and_links_the_schema() {
     check(&new_with(&["My First", "--protocol", "gossip", "--out", "y.toml"]), 2, &["my-first"]);
     assert!(!folder.path("y.toml").exists());
     let name_with_toml_syntax = "a\"\nteaches = \"b";
-    check(&new_with(&[name_with_toml_syntax, "--protocol", "gossip"]), 2, &["is not a valid name of a scenario"]);
+    check(&new_with(&[name_with_toml_syntax, "--protocol", "gossip"]), 2, &["is not a valid name for a scenario"]);
     check(&new_with(&["x", "--protocol", "gosip"]), 2, &["gossip"]);
 }
 

@@ -158,7 +158,7 @@ fn mistakes_are_reported_in_the_words_of_the_file() {
         ("\"2 * (n - 1)\"", "\"2ms\"", "\"2ms\" for \"sent\": this is a"),
         ("\"guarantees\"", "\"costs\"", "name a comparison that has no \"from\" itself"),
         ("\"guarantees\"", "\"none.toml\"", "cannot read"),
-        ("\"guarantee\" }", "\"beaten-by\" }", "name the columns in which mechanisms compete"),
+        ("\"guarantee\" }", "\"beaten-by\" }", "needs the columns to compare"),
         ("values =", "ascending = [\"Raft\"]\nvalues =", "write either values"),
         ("[[claims]]", "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"raft\"\noptions = { bach = 1 }\n[[claims]]", "\"batch\""),
     ] {

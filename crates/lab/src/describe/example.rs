@@ -1,5 +1,5 @@
-//! Generates example snippets from the scenario schema. Every candidate is run through the parser, so only valid examples are
-//! shown.
+//! Generates example snippets from the scenario schema, in which each key describes its accepted values in a `takes` text. Every
+//! candidate is run through the parser, so only valid examples are shown.
 
 use super::keys::child_keys;
 use super::layout;
@@ -29,7 +29,7 @@ pub fn fault_example(registry: &Registry, name: &str) -> Option<String> {
     examples.find(|text| is_valid(registry, text)).map(wrap_long_lines)
 }
 
-/// Returns a `[nemesis]` section that uses the pattern `key`, or `None` if the generated example is invalid.
+/// Returns a `[nemesis]` section that uses the random fault pattern `key`, or `None` if the generated example is invalid.
 pub fn nemesis_example(registry: &Registry, key: &Key) -> Option<String> {
     let text = format!("[nemesis]\nquiet = \"20s\"\n{} = {}\n", key.name, example_value(key)?);
     is_valid(registry, &text).then(|| wrap_long_lines(text))
@@ -147,19 +147,19 @@ mod tests {
         let registry = builtin();
         for (name, _) in FAULTS {
             let example =
-                fault_example(&registry, name).unwrap_or_else(|| panic!("no example for {name}: change what its key takes"));
+                fault_example(&registry, name).unwrap_or_else(|| panic!("no example for {name}: adjust the key's `takes` text"));
             assert!(example.contains(&format!("\n{name} = ")), "{example}");
         }
         for key in LATENCY {
-            assert!(latency_example(&registry, key).is_some(), "no example for {}: change what its key takes", key.name);
+            assert!(latency_example(&registry, key).is_some(), "no example for {}: adjust the key's `takes` text", key.name);
         }
         for topic in TopicKind::Topology.topics(&registry) {
             let Topic::Topology(name, _, key) = topic else { continue };
-            assert!(topology_example(&registry, &name, key).is_some(), "no example for {name}: change what its key takes");
+            assert!(topology_example(&registry, &name, key).is_some(), "no example for {name}: adjust the key's `takes` text");
         }
         for topic in TopicKind::Nemesis.topics(&registry) {
             let Topic::Nemesis(name, _, key) = topic else { continue };
-            assert!(nemesis_example(&registry, key).is_some(), "no example for {name}: change what its key takes");
+            assert!(nemesis_example(&registry, key).is_some(), "no example for {name}: adjust the key's `takes` text");
         }
     }
 

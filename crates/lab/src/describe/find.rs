@@ -1,4 +1,4 @@
-//! Finds the topics for a name that a user typed, or suggests similar names.
+//! Finds the help topics of `quorate describe` for a name that a user typed, or suggests similar names.
 
 use super::keys::{self, keys};
 use super::kind::TopicKind;
@@ -76,27 +76,27 @@ mod tests {
         }
     }
 
-    fn kinds(name: &str) -> Vec<(&'static str, String)> {
+    fn kinds_and_names(name: &str) -> Vec<(&'static str, String)> {
         find(&builtin(), name).iter().map(|topic| (topic.kind().name(), topic.name().to_string())).collect()
     }
 
     #[test]
     fn find_returns_all_topics_of_a_name() {
         let key = |path: &str| ("key", path.to_string());
-        assert_eq!(kinds("gossip"), [("protocol", "gossip".to_string())]);
-        assert_eq!(kinds("partition"), ["fault", "nemesis"].map(|kind| (kind, "partition".to_string())));
-        assert_eq!(kinds("faults[2].partition"), [("fault", "partition".to_string())]);
-        assert_eq!(kinds("nemesis.partition"), [("nemesis", "partition".to_string())]);
-        assert_eq!(kinds("churn"), [("nemesis", "churn".to_string())]);
-        assert_eq!(kinds("network.loss"), [key("network.loss")]);
-        assert_eq!(kinds("skip"), [key("ci.skip")]);
-        assert_eq!(kinds("[[faults]]"), [key("faults")]);
-        assert_eq!(kinds("network.client-latency.uniform"), [key("network.client-latency.uniform")]);
-        let topics_named_at = kinds("at");
+        assert_eq!(kinds_and_names("gossip"), [("protocol", "gossip".to_string())]);
+        assert_eq!(kinds_and_names("partition"), ["fault", "nemesis"].map(|kind| (kind, "partition".to_string())));
+        assert_eq!(kinds_and_names("faults[2].partition"), [("fault", "partition".to_string())]);
+        assert_eq!(kinds_and_names("nemesis.partition"), [("nemesis", "partition".to_string())]);
+        assert_eq!(kinds_and_names("churn"), [("nemesis", "churn".to_string())]);
+        assert_eq!(kinds_and_names("network.loss"), [key("network.loss")]);
+        assert_eq!(kinds_and_names("skip"), [key("ci.skip")]);
+        assert_eq!(kinds_and_names("[[faults]]"), [key("faults")]);
+        assert_eq!(kinds_and_names("network.client-latency.uniform"), [key("network.client-latency.uniform")]);
+        let topics_named_at = kinds_and_names("at");
         for path in ["faults.at", "workload.updates.at", "workload.reads.at"] {
             assert!(topics_named_at.contains(&key(path)), "{topics_named_at:?}");
         }
-        assert_eq!(kinds("nothing-of-the-kind"), []);
+        assert_eq!(kinds_and_names("nothing-of-the-kind"), []);
         let found = find(&builtin(), "fanout");
         let Some(Topic::Option(field, protocols)) = found.first() else { panic!("fanout is an option") };
         assert!(field.name == "fanout" && protocols.contains(&"gossip") && protocols.len() > 1);

@@ -1,4 +1,4 @@
-//! Serializes topics as JSON for use by other programs.
+//! Serializes the help topics of `quorate describe` as JSON, for use by other programs.
 
 use super::example::{fault_example, latency_example, nemesis_example, topology_example};
 use super::keys::{self, child_keys, meaning_and_default};
@@ -6,7 +6,6 @@ use super::option::option_takes;
 use super::topic::{CheckMeaning, Topic};
 use crate::text::schema::Key;
 use quorate_check::checks::CHECKS;
-
 use quorate_harness::options::{Field, FieldKind};
 use quorate_harness::registry::{CheckInfo, MetricInfo, Protocol, Registry, Variant};
 use serde_json::{Value, json};

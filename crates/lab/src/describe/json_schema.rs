@@ -1,5 +1,5 @@
-//! Generates a JSON Schema (draft 2020-12) for each file format from the key tables and the protocol registry, for completion and
-//! validation in editors. The schema rejects unknown keys, but is more lenient about values than the parser.
+//! Generates a JSON Schema (draft 2020-12) for each file format from the key declarations and the protocol registry, for
+//! completion and validation in editors. The schema rejects unknown keys, but is more lenient about values than the parser.
 
 use super::keys::{child_keys, meaning_and_default, table_identity};
 use super::option::{option_default, option_takes};
@@ -26,8 +26,8 @@ pub fn table_schema(registry: &Registry) -> Value {
     for key in COMPARISON.iter().filter(|key| TABLE.iter().all(|other| other.name != key.name)) {
         schema["properties"][key.name] = comparison["properties"][key.name].clone();
     }
-    let is_required_in_both = |name: &Value| name != "columns" && name != "rows";
-    schema["required"].as_array_mut().expect("a table has required keys").retain(is_required_in_both);
+    let is_always_required = |name: &Value| name != "columns" && name != "rows";
+    schema["required"].as_array_mut().expect("a table has required keys").retain(is_always_required);
     schema["anyOf"] = json!([{ "required": ["columns", "rows"] }, { "required": ["bugs"] }, { "required": ["quantities"] }]);
     schema
 }
@@ -222,9 +222,9 @@ impl TableUses {
 fn allowed_key_count(key: &Key) -> KeyCount {
     // A trigger has no required keys either, but its keys can be combined.
     let is_trigger = table_identity(child_keys(key)) == table_identity(WHEN);
-    let is_alternative = matches!(key.shape, ValueShape::ValueOrTable(_) | ValueShape::Rows(_));
+    let has_alternative_forms = matches!(key.shape, ValueShape::ValueOrTable(_) | ValueShape::Rows(_));
     let has_required_keys = child_keys(key).iter().any(|key| key.required);
-    if is_alternative && !is_trigger && !has_required_keys { KeyCount::ExactlyOne } else { KeyCount::Any }
+    if has_alternative_forms && !is_trigger && !has_required_keys { KeyCount::ExactlyOne } else { KeyCount::Any }
 }
 
 /// Returns the schema of a table with user-defined keys.
@@ -250,7 +250,7 @@ fn plain_value_schema(registry: &Registry, key: &Key) -> Option<Value> {
             form => alternatives.push(form_schema(&form)),
         }
     }
-    // If a child table may be abbreviated to its name, the same holds for every child table without required keys.
+    // If `takes` shows one child table as a bare name, as in "ring", accept the name of every child without required keys.
     if literals.iter().any(|text| child_keys(key).iter().any(|key| text == key.name)) {
         let has_no_required_keys =
             |key: &&Key| matches!(key.shape, ValueShape::Table(keys) if keys.iter().all(|key| !key.required));
@@ -362,7 +362,7 @@ fn option_schema(field: &Field) -> Value {
     };
     let random_choice = json!({
         "type": "object",
-        "description": "Each seed chooses one of these at random.",
+        "description": "Each seed chooses one of these values at random.",
         "additionalProperties": false,
         "required": ["any"],
         "properties": { "any": { "type": "array", "minItems": 2, "items": value } },

@@ -2,6 +2,7 @@
 
 use crate::text::schema::{Key, SCENARIO, ValueShape};
 
+/// A scenario key and its location in the schema.
 #[derive(Clone, Debug)]
 pub struct KeyEntry {
     /// Path from the top level, without list indices: `faults.at`.
@@ -92,7 +93,7 @@ mod tests {
         paths.sort_unstable();
         paths.dedup();
         assert_eq!(paths.len(), keys.len());
-        assert!(find_key("network.client-latency.uniform").is_some(), "a shared table is found in every place");
+        assert!(find_key("network.client-latency.uniform").is_some(), "a shared table must be found under every path");
         assert!(find_key("network.lose").is_none() && find_key("").is_none());
     }
 

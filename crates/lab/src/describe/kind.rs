@@ -1,4 +1,4 @@
-//! Enumerates the topics of each kind. An option, check, metric or variant that several protocols share becomes a single topic.
+//! Enumerates the help topics of each kind. An option, check, metric or variant that protocols share becomes a single topic.
 
 use super::keys::keys;
 use super::takes::{self, ValueForm};

@@ -1,5 +1,5 @@
-//! Writes a plan as readable TOML: plain keys first, then the sections in the order of the schema, lists of tables as
-//! `[[faults]]`, and short tables inline.
+//! Writes a plan (a parsed scenario) as readable TOML: plain keys first, then the sections in schema order, lists of tables as
+//! `[[faults]]`, and short tables inline. A block is a value that gets its own `[header]`.
 
 use crate::plan::Plan;
 use crate::report::escape;

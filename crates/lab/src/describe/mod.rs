@@ -1,5 +1,5 @@
 //! Generates the documentation of everything that a scenario can name, from the protocol registry, the engine's faults, the
-//! metrics and the key tables. Also generates the JSON Schema, scenario templates, and the TOML form of a plan. The command-line
+//! metrics and the key schema. Also generates the JSON Schema, scenario templates, and the TOML form of a plan. The command-line
 //! layer formats the output.
 
 mod example;

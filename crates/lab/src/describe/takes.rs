@@ -3,6 +3,7 @@
 
 use crate::units;
 
+/// One alternative of a `takes` text.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum ValueForm {
     Typed(ValueType),
@@ -56,7 +57,7 @@ const TYPES: &[(&str, ValueType, &str)] = &[
     ("frequency", ValueType::Frequency, "a number per unit of time: \"500/s\", \"2/min\""),
     ("even whole number", ValueType::Integer, ""),
     ("whole number", ValueType::Integer, ""),
-    ("node", ValueType::Integer, "the number of a node, from 0"),
+    ("node", ValueType::Integer, "a node number, counted from 0"),
     ("probability", ValueType::Probability, "a number from 0 to 1"),
     ("number from 1", ValueType::Number, ""),
     ("number", ValueType::Number, ""),
@@ -66,16 +67,16 @@ const TYPES: &[(&str, ValueType, &str)] = &[
     ("path", ValueType::Text, "the path of a file, relative to the scenario"),
     ("a region or zone", ValueType::Text, "a name under [regions]"),
     ("a-z, 0-9 and -", ValueType::Name, ""),
-    ("SET", ValueType::Set, "7, \"0..60\" (without node 60), \"all\", \"region:NAME\", \"zone:NAME\", or a list of these"),
-    ("TARGET", ValueType::Target, "\"leader\" (the latest leader) or \"fact:NAME\" (the node that stated this fact last)"),
+    ("SET", ValueType::Set, "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", or a list of these"),
+    ("TARGET", ValueType::Target, "\"leader\" (the latest leader) or \"fact:NAME\" (the last node to state this fact)"),
     (
         "NODES",
         ValueType::Nodes,
-        "7, \"0..60\" (without node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the node that stated this fact last), \"there\" (the node of the event in `when`), \"leader+1\" (the node with the next number), or a list of these",
+        "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the last node to state this fact), \"there\" (the node where the trigger fired), \"leader+1\" (the next node by number), or a list of these",
     ),
     ("PROTOCOL", ValueType::Text, "the name of a protocol, to run it with default options; see quorate list protocols"),
     ("FACT", ValueType::Text, "the name of a fact of the protocol; quorate describe PROTOCOL lists them"),
-    ("KIND", ValueType::Text, "a kind of message of the protocol; quorate describe PROTOCOL lists them"),
+    ("KIND", ValueType::Text, "a message kind of the protocol; quorate describe PROTOCOL lists them"),
     ("value", ValueType::NumberOrDuration, ""),
     ("low", ValueType::NumberOrDuration, ""),
     ("high", ValueType::NumberOrDuration, ""),
@@ -86,7 +87,7 @@ const TYPES: &[(&str, ValueType, &str)] = &[
 pub fn explain_types(takes: &str) -> Vec<(&'static str, &'static str)> {
     let mut rest = takes.to_string();
     let mut explanations = Vec::new();
-    for (name, _, meaning) in TYPES {
+    for (name, _, explanation) in TYPES {
         let is_whole_word = |position: usize| {
             let is_word_char = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '-');
             let (before, after) = (&rest[..position], &rest[position + name.len()..]);
@@ -96,7 +97,7 @@ pub fn explain_types(takes: &str) -> Vec<(&'static str, &'static str)> {
         let is_quoted = |position: usize| rest[..position].matches('"').count() % 2 == 1;
         if rest.match_indices(name).any(|(at, _)| is_whole_word(at) && !is_quoted(at)) {
             rest = rest.replace(name, "");
-            explanations.extend((!meaning.is_empty()).then_some((*name, *meaning)));
+            explanations.extend((!explanation.is_empty()).then_some((*name, *explanation)));
         }
     }
     explanations
@@ -119,7 +120,7 @@ fn find_type(text: &str) -> Option<ValueType> {
     TYPES.iter().find(|(name, ..)| *name == text).map(|(_, value_type, _)| *value_type)
 }
 
-/// Parses one form. With `literals_are_examples`, which is set inside lists, a literal such as `"1ms"` stands for any value of
+/// Parses one form. If `literals_are_examples` is set, as it is inside lists, a literal such as `"1ms"` stands for any value of
 /// its type.
 fn parse_form(text: &str, literals_are_examples: bool) -> Option<ValueForm> {
     if let Some(value_type) = find_type(text) {

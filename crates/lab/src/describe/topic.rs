@@ -1,4 +1,5 @@
-//! A topic is anything that a scenario can name and `quorate describe` can explain. Each topic refers to a registry entry.
+//! A topic is anything that a scenario can name and `quorate describe` can explain. Each topic refers to the declaration that
+//! it documents.
 
 use super::keys::{KeyEntry, meaning_and_default};
 use super::kind::TopicKind;
@@ -17,7 +18,7 @@ pub enum Topic {
     Variant(&'static Variant, Vec<&'static str>),
     /// A fault: its name, summary and key.
     Fault(&'static str, &'static str, &'static Key),
-    /// A random fault pattern of the nemesis: its name, summary and key.
+    /// A random fault pattern of the nemesis (the random fault injector): its name, summary and key.
     Nemesis(&'static str, &'static str, &'static Key),
     /// A topology: its name, summary, and its key if it has options.
     Topology(String, &'static str, Option<&'static Key>),
@@ -26,7 +27,9 @@ pub enum Topic {
     Check(&'static str, Vec<CheckMeaning>),
     /// A metric and the protocols that report it. The list is empty for metrics common to all protocols.
     Metric(&'static MetricInfo, Vec<&'static str>),
+    /// A data model, such as a register, against which operation histories are checked.
     Model(&'static ModelInfo),
+    /// A check of recorded operation histories, such as linearizability.
     HistoryCheck(&'static checks::Check),
     Key(KeyEntry),
     /// An option, with the protocols that have it.
@@ -104,14 +107,13 @@ impl Topic {
             Topic::Metric(metric, _) => metric.summary,
             Topic::Model(model) => model.summary,
             Topic::HistoryCheck(check) => check.summary,
-
             Topic::Option(field, _) => field.doc,
         };
         summary.to_string()
     }
 }
 
-/// Whether `entry` is a direct child of `section` whose name appears in `registry`, a list of `(name, summary)` pairs.
-fn is_registered_key(section: &str, registry: &[(&str, &str)], entry: &KeyEntry) -> bool {
-    entry.path.strip_prefix(section).is_some_and(|name| registry.iter().any(|(registered, _)| *registered == name))
+/// Whether `entry` is a direct child of `section` whose name appears in `declared`, a list of `(name, summary)` pairs.
+fn is_registered_key(section: &str, declared: &[(&str, &str)], entry: &KeyEntry) -> bool {
+    entry.path.strip_prefix(section).is_some_and(|name| declared.iter().any(|(registered, _)| *registered == name))
 }

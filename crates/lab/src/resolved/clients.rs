@@ -38,7 +38,7 @@ fn with_generator_keys(table: JsonTable, population: &Population, load_model: &L
         .with_some("operations", population.operations);
     let table = match load_model {
         LoadModel::Open { interval } => match interval.distribution() {
-            Distribution::Exponential { mean_ns } => table.with("rate", format_rate(Rate { count: 1, per: *mean_ns })),
+            Distribution::Exponential { mean_ns } => table.with("rate", format_rate(Rate { count: 1, period: *mean_ns })),
             _ => table.with("every", random_duration_json(interval)),
         },
         LoadModel::Closed { think_time } => table.with("think", random_duration_json(think_time)),

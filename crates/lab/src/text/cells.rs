@@ -57,7 +57,7 @@ pub(super) fn parse_duration_in(cell: &str, unit: &str) -> Option<Result<Nanos, 
     };
     let (whole, fraction) = decimal.split_once('.').unwrap_or((&decimal, ""));
     let truncated = format!("{whole}.{:0<1}", &fraction[..fraction.len().min(decimals_max)]);
-    // If truncation gives 0 or an error, parse the full number instead, so that an error message quotes all its digits.
+    // If the truncated number is 0 or invalid, parse the full number, so that an error message quotes all its digits.
     Some(parse(&truncated).ok().filter(|nanos| *nanos > 0).map_or_else(|| parse(&decimal), Ok))
 }
 
@@ -90,7 +90,7 @@ fn strip_comment(line: &str) -> Result<&str, Range<usize>> {
     if is_error { Err(comment_start..comment_start + word.len()) } else { Ok(&line[..comment_start]) }
 }
 
-const SPREADSHEET_ERROR: &str = "is a spreadsheet error; write the value, or remove the row";
+const SPREADSHEET_ERROR: &str = "is a spreadsheet error; replace it with a value, or remove the row";
 
 /// Splits a line that begins at byte `line_start` of the file. A separator inside quotes does not split.
 fn split_cells(content: &str, line_start: usize, separator: char) -> Vec<Cell<'_>> {

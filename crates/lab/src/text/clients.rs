@@ -1,5 +1,5 @@
-//! Parses `[[workload.clients]]`, the populations of clients that generate operations. Estimates how many operations each
-//! population will send, to enforce the limit per run.
+//! Parses `[[workload.clients]]`. Each entry is a population: a group of clients with the same mix of operations, rate and
+//! retries. Also estimates how many operations each population will send, to enforce the limit per run.
 
 use super::error::{ParseResult, Problems};
 use super::is_plain_name;
@@ -33,7 +33,7 @@ const ATTEMPTS_MAX: u32 = 10_000;
 const SKEW_MAX: f64 = 100.0;
 
 /// Parses the entries in file order and adds their estimated operations to `total`. `client_rtt` is the mean round-trip time
-/// between a client and its home replica.
+/// between a client and its home, the replica nearest to it.
 pub(super) fn parse_clients(
     workload: &SpannedValue<'_>,
     cluster: &Cluster<'_>,
@@ -107,7 +107,7 @@ fn parse_population_name(value: &SpannedValue<'_>, used_numbers: &BTreeSet<u32>)
         return Err(value.problem(format!("invalid name {}; use only a-z, 0-9 and -", quoted(name))));
     }
     if used_numbers.contains(&population_number(name)) {
-        return Err(value.problem(format!("an earlier entry has the name {}; choose another", quoted(name))));
+        return Err(value.problem(format!("an earlier entry is already named {}; choose a different name", quoted(name))));
     }
     Ok(name.to_string())
 }
@@ -127,7 +127,9 @@ fn parse_load_model(value: &SpannedValue<'_>, client_count: u32, node_count: u32
     if let Some(sends) = value.get("sends") {
         let conflicting_keys = ["rate", "every", "think"].into_iter().chain(GENERATOR_KEYS);
         if let Some((name, other)) = conflicting_keys.into_iter().find_map(|name| Some((name, value.get(name)?))) {
-            return Err(other.problem(format!("\"{name}\" has no effect on operations that \"sends\" lists; remove one of them")));
+            return Err(
+                other.problem(format!("\"{name}\" has no effect on the operations listed in \"sends\"; remove one of the keys"))
+            );
         }
         return parse_sends(&sends, client_count, node_count, run_duration).map(|operations| LoadModel::Listed { operations });
     }
@@ -142,7 +144,7 @@ fn parse_load_model(value: &SpannedValue<'_>, client_count: u32, node_count: u32
             "has no rate; write rate = \"500/s\" or every = \"2ms\" for clients that do not wait for responses, or think = \"10ms\" for \
              clients that do",
         )),
-        _ => Err(value.problem("has more than one of \"rate\", \"every\" and \"think\"; keep one")),
+        _ => Err(value.problem("has more than one of \"rate\", \"every\" and \"think\"; keep only one")),
     }
 }
 
@@ -153,7 +155,7 @@ fn parse_poisson_rate(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
         return Err(value.problem("must be above 0; write rate = \"500/s\", or remove the entry"));
     }
     // Round the mean interval to the nearest nanosecond.
-    let mean = (u128::from(rate.per) + u128::from(rate.count) / 2) / u128::from(rate.count);
+    let mean = (u128::from(rate.period) + u128::from(rate.count) / 2) / u128::from(rate.count);
     if mean == 0 {
         return Err(value.problem(format!("{} is too fast; write at most one operation per nanosecond", value.describe())));
     }
@@ -179,7 +181,7 @@ fn parse_mix(value: &SpannedValue<'_>) -> ParseResult<OperationMix> {
         transaction_length: value.optional("length", parse_transaction_length)?.unwrap_or(DEFAULT_TRANSACTION_LENGTH),
     };
     match mix.weights().iter().max() {
-        Some(0) => Err(value.problem("has no weight above 0; write one, such as reads = 9")),
+        Some(0) => Err(value.problem("has no weight above 0; add one, such as reads = 9")),
         _ => Ok(mix),
     }
 }
@@ -207,13 +209,13 @@ fn parse_key_distribution(value: &SpannedValue<'_>) -> ParseResult<KeyDistributi
 }
 
 fn parse_retries(value: &SpannedValue<'_>) -> ParseResult<RetryPolicy> {
-    let flag = |name| value.optional(name, SpannedValue::boolean).map(Option::unwrap_or_default);
+    let boolean_or_false = |name| value.optional(name, SpannedValue::boolean).map(Option::unwrap_or_default);
     Ok(RetryPolicy {
         attempts: value.require("attempts")?.integer(2..=ATTEMPTS_MAX)?,
         attempt_timeout: value.require("patience")?.positive_duration()?,
         backoff: value.optional("backoff", parse_backoff)?.unwrap_or(NO_BACKOFF),
-        use_next_replica: flag("elsewhere")?,
-        retry_refused: flag("refusals")?,
+        use_next_replica: boolean_or_false("elsewhere")?,
+        retry_refused: boolean_or_false("refusals")?,
         budget: value.optional("budget", SpannedValue::probability)?,
     })
 }

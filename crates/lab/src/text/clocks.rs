@@ -41,7 +41,7 @@ fn parse_wander(value: &SpannedValue<'_>) -> ParseResult<Wander> {
     Ok(Wander { amplitude_ppb, period: period_ns })
 }
 
-/// Wander models temperature changes; a shorter period would just be noise.
+/// Minimum period of wander, in ns. Wander models temperature changes, so a shorter period would only be noise.
 const WANDER_PERIOD_MIN: u64 = MILLISECOND;
 
 fn parse_jumps(value: &SpannedValue<'_>) -> ParseResult<ClockJumps> {
@@ -98,7 +98,7 @@ struct ClockQuantity {
 const OFFSET: ClockQuantity =
     ClockQuantity { parse: parse_offset_ns, limit: OFFSET_NS_MAX, limit_text: "100 years", example: "[\"-50ms\", \"50ms\"]" };
 
-/// This is 100 years of 365 days. A clock can represent 292 years, so no run reaches the point where timestamps saturate.
+/// The maximum offset: 100 years of 365 days. A clock can represent 292 years, so timestamps never saturate during a run.
 const OFFSET_NS_MAX: i64 = 100 * 365 * 24 * 3_600 * 1_000_000_000;
 
 fn parse_offset_ns(value: &SpannedValue<'_>) -> ParseResult<i64> {
@@ -123,7 +123,9 @@ fn parse_spread(value: &SpannedValue<'_>, quantity: &ClockQuantity) -> ParseResu
             let [low, high] = options.pair(quantity.example)?;
             let (low, high) = (parse(&low)?, parse(&high)?);
             if low > high {
-                return Err(options.problem(format!("the lower bound is above the upper; swap them, as in {}", quantity.example)));
+                return Err(
+                    options.problem(format!("the lower bound is above the upper bound; swap them, as in {}", quantity.example))
+                );
             }
             Ok(Spread::Uniform(low, high))
         }
@@ -145,9 +147,9 @@ fn check_limit(value: &SpannedValue<'_>, largest_sample: f64, quantity: &ClockQu
         return Ok(());
     }
     let subject = if value.is_table() {
-        format!("the mean and {STANDARD_DEVIATIONS_MAX} standard deviations are")
+        format!("the mean plus {STANDARD_DEVIATIONS_MAX} standard deviations is")
     } else {
         format!("{} is", value.describe())
     };
-    Err(value.problem(format!("{subject} beyond {}, the largest possible clock error; write less", quantity.limit_text)))
+    Err(value.problem(format!("{subject} beyond {}, the maximum clock error; write a smaller value", quantity.limit_text)))
 }

@@ -1,34 +1,36 @@
-//! Parses the keys that only comparisons have: mechanisms, networks, guarantees, quantities and claims.
+//! Parses the keys that are specific to a comparison: a table whose rows are mechanisms (protocols with options) and whose
+//! columns are quantities, measured on one or more networks. A guarantee names a set of checks that all held, and a claim is a
+//! rule of thumb that the table tests against the measurements.
 
 use super::Override;
 use super::error::{ParseResult, Problems};
 use super::spanned_value::SpannedValue;
 use super::table::{UnparsedValue, non_empty_text, parse_column, parse_entries, parse_run_settings, parse_scenario_change};
-use super::table_references::known_name;
+use super::table_references::require_known_name;
 use super::tree::Content;
 use crate::table::{Claim, ClaimTest, Comparison, Guarantee, Mechanism, NODES_MAX, NODES_MIN, Network, QUANTITIES};
 use crate::table::{QuantityColumn, QuantityKind, ScenarioChange};
 use crate::units::quoted;
 
-/// Every network has a region, because only then does a partition also keep clients from the replicas on the other side.
+/// Every network needs a region: without regions, a partition would not cut clients off from the replicas on the other side.
 const REGION_DEFAULT: &str = "everywhere";
 const NODES_DEFAULT: u32 = 5;
 const CHANGES_DEFAULT: u64 = 1_000_000;
-/// A rule of thumb is not meant to be exact.
-const WITHIN_DEFAULT: f64 = 1.25;
+/// Default factor by which a measurement may differ from a claimed value. Claims are rules of thumb, so they are not exact.
+const TOLERANCE_DEFAULT: f64 = 1.25;
 
 const OPERATIONS: &[(&str, &str)] =
     &[("updates", "updates"), ("transactions", "transactions"), ("edits", "edits"), ("moves", "moves")];
 
 pub(super) fn parse_comparison(root: &SpannedValue<'_>, problems: &mut Problems) -> Comparison {
     let mechanisms = parse_entries(root, "mechanisms", problems, parse_mechanism);
-    let rows = problems.optional(root, "compare", names);
+    let rows = problems.optional(root, "compare", parse_names);
     if rows.is_none() && root.get("mechanisms").is_none() && root.get("compare").is_none() {
         problems.add(root.problem_at("quantities", "there is nothing to compare; add compare = [\"NAME\", …] or [[mechanisms]]"));
     }
     let quantities = parse_entries(root, "quantities", problems, parse_quantity_column);
     let column_names: Vec<&str> = quantities.iter().map(|column| column.name.as_str()).collect();
-    // A column that failed to parse would be reported again as unknown.
+    // Resolve column names only if all columns parsed. Otherwise an invalid column would also be reported as unknown.
     if problems.list.is_empty() {
         for criterion in root.list_at("quantities").iter().filter_map(|column| column.get("in")).flat_map(|list| list.items()) {
             problems.record(check_criterion(&criterion, &quantities, &column_names));
@@ -54,8 +56,8 @@ pub(super) fn parse_comparison(root: &SpannedValue<'_>, problems: &mut Problems)
     }
 }
 
-/// Parses one name, or a list of different names that is not empty.
-fn names(value: &SpannedValue<'_>) -> ParseResult<Vec<UnparsedValue>> {
+/// Parses a single name, or a non-empty list of distinct names.
+fn parse_names(value: &SpannedValue<'_>) -> ParseResult<Vec<UnparsedValue>> {
     let mut names: Vec<UnparsedValue> = Vec::new();
     for item in value.items() {
         let name = UnparsedValue::from_text(&item)?;
@@ -67,12 +69,12 @@ fn names(value: &SpannedValue<'_>) -> ParseResult<Vec<UnparsedValue>> {
     if names.is_empty() { Err(value.problem("the list is empty; write at least one name")) } else { Ok(names) }
 }
 
-fn texts(value: &SpannedValue<'_>) -> ParseResult<Vec<String>> {
-    Ok(names(value)?.iter().map(|name| name.text().trim().to_string()).collect())
+fn parse_trimmed_names(value: &SpannedValue<'_>) -> ParseResult<Vec<String>> {
+    Ok(parse_names(value)?.iter().map(|name| name.text().trim().to_string()).collect())
 }
 
 /// Parses a number or an expression, and keeps it as text.
-fn formula(value: &SpannedValue<'_>) -> ParseResult<UnparsedValue> {
+fn parse_formula(value: &SpannedValue<'_>) -> ParseResult<UnparsedValue> {
     match value.node.content {
         Content::Integer(_) | Content::Float(_) => Ok(UnparsedValue::from_value(value).with_text(&value.number()?.to_string())),
         _ => UnparsedValue::from_text(value),
@@ -93,11 +95,11 @@ fn parse_mechanism(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<
 
     let mut closed = Vec::new();
     for (name, expression) in value.get("closed").iter().flat_map(SpannedValue::entries) {
-        let numeric = QUANTITIES.iter().filter(|(_, kind)| kind.unit().is_some());
-        let known: Vec<&str> = numeric.clone().map(|(name, _)| *name).collect();
-        problems.record(known_name(&expression, name, "numeric quantity", &known));
-        let kind = numeric.clone().find(|(known, _)| *known == name).map(|(_, kind)| *kind);
-        closed.extend(kind.zip(problems.record(formula(&expression))));
+        let numeric_quantities = QUANTITIES.iter().filter(|(_, kind)| kind.unit().is_some());
+        let known: Vec<&str> = numeric_quantities.clone().map(|(name, _)| *name).collect();
+        problems.record(require_known_name(&expression, name, "numeric quantity", &known));
+        let kind = numeric_quantities.clone().find(|(known, _)| *known == name).map(|(_, kind)| *kind);
+        closed.extend(kind.zip(problems.record(parse_formula(&expression))));
     }
     let mut flag = |key| problems.optional(value, key, SpannedValue::boolean);
     let (has_reads, is_write_once, is_periodic) = (flag("reads"), flag("write-once"), flag("periodic"));
@@ -120,15 +122,15 @@ fn parse_mechanism(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<
 
 fn parse_network(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Network> {
     let name = problems.record(value.require("name").and_then(|name| non_empty_text(&name)));
-    let regions = problems.optional(value, "regions", texts).unwrap_or_else(|| vec![REGION_DEFAULT.to_string()]);
+    let regions = problems.optional(value, "regions", parse_trimmed_names).unwrap_or_else(|| vec![REGION_DEFAULT.to_string()]);
     Some(Network { settings: parse_run_settings(value, problems), name: name?, regions })
 }
 
 fn parse_guarantee(value: &SpannedValue<'_>) -> ParseResult<Guarantee> {
     Ok(Guarantee {
         name: non_empty_text(&value.require("name")?)?,
-        checks: names(&value.require("checks")?)?,
-        protocols: value.optional("protocols", texts)?.unwrap_or_default(),
+        checks: parse_names(&value.require("checks")?)?,
+        protocols: value.optional("protocols", parse_trimmed_names)?.unwrap_or_default(),
         needs_liar: value.optional("liar", SpannedValue::boolean)?.unwrap_or(false),
     })
 }
@@ -138,13 +140,13 @@ fn parse_quantity_column(value: &SpannedValue<'_>, problems: &mut Problems) -> O
     let shows = problems.record(value.require("shows"))?;
     let kind = problems.record(shows.choice(QUANTITIES))?;
     match (kind == QuantityKind::BeatenBy, value.get("in")) {
-        (true, None) => problems.add(shows.problem("name the columns in which mechanisms compete: in = [\"NAME\", …]")),
-        (false, Some(criteria)) => problems.add(criteria.problem("only shows = \"beaten-by\" compares columns; remove this")),
+        (true, None) => problems.add(shows.problem("\"beaten-by\" needs the columns to compare; add in = [\"NAME\", …]")),
+        (false, Some(criteria)) => problems.add(criteria.problem("applies only to shows = \"beaten-by\"; remove this key")),
         _ => {}
     }
-    let beside = problems.optional(value, "beside", |beside| match kind.unit() {
+    let is_closed_form_beside = problems.optional(value, "beside", |beside| match kind.unit() {
         Some(_) => beside.choice(&[("closed", true), ("claimed", false)]),
-        None => Err(beside.problem("the cells of this column are words; remove this")),
+        None => Err(beside.problem("this column is not numeric; remove this key")),
     });
     let column = column?;
     Some(QuantityColumn {
@@ -154,28 +156,29 @@ fn parse_quantity_column(value: &SpannedValue<'_>, problems: &mut Problems) -> O
         network: problems.optional(value, "network", UnparsedValue::from_text),
         nodes: problems.optional(value, "nodes", |nodes| nodes.integer(NODES_MIN..=NODES_MAX)),
         price_file: problems.optional(value, "prices", UnparsedValue::from_text),
-        shows_closed_form: beside == Some(true),
-        shows_claimed: beside == Some(false),
-        criteria: problems.optional(value, "in", texts).unwrap_or_default(),
+        shows_closed_form: is_closed_form_beside == Some(true),
+        shows_claimed: is_closed_form_beside == Some(false),
+        criteria: problems.optional(value, "in", parse_trimmed_names).unwrap_or_default(),
         settings: column.settings,
         at: UnparsedValue::from_value(&shows),
     })
 }
 
+/// Checks that an entry of `in` names a column by which mechanisms can be ranked.
 fn check_criterion(value: &SpannedValue<'_>, columns: &[QuantityColumn], column_names: &[&str]) -> ParseResult<()> {
-    let name = known_name(value, value.text()?, "quantity", column_names)?;
+    let name = require_known_name(value, value.text()?, "quantity", column_names)?;
     let is_unordered = |column: &QuantityColumn| matches!(column.kind, QuantityKind::BeatenBy | QuantityKind::Copies);
     match columns.iter().any(|column| column.name == name && is_unordered(column)) {
-        true => Err(value.problem(format!("{} does not say which mechanism is better; remove it", quoted(&name)))),
+        true => Err(value.problem(format!("mechanisms cannot be ranked by {}; remove it", quoted(&name)))),
         false => Ok(()),
     }
 }
 
 fn parse_claim(value: &SpannedValue<'_>, column_names: &[&str]) -> ParseResult<Claim> {
     let about = value.require("about")?;
-    let columns = texts(&about)?;
+    let columns = parse_trimmed_names(&about)?;
     for name in &columns {
-        known_name(&about, name, "quantity", column_names)?;
+        require_known_name(&about, name, "quantity", column_names)?;
     }
     let factor = value.optional("factor", |factor| match factor.number()? {
         number if number >= 1.0 => Ok(number),
@@ -185,8 +188,8 @@ fn parse_claim(value: &SpannedValue<'_>, column_names: &[&str]) -> ParseResult<C
         (Some(section), None) if section.entries().next().is_some() => {
             let mechanisms = section.entries().map(|(name, entry)| UnparsedValue::from_value(&entry).with_text(name)).collect();
             let values = section.entries().map(|(_, entry)| match entry.list() {
-                None => Ok(vec![formula(&entry)?; columns.len()]),
-                Some(list) if list.len() == columns.len() => list.iter().map(formula).collect(),
+                None => Ok(vec![parse_formula(&entry)?; columns.len()]),
+                Some(list) if list.len() == columns.len() => list.iter().map(parse_formula).collect(),
                 Some(list) => Err(entry.problem(format!(
                     "found {} values for {} quantities; write one for each",
                     list.len(),
@@ -195,11 +198,17 @@ fn parse_claim(value: &SpannedValue<'_>, column_names: &[&str]) -> ParseResult<C
             });
             (
                 mechanisms,
-                ClaimTest::Values { values: values.collect::<ParseResult<_>>()?, within: factor.unwrap_or(WITHIN_DEFAULT) },
+                ClaimTest::Values { values: values.collect::<ParseResult<_>>()?, within: factor.unwrap_or(TOLERANCE_DEFAULT) },
             )
         }
-        (None, Some(list)) if list.items().len() > 1 => (names(&list)?, ClaimTest::Ascending { factor: factor.unwrap_or(1.0) }),
-        _ => return Err(value.problem("write either values = { MECHANISM = VALUE }, or ascending with two or more mechanisms")),
+        (None, Some(list)) if list.items().len() > 1 => {
+            (parse_names(&list)?, ClaimTest::Ascending { factor: factor.unwrap_or(1.0) })
+        }
+        _ => {
+            return Err(
+                value.problem("write either values = { MECHANISM = VALUE }, or ascending = [...] with at least two mechanisms")
+            );
+        }
     };
     Ok(Claim { says: non_empty_text(&value.require("says")?)?, columns, mechanisms, test })
 }

@@ -11,7 +11,7 @@ pub(crate) fn parse_disk_group(value: &SpannedValue<'_>, nodes: NodeSet) -> Pars
     let sync = value.optional("sync", parse_random_duration)?;
     let capacity_bytes = value.optional("capacity", parse_capacity)?;
     if sync.is_none() && capacity_bytes.is_none() {
-        return Err(value.problem("the entry changes nothing; write sync = \"2ms\" or capacity = \"1MB\""));
+        return Err(value.problem("the entry has no effect; write sync = \"2ms\" or capacity = \"1MB\""));
     }
     Ok(DiskGroup { nodes, sync, capacity_bytes })
 }
@@ -21,7 +21,7 @@ fn parse_capacity(value: &SpannedValue<'_>) -> ParseResult<u64> {
     match value.bytes()? {
         bytes if bytes > FRAME_BYTES => Ok(bytes),
         _ => Err(value.problem(format!(
-            "{} is too small for a record, which takes {FRAME_BYTES} bytes besides its content; write more, such as \"1MB\"",
+            "{} is too small for a record, whose framing alone takes {FRAME_BYTES} bytes; write a larger size, such as \"1MB\"",
             value.describe()
         ))),
     }

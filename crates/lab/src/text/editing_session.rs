@@ -1,7 +1,7 @@
 //! Parses recorded editing sessions in the JSON format of the `editing-traces` collection. A session consists of transactions
 //! (`txns`) and the final text; each transaction is a list of patches `[position, deleted, inserted]`. A sequential session has a
-//! single agent. A `concurrent` session has several, and each transaction lists its parents; its patch positions are validated
-//! only during replay.
+//! single agent (author). A `concurrent` session has several, and each transaction lists its parents; its patch positions are
+//! validated only during replay.
 
 use quorate_engine::workload::TextEdit;
 use serde_json::Value;
@@ -82,7 +82,7 @@ fn parse_transactions(document: &Value, agent_count: u32, is_concurrent: bool) -
     }
     if entries.len().saturating_mul(agent_count as usize) > VERSION_ENTRIES_MAX {
         return Err(format!(
-            "txns: too many transactions for {agent_count} agents: {}; the product of both is at most {VERSION_ENTRIES_MAX}",
+            "txns: too many transactions for {agent_count} agents: {}; transactions times agents must not exceed {VERSION_ENTRIES_MAX}",
             entries.len()
         ));
     }

@@ -136,7 +136,7 @@ pub fn line_column(bytes: &[u8], offset: usize) -> (usize, usize) {
     (line, column)
 }
 
-/// Collects problems, so that one pass can report many. Parsing continues with placeholder values, but yields no plan.
+/// Collects problems, so that one pass can report many. Parsing continues with placeholder values, but its result is discarded.
 #[derive(Default)]
 pub(crate) struct Problems {
     pub(crate) list: Vec<Problem>,

@@ -1,4 +1,4 @@
-//! Parses `[expect]` and `[ci]`.
+//! Parses `[expect]`, the conditions that runs must meet, and `[ci]`, the settings for continuous integration.
 
 use super::error::{ParseResult, Problems};
 use super::spanned_value::SpannedValue;
@@ -18,7 +18,7 @@ pub(crate) fn parse_expectations(
 
 fn parse_expectation(name: &str, value: &SpannedValue<'_>, scope: &Scope<'_>) -> ParseResult<Expectation> {
     if name.is_empty() {
-        return Err(value.problem("the name is empty; write one"));
+        return Err(value.problem("the name is empty; give the expectation a name"));
     }
     if !matches!(value.node.content, Content::Text(_)) {
         let example = format!("{name} = \"converges\" or {name} = \"messages.total <= 1000\"");

@@ -10,7 +10,7 @@ use crate::units::quoted;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Maximum length of an included file: 64 MiB.
+/// Maximum size of an included file: 64 MiB.
 pub const INCLUDED_BYTES_MAX: usize = 64 << 20;
 
 /// A file that a scenario refers to.
@@ -96,7 +96,7 @@ impl<'a> SpannedValue<'a> {
         let file = parse_required_file(self)?;
         match self.context.files.contents.get(&file) {
             Some(FileContent { bytes: Ok(bytes), .. }) if bytes.len() > INCLUDED_BYTES_MAX => Err(self.problem(format!(
-                "{} is too long: {} bytes; an included file has at most {INCLUDED_BYTES_MAX} (64 MiB)",
+                "{} is too long: {} bytes; the maximum for an included file is {INCLUDED_BYTES_MAX} (64 MiB)",
                 quoted(&file.path),
                 bytes.len()
             ))),
@@ -104,7 +104,7 @@ impl<'a> SpannedValue<'a> {
                 Ok(IncludedFile { value: self.clone(), required_file: file, name, bytes })
             }
             Some(FileContent { bytes: Err(reason), name }) => Err(self.problem(format!("cannot read {name}: {reason}"))),
-            None => Err(self.problem(format!("{} was not passed in with the scenario", quoted(&file.path)))),
+            None => Err(self.problem(format!("{} was not supplied with the scenario", quoted(&file.path)))),
         }
     }
 }

@@ -35,13 +35,13 @@ pub(crate) fn parse_node_groups<T>(
 pub(crate) fn parse_host_group(value: &SpannedValue<'_>, nodes: NodeSet) -> ParseResult<HostGroup> {
     let service = value.optional("service", parse_random_duration)?;
     if let (Some(inbox), None) = (value.get("inbox"), &service) {
-        return Err(inbox.problem("an inbox needs a processing time, or it never fills; add service = \"50us\""));
+        return Err(inbox.problem("an inbox never fills without a processing time; add service = \"50us\""));
     }
     let inbox = value.optional("inbox", |inbox| inbox.integer(1..=u32::MAX))?;
     let overflow = parse_overflow(value)?;
     let egress = value.optional("egress", parse_bandwidth)?;
     if service.is_none() && egress.is_none() {
-        return Err(value.problem("the entry changes nothing; write service = \"50us\" or egress = \"125MB/s\""));
+        return Err(value.problem("the entry has no effect; write service = \"50us\" or egress = \"125MB/s\""));
     }
     Ok(HostGroup { nodes, service, inbox, overflow, egress })
 }
@@ -50,7 +50,7 @@ pub(crate) fn parse_host_group(value: &SpannedValue<'_>, nodes: NodeSet) -> Pars
 fn parse_overflow(value: &SpannedValue<'_>) -> ParseResult<OverflowPolicy> {
     let Some(overflow) = value.get("overflow") else { return Ok(OverflowPolicy::Shed) };
     if value.get("inbox").is_none() {
-        return Err(overflow.problem("an unlimited inbox never overflows; add its size, such as inbox = 100"));
+        return Err(overflow.problem("an unlimited inbox never overflows; add a size, such as inbox = 100"));
     }
     if !overflow.is_table() {
         let word = overflow.one_of(schema::OVERFLOW.iter().map(|key| key.name))?;
@@ -72,7 +72,7 @@ fn parse_group_nodes(value: &SpannedValue<'_>, cluster: &Cluster<'_>, used_nodes
     match already_used.iter().next() {
         Some(node) => Err(value.problem_at(
             "nodes",
-            format!("an earlier entry has node {}; write each node in one entry only, such as nodes = \"0..3\"", node.0),
+            format!("node {} is already in an earlier entry; give each entry its own nodes, such as nodes = \"0..3\"", node.0),
         )),
         None => Ok(nodes),
     }

@@ -1,4 +1,4 @@
-//! A mutable node set, stored as disjoint ranges. An operation costs time only for the ranges that it overlaps, so validating a
+//! A mutable node set, stored as disjoint ranges. An operation visits only the ranges that it overlaps, so validating a
 //! long fault timeline takes linear time.
 
 use quorate_engine::id::NodeSet;

@@ -102,7 +102,7 @@ impl TreeBuilder<'_> {
         let start = start.min(last_char_start);
         let char_length = self.text.get(start..).and_then(|rest| rest.chars().next()).map_or(0, char::len_utf8);
         // If the range spans several lines, highlight only its first character.
-        let has_several_lines = self.text.get(start..end).is_some_and(|shown| shown.contains('\n'));
+        let has_several_lines = self.text.get(start..end).is_some_and(|highlighted| highlighted.contains('\n'));
         let range = Range {
             start,
             end: if has_several_lines { start + char_length } else { end.max(start + char_length).min(self.text.len()) },
@@ -118,10 +118,10 @@ impl TreeBuilder<'_> {
 
     fn invalid_character_problem(&self, offset: usize, character: char) -> Box<Problem> {
         let range = Range { start: offset, end: offset + character.len_utf8() };
-        let shown = character.escape_unicode();
+        let escaped = character.escape_unicode();
         let message = match character {
-            ' '.. => format!("invalid JSON: the character {shown} is not allowed here"),
-            '\n' => "invalid JSON: a string ends on its line; add the missing quote, or write \\n for a line break".to_string(),
+            ' '.. => format!("invalid JSON: the character {escaped} is not allowed here"),
+            '\n' => "invalid JSON: a string cannot span lines; add the missing quote, or write \\n for a line break".to_string(),
             _ => format!("invalid JSON: a string contains a control character; write \\u{:04x}", u32::from(character)),
         };
         self.problem(range, message)
@@ -231,7 +231,7 @@ mod tests {
                     (Err(problem), Err(_)) => {
                         let span = problem.span.clone().unwrap_or(0..0);
                         assert!(
-                            text.get(span.clone()).is_some_and(|shown| !shown.is_empty()),
+                            text.get(span.clone()).is_some_and(|highlighted| !highlighted.is_empty()),
                             "{text:?}: {span:?} {}",
                             problem.message
                         );

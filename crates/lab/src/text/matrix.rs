@@ -1,4 +1,4 @@
-//! Parses `[network.matrix]`, the latencies between regions, given inline or in a CSV file. The file's header row states the kind
+//! Parses `[network.matrix]`, the latencies between regions, given inline or in a CSV file. The file's header states the kind
 //! and unit of the values, followed by the regions: `rtt ms, eu, us`. Every other row starts with its region. If the file has no
 //! header, the scenario's `figures` key states the kind and unit. An empty cell or `-` marks a missing value.
 
@@ -54,14 +54,14 @@ fn check_coverage(value: &SpannedValue<'_>, matrix: &Matrix, cluster: &Cluster<'
     let in_regions = NodeSet::from_ranges(regions.iter().flat_map(|region| region.nodes.ranges()).copied());
     let unassigned = cluster.all_nodes().without(&in_regions);
     if !unassigned.is_empty() {
-        return Err(value.problem(format!("no region has the nodes {unassigned}; add them under [regions]")));
+        return Err(value.problem(format!("no region contains the nodes {unassigned}; add them under [regions]")));
     }
     let Some(missing) = regions.iter().find(|region| !matrix.regions.iter().any(|name| region.matches(name))) else {
         return Ok(());
     };
     let suggestion = did_you_mean(&missing.name, matrix.regions.iter().map(String::as_str));
     let problem = value.problem(format!("missing region {}{suggestion}", quoted(&missing.name)));
-    Err(problem.with_names("regions of the matrix", &matrix.regions))
+    Err(problem.with_names("regions in the matrix", &matrix.regions))
 }
 
 /// Parses the matrix from a CSV file. Rejects inline keys that would duplicate the file's content.
@@ -72,7 +72,7 @@ fn parse_file(
     cluster: &Cluster<'_>,
 ) -> ParseResult<Matrix> {
     if let Some(redundant_value) = ["regions", "one-way", "rtt"].iter().find_map(|key| value.get(key)) {
-        return Err(redundant_value.problem("the file has this already; remove the key, or remove \"file\""));
+        return Err(redundant_value.problem("the file already provides this; remove either this key or \"file\""));
     }
     let text = file.text()?;
     // Detect the separator once, from the first line: later lines may contain decimal commas.
@@ -80,29 +80,29 @@ fn parse_file(
     let rows = cells::parse_rows(text, |_| separator).map_err(|(span, message)| file.problem(span, message))?;
     if let Some(format_value) = value.get("figures") {
         let format = ValueFormat::parse(format_value.text()?, separator).map_err(|message| format_value.problem(message))?;
-        return parse_file_without_headings(file, &rows, &format, tail_ratio, cluster);
+        return parse_file_without_header(file, &rows, &format, tail_ratio, cluster);
     }
-    let Some((heading, rows)) = rows.split_first() else {
-        return Err(file.problem(0..0, "the file is empty; start with a heading such as rtt ms, eu, us"));
+    let Some((header, rows)) = rows.split_first() else {
+        return Err(file.problem(0..0, "the file is empty; start with a header such as rtt ms, eu, us"));
     };
-    let format = ValueFormat::parse(heading[0].text, separator).map_err(|message| {
-        let has_no_heading = heading[0].text.starts_with(|c: char| c.is_ascii_digit());
+    let format = ValueFormat::parse(header[0].text, separator).map_err(|message| {
+        let has_no_header = header[0].text.starts_with(|c: char| c.is_ascii_digit());
         let alternative =
-            if has_no_heading { ", or add figures = \"rtt ms\" to the scenario if the file has no heading" } else { "" };
-        file.problem(heading[0].span.clone(), message + alternative)
+            if has_no_header { ", or add figures = \"rtt ms\" to the scenario if the file has no header" } else { "" };
+        file.problem(header[0].span.clone(), message + alternative)
     })?;
-    let column_count = trimmed_length(heading);
-    let regions = parse_heading_regions(file, &heading[1..column_count])?;
+    let column_count = trimmed_length(header);
+    let regions = parse_header_regions(file, &header[1..column_count])?;
     let mut one_way = vec![None; regions.len()];
     for row in rows {
         let name = &row[0];
         let Some(index) = regions.iter().position(|region| *region == normalize_region_name(name.text)) else {
-            let message = format!("unknown region {}; the heading has {}", quoted(name.text), regions.join(", "));
+            let message = format!("unknown region {}; the header lists {}", quoted(name.text), regions.join(", "));
             return Err(file.problem(name.span.clone(), message));
         };
         if row.len() < column_count || trimmed_length(row) > column_count {
             let value_count = row.len().min(trimmed_length(row).max(column_count)) - 1;
-            let message = format!("expected {} values, one for each region in the heading, found {value_count}", regions.len());
+            let message = format!("expected {} values, one for each region in the header, found {value_count}", regions.len());
             return Err(file.problem(name.span.clone(), message));
         }
         if one_way[index].replace(format.parse_row(file, &row[1..column_count], tail_ratio)?).is_some() {
@@ -117,7 +117,7 @@ fn parse_file(
     Ok(Matrix { regions, one_way: fill_from_reverse_direction(one_way) })
 }
 
-fn parse_heading_regions(file: &IncludedFile<'_>, cells: &[Cell<'_>]) -> ParseResult<Vec<String>> {
+fn parse_header_regions(file: &IncludedFile<'_>, cells: &[Cell<'_>]) -> ParseResult<Vec<String>> {
     let mut regions: Vec<String> = Vec::new();
     for cell in cells {
         let name = normalize_region_name(cell.text);
@@ -130,7 +130,7 @@ fn parse_heading_regions(file: &IncludedFile<'_>, cells: &[Cell<'_>]) -> ParseRe
 }
 
 /// Parses a file that contains only values. Its rows and columns correspond to the scenario's regions, in order.
-fn parse_file_without_headings(
+fn parse_file_without_header(
     file: &IncludedFile<'_>,
     rows: &[Vec<Cell<'_>>],
     format: &ValueFormat,
@@ -178,9 +178,9 @@ struct ValueFormat {
 }
 
 impl ValueFormat {
-    /// Parses a heading such as `rtt ms`.
-    fn parse(heading: &str, separator: Option<char>) -> Result<ValueFormat, String> {
-        let lowercase = heading.to_lowercase();
+    /// Parses the first cell of the header, such as `rtt ms`.
+    fn parse(header: &str, separator: Option<char>) -> Result<ValueFormat, String> {
+        let lowercase = header.to_lowercase();
         let (kind, unit) = lowercase.split_once([' ', '_']).unwrap_or((&lowercase, ""));
         let unit = cells::CELL_UNITS.into_iter().find(|known| *known == unit.trim_matches([' ', '(', ')', '[', ']']));
         match (kind, unit) {
@@ -189,7 +189,7 @@ impl ValueFormat {
             }
             _ => Err(format!(
                 "cannot read {} as the kind and unit of the values; write \"rtt ms\" or \"one-way ms\"",
-                quoted(heading)
+                quoted(header)
             )),
         }
     }

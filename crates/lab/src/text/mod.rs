@@ -1,4 +1,4 @@
-//! Parses scenarios into [`Plan`]s, in these steps:
+//! Parses scenarios into [`Plan`]s, the validated form from which runs start. The steps are:
 //!
 //! 1. `tree` and `json` parse TOML or JSON into a tree of values with their positions.
 //! 2. `overrides` applies `--set` to the tree.
@@ -73,7 +73,7 @@ use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use tree::SyntaxNode;
 
-/// Maximum length of a scenario: 16 MiB.
+/// Maximum size of a scenario: 16 MiB.
 pub const SOURCE_BYTES_MAX: usize = 16 << 20;
 
 /// The unparsed text of a scenario.
@@ -142,7 +142,7 @@ pub fn parse_with(registry: &Registry, source: &Source<'_>, overrides: &[Overrid
     match plan {
         Some(plan) if problems.list.is_empty() => Ok(plan),
         _ => {
-            assert!(!problems.list.is_empty(), "{} gave neither a plan nor a problem", source.name);
+            assert!(!problems.list.is_empty(), "{} produced neither a plan nor an error", source.name);
             Err(Errors::new(&source.name, problems.list))
         }
     }
@@ -181,14 +181,14 @@ fn problem_at_path(root: &SpannedValue<'_>, path: &str, message: &str) -> Option
 
 /// Warns about expectations that can never fail, and about nodes without any link. Each warning is one line.
 pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
-    let warning = |section: &str, key: &str, reason: String| {
+    let warning = |section: &str, key: &str, message: String| {
         let line = line_of(source, overrides, section, key).map_or(String::new(), |line| format!(":{line}"));
-        format!("{}{line}: warning: {section}.{}: {reason}", source.name, one_line(key))
+        format!("{}{line}: warning: {section}.{}: {message}", source.name, one_line(key))
     };
     let expectations = plan.expectations.iter();
     let never_failing =
         expectations.filter_map(|expectation| Some(warning("expect", &expectation.name, expectation.never_fails()?)));
-    let unlinked = plan.network.unlinked_warning(plan.nodes).map(|reason| warning("network", "topology", reason));
+    let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
     never_failing.chain(unlinked).collect()
 }
 
@@ -224,7 +224,7 @@ const EMPTY_SCENARIO: &str = "the file is empty; a scenario needs schema, name, 
 fn parse_document(bytes: &[u8], empty_message: &str) -> ParseResult<SyntaxNode> {
     if bytes.len() > SOURCE_BYTES_MAX {
         // The caller may have stopped reading at the limit, so the real length is unknown.
-        let message = format!("the file is too long; a scenario has at most {SOURCE_BYTES_MAX} bytes (16 MiB)");
+        let message = format!("the file is too long; the maximum for a scenario is {SOURCE_BYTES_MAX} bytes (16 MiB)");
         return Err(Problem::without_position(message));
     }
     let text = decode_utf8(bytes)?;

@@ -56,7 +56,7 @@ pub(crate) fn parse_network(
     for value in section.list_at("links") {
         network.links.extend(parse_link_entry(&value, cluster, problems));
     }
-    // Each entry is a link class, in addition to the default class and the three region classes.
+    // The engine counts messages per link class. Each entry adds a class to the default class and the three region classes.
     if network.links.len() + REGION_CLASSES.len() + 1 > LINK_CLASSES_MAX {
         let message = format!("too many entries in links: {}; write at most {}", network.links.len(), LINK_CLASSES_MAX - 4);
         problems.add(section.problem(message));
@@ -131,7 +131,7 @@ pub(crate) fn parse_bursts(value: &SpannedValue<'_>) -> ParseResult<BurstLoss> {
         ("end", bursts.bad_to_good, "bad links would never recover"),
     ] {
         if probability.is_never() {
-            return Err(value.require(name)?.problem(format!("with 0, {consequence}; write a probability above 0")));
+            return Err(value.require(name)?.problem(format!("if this is 0, {consequence}; write a probability above 0")));
         }
     }
     if bursts.loss_bad.to_f64() <= bursts.loss_good.to_f64() {
@@ -166,7 +166,7 @@ pub(crate) fn parse_bandwidth(value: &SpannedValue<'_>) -> ParseResult<Bandwidth
         return Ok(Bandwidth { bytes_per_second: value.bytes_per_second()?, queue_bytes: None });
     }
     let queue_bytes = value.optional("queue", |queue| match queue.bytes()? {
-        0 => Err(queue.problem("the queue must have room for a message; write at least the size of one")),
+        0 => Err(queue.problem("the queue must have room for a message; write at least the size of one message")),
         bytes => Ok(bytes),
     })?;
     Ok(Bandwidth { bytes_per_second: value.require("rate")?.bytes_per_second()?, queue_bytes })
@@ -187,7 +187,7 @@ pub(crate) fn invalid_links_problem(root: &SpannedValue<'_>, invalid: InvalidLin
         InvalidLinks::TooManyLinks => {
             let regions = root.get("regions").unwrap_or(network);
             regions
-                .problem(format!("regions and entries of links make more than {LINKS_MAX} different links; write fewer regions"))
+                .problem(format!("the regions and link entries define more than {LINKS_MAX} distinct links; use fewer regions"))
         }
         InvalidLinks::EntryWithoutEffect(entry) => {
             let value = network.list_at("links").into_iter().nth(entry).unwrap_or(network);
@@ -203,7 +203,7 @@ fn parse_class_name(value: &SpannedValue<'_>) -> ParseResult<String> {
         return Err(value.problem(format!("invalid name {}; use only a-z, 0-9 and -", value.describe())));
     }
     if REGION_CLASSES.contains(&name) || [DEFAULT_CLASS, "local", "client"].contains(&name) {
-        return Err(value.problem(format!("the name {} is reserved; choose another", quoted(name))));
+        return Err(value.problem(format!("the name {} is reserved; choose another name", quoted(name))));
     }
     Ok(name.to_string())
 }
@@ -218,8 +218,10 @@ fn parse_link_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> Pars
             Ok(LinkSelection::Between(parse_node_selection(&first, cluster)?, parse_node_selection(&second, cluster)?))
         }
         (None, None, None, Some(within)) => Ok(LinkSelection::Within(parse_node_selection(&within, cluster)?)),
-        _ => Err(value
-            .problem("the entry does not select links; write from = SET and to = SET, between = [SET, SET], or within = SET")),
+        _ => {
+            Err(value
+                .problem("select the links in exactly one way: from = SET and to = SET, between = [SET, SET], or within = SET"))
+        }
     }
 }
 
@@ -228,7 +230,7 @@ fn parse_change(value: &SpannedValue<'_>, cluster: &Cluster<'_>, run_duration: N
     let change = parse_change_kind(value, cluster, is_mesh)?;
     if let (Some(duration_value), ChangeKind::Attach(..)) = (value.get("for"), &change) {
         return Err(duration_value
-            .problem("\"attach\" does not end by itself; remove \"for\", and write another entry to change the links back"));
+            .problem("\"attach\" cannot have a duration; remove \"for\", and add another entry that restores the links"));
     }
     Ok(ChangeEntry { at, duration: value.optional("for", |value| value.duration_until(at, run_duration))?, change })
 }
@@ -237,11 +239,11 @@ fn parse_change_kind(value: &SpannedValue<'_>, cluster: &Cluster<'_>, is_mesh: b
     let given_kinds: Vec<_> =
         ["add", "remove", "attach", "move"].into_iter().filter_map(|kind| Some((kind, value.get(kind)?))).collect();
     let [(kind, change_value)] = &given_kinds[..] else {
-        return Err(value.problem("a change needs exactly one of add, remove, attach and move; write an entry for each"));
+        return Err(value.problem("a change needs exactly one of add, remove, attach or move; write one entry per change"));
     };
     if is_mesh && *kind != "move" && cluster.count > MESH_NODES_MAX {
         return Err(change_value.problem(format!(
-            "links of a mesh can change only with up to {MESH_NODES_MAX} nodes; choose another topology, such as \"ring\""
+            "links can change only in a mesh of at most {MESH_NODES_MAX} nodes; choose another topology, such as \"ring\""
         )));
     }
     Ok(match *kind {
@@ -268,11 +270,11 @@ fn parse_attach(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<
     let nodes = parse_node_set(&value.require("nodes")?, cluster)?;
     let to = parse_node_set(&value.require("to")?, cluster)?;
     if to.len() == 1 && nodes.iter().any(|node| to.contains(node)) {
-        return Err(value.problem("a node cannot be its only neighbour; write another node in \"to\""));
+        return Err(value.problem("a node cannot be linked only to itself; add another node to \"to\""));
     }
     let link_count = nodes.len().saturating_mul(to.len());
     if link_count > ATTACHED_LINKS_MAX {
-        let message = format!("too many new links: {link_count}; write fewer nodes, for at most {ATTACHED_LINKS_MAX} links");
+        let message = format!("too many new links: {link_count}; the maximum is {ATTACHED_LINKS_MAX}, so list fewer nodes");
         return Err(value.problem(message));
     }
     Ok(ChangeKind::Attach(nodes, to))

@@ -1,5 +1,6 @@
 //! Parses node sets: `7`, `"0..60"` (the end is exclusive), `"all"`, `"region:eu"`, `[1, 5, "10..20"]`, and expressions such as
-//! `"f..3*f+1"`. Every node in a set must exist.
+//! `"f..3*f+1"`. Every node in a set must exist. Also parses dynamic targets such as `"leader"`, which are resolved during the
+//! run from facts: the statements that nodes make about themselves, such as "elected".
 
 use super::error::{ParseResult, Problem};
 use super::spanned_value::SpannedValue;
@@ -42,7 +43,7 @@ impl Cluster<'_> {
             "there" if has_trigger => TargetSelector::TriggeringNode,
             "there" => {
                 return Err(value.problem(
-                    "\"there\" is the node of the event in \"when\", which is missing; add \"when\", or name the node",
+                    "\"there\" means the node where the trigger fired, but there is no trigger; add \"when\", or name the node",
                 ));
             }
             name => TargetSelector::LastToState(self.find_target_fact(value, name.strip_prefix("fact:"))?),
@@ -56,7 +57,7 @@ impl Cluster<'_> {
         match range.filter(|(low, high)| low < high && (2..=self.count).contains(high)) {
             Some((low, high)) => Ok((selector, NodeSet::range(low, high))),
             None => Err(value.problem(format!(
-                "invalid distance {} from {}; write \"{name}+1\" for the node with the next number, up to \"{name}+{}\", or \"{name}+1..3\" for two nodes",
+                "invalid offset {} from {}; write \"{name}+1\" for the next node by number (up to \"{name}+{}\"), or \"{name}+1..3\" for two nodes",
                 quoted(distance),
                 quoted(name),
                 self.count.saturating_sub(1).max(1)
@@ -76,7 +77,7 @@ impl Cluster<'_> {
             None => value.problem(format!("{} has no leader; name the nodes by number", self.protocol_name())),
             Some(name) => self.unknown_name_problem(value, "fact", name, &self.fact_names()),
         };
-        Err(problem.with_names("nodes that stated a fact last", &names))
+        Err(problem.with_names("available dynamic targets", &names))
     }
 
     pub(crate) fn parse_fact(&self, value: &SpannedValue<'_>) -> ParseResult<&'static str> {
@@ -105,7 +106,7 @@ impl Cluster<'_> {
     pub(crate) fn require_disk_usage(&self, value: &SpannedValue<'_>, purpose: &str) -> ParseResult<()> {
         match self.protocol {
             Some(protocol) if !protocol.records => {
-                Err(value.problem(format!("{} writes nothing to disk, so there is no {purpose}; remove this", protocol.name)))
+                Err(value.problem(format!("{} writes nothing to disk, so there is no {purpose}; remove this key", protocol.name)))
             }
             _ => Ok(()),
         }
@@ -173,7 +174,9 @@ fn parse_ranges(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<
     let regions = cluster.regions.iter().filter(|region| region.matches(name));
     let ranges: Vec<_> = regions.flat_map(|region| region.nodes.ranges()).copied().collect();
     if ranges.is_empty() {
-        return Err(value.problem(format!("the region {} has no nodes at the start of the run; choose another", quoted(name))));
+        return Err(
+            value.problem(format!("the region {} has no nodes at the start of the run; choose another region", quoted(name)))
+        );
     }
     Ok(ranges)
 }
@@ -197,7 +200,7 @@ fn names_dynamic_target(text: &str) -> bool {
     name == "leader" || name == "there" || name.starts_with("fact:")
 }
 
-const NODE_SET_FORMS: &str = "write 7, \"0..60\" (without node 60), \"all\", \"region:NAME\", \"zone:NAME\", or a list of these";
+const NODE_SET_FORMS: &str = "write 7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", or a list of these";
 
 /// Parses `"all"`, a node or a range. For a common but unsupported notation, the error suggests the correct syntax.
 fn parse_range_text(value: &SpannedValue<'_>, text: &str, node_count: u32) -> ParseResult<(u32, u32)> {
@@ -206,12 +209,12 @@ fn parse_range_text(value: &SpannedValue<'_>, text: &str, node_count: u32) -> Pa
     }
     if names_dynamic_target(text) {
         return Err(value.problem(format!(
-            "{} is only possible in [[faults]] and [nemesis]; write the numbers of nodes, such as 0 or \"0..3\"",
+            "{} is allowed only in [[faults]] and [nemesis]; write node numbers, such as 0 or \"0..3\"",
             quoted(text)
         )));
     }
     if !value.contains_parameter(text) {
-        if let Some(Ok(number)) = number_in_name(text).map(str::parse) {
+        if let Some(Ok(number)) = digits_of_node_name(text).map(str::parse) {
             return single_node_range(value, number, node_count);
         }
         if let Some((low, high)) = parse_inclusive_range(text) {
@@ -231,16 +234,16 @@ fn parse_range_text(value: &SpannedValue<'_>, text: &str, node_count: u32) -> Pa
     let (low, high) = (parse_bound(value, low, 0)?, parse_bound(value, high, text.len() - high.len())?);
     let range_text = if has_only_digits { quoted(text) } else { format!("{}, which is {low}..{high},", quoted(text)) };
     if low >= high {
-        return Err(value.problem(format!("{range_text} is empty, because a range does not include its end; write a higher end")));
+        return Err(value.problem(format!("{range_text} is empty, because a range excludes its end; raise the end")));
     }
     if low < 0 || high > i128::from(node_count) {
-        return Err(value.problem(format!("{range_text} has nodes that do not exist; {}", describe_valid_nodes(node_count))));
+        return Err(value.problem(format!("{range_text} includes nodes that do not exist; {}", describe_valid_nodes(node_count))));
     }
     Ok((low as u32, high as u32))
 }
 
 /// Extracts the digits from a node name: `n1` as reports print it, or `node1`.
-fn number_in_name(text: &str) -> Option<&str> {
+fn digits_of_node_name(text: &str) -> Option<&str> {
     let number = text.strip_prefix("node").or_else(|| text.strip_prefix('n'))?;
     is_digits(number).then_some(number)
 }
@@ -248,14 +251,14 @@ fn number_in_name(text: &str) -> Option<&str> {
 /// Recognises the unsupported notations `0-2` and `0..=2`. Returns the first and the last node.
 fn parse_inclusive_range(text: &str) -> Option<(u32, u32)> {
     let (low, high) = text.split_once("..=").or_else(|| text.split_once('-'))?;
-    let number = |part: &str| number_in_name(part.trim()).unwrap_or(part.trim()).parse::<u32>().ok();
+    let number = |part: &str| digits_of_node_name(part.trim()).unwrap_or(part.trim()).parse::<u32>().ok();
     let (low, high) = (number(low)?, number(high)?);
     (low <= high && high < u32::MAX).then_some((low, high))
 }
 
 /// Parses a range bound, which is a number or an expression. `offset` is the bound's byte offset in the string.
 fn parse_bound(value: &SpannedValue<'_>, part: &str, offset: usize) -> ParseResult<i128> {
-    let part = number_in_name(part).filter(|_| !value.contains_parameter(part)).unwrap_or(part);
+    let part = digits_of_node_name(part).filter(|_| !value.contains_parameter(part)).unwrap_or(part);
     if is_digits(part) {
         // Saturate on overflow: such a number is out of range anyway.
         return Ok(part.parse::<i128>().unwrap_or(i128::MAX));

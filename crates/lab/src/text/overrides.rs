@@ -72,7 +72,7 @@ impl<'a> Assignment<'a> {
         for part in self.key.split('.') {
             let (name, mut indices) = part.split_at(part.find('[').unwrap_or(part.len()));
             if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_') {
-                return Err(self.problem("invalid key; write one such as network.loss or faults[0].at"));
+                return Err(self.problem("invalid key; write a path such as network.loss or faults[0].at"));
             }
             segments.push(PathSegment::Key(name));
             while !indices.is_empty() {
@@ -103,7 +103,7 @@ impl<'a> Assignment<'a> {
             (PathSegment::Index(index), Content::List(items)) => {
                 let count = items.len();
                 items.get_mut(*index).ok_or_else(|| {
-                    self.problem(format!("there is no index {index}; the length of the list is {count}, and indices start at 0"))
+                    self.problem(format!("there is no index {index}; the list has length {count}, and indices start at 0"))
                 })
             }
             (PathSegment::Key(name), Content::List(_)) => {

@@ -1,4 +1,5 @@
-//! Parses `[parameters]`, the named values. Each is a number, a quantity, or an expression over earlier parameters.
+//! Parses `[parameters]`, named values for use in expressions. Each is a number, a quantity, or an expression over earlier
+//! parameters.
 
 use super::error::{ParseResult, Problem, Problems};
 use super::protocol;
@@ -72,14 +73,15 @@ fn check_name(name: &str, value: &SpannedValue<'_>, protocol: Option<&Protocol>,
         return Err(value.problem(format!("invalid name {}: {rule}{suggestion}", quoted(name))));
     }
     if let Some(meaning) = existing_meaning(name, protocol) {
-        return Err(value.problem(format!("the name {} is already {meaning}; choose another", quoted(name))));
+        return Err(value.problem(format!("the name {} is already {meaning}; choose another name", quoted(name))));
     }
     let is_operand =
         |part: &str| part == "nodes" || names.contains(&part) || protocol.is_some_and(|protocol| has_option(protocol, part));
     let mut hyphen_splits = name.match_indices('-').map(|(hyphen, _)| (&name[..hyphen], &name[hyphen + 1..]));
     match hyphen_splits.find(|(left, right)| is_operand(left) && is_operand(right)) {
         Some((minuend, subtrahend)) => {
-            Err(value.problem(format!("the name {} could also mean {minuend} minus {subtrahend}; choose another", quoted(name))))
+            Err(value
+                .problem(format!("the name {} could also mean {minuend} minus {subtrahend}; choose another name", quoted(name))))
         }
         None => Ok(()),
     }
@@ -113,7 +115,7 @@ fn violated_naming_rule(name: &str) -> Option<&'static str> {
         return Some("use a-z, 0-9, _ and -, starting with a letter");
     }
     let hyphens_are_valid = name.match_indices('-').all(|(hyphen, _)| bytes.get(hyphen + 1).is_some_and(u8::is_ascii_lowercase));
-    (!hyphens_are_valid).then_some("write a letter after each -, or it would be a minus")
+    (!hyphens_are_valid).then_some("write a letter after each -, or the - reads as a minus sign")
 }
 
 /// The scope of a parameter's expression, which can use only the parameters defined earlier.
@@ -139,7 +141,7 @@ impl NameResolver for ParameterScope<'_> {
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError {
         self.uses_invalid.set(self.uses_invalid.get() || self.invalid.contains(&token.text));
         match self.not_yet_defined {
-            [current, ..] if *current == token.text => token.error(format!("{} uses itself", token.describe())),
+            [current, ..] if *current == token.text => token.error(format!("{} refers to itself", token.describe())),
             later if later.contains(&token.text) => token.error(format!("{} is defined below; move it up", token.describe())),
             _ => self.parameters.unknown_name_error(token),
         }
@@ -166,7 +168,7 @@ fn parse_value(value: &SpannedValue<'_>, scope: &ParameterScope<'_>) -> ParseRes
     Ok(Quantity::plain(number))
 }
 
-const VALUE_FORMS: &str = "write a number, or a text such as \"5ms\", \"1KB\", \"500/s\" or \"2*f+1\"";
+const VALUE_FORMS: &str = "write a number, or a string such as \"5ms\", \"1KB\", \"500/s\" or \"2*f+1\"";
 
 /// Evaluates a string as an expression. Rejects a plain number in quotes.
 fn evaluate_text(value: &SpannedValue<'_>, text: &str, scope: &ParameterScope<'_>) -> ParseResult<Quantity> {

@@ -1,4 +1,5 @@
-//! Parses price files. Each row is a class of traffic, the monthly volume from which the price applies, and dollars per GB.
+//! Parses price files. Each row is a price tier: a traffic class, the monthly volume at which the tier starts, and dollars per
+//! GB.
 
 use super::cells::{Cell, parse_rows};
 use super::error::{Errors, ParseResult, Problem};
@@ -13,7 +14,7 @@ pub(crate) fn parse_price_file(source: &Source<'_>) -> Result<Prices, Errors> {
 }
 
 fn parse_prices(bytes: &[u8]) -> ParseResult<Prices> {
-    let rows = parse_rows(decode_utf8(bytes)?, |line| [';', '\t'].into_iter().find(|other| line.contains(*other)).or(Some(',')));
+    let rows = parse_rows(decode_utf8(bytes)?, |line| [';', '\t'].into_iter().find(|c| line.contains(*c)).or(Some(',')));
     let rows = rows.map_err(|(span, message)| Problem::without_position(message).with_span(span))?;
     let has_header = rows.first().is_some_and(|row| row[0].text.trim_start_matches('\u{feff}').eq_ignore_ascii_case("traffic"));
     let mut prices = Prices { tiers: Default::default() };
@@ -23,15 +24,15 @@ fn parse_prices(bytes: &[u8]) -> ParseResult<Prices> {
             return Err(problem(&row[0], format!("found {} cells; write three, such as {EXAMPLE_ROW}", row.len())));
         };
         let index = TRAFFIC_CLASSES.iter().position(|name| *name == class.text).ok_or_else(|| {
-            let message = format!("unknown traffic {}{}", quoted(class.text), did_you_mean(class.text, TRAFFIC_CLASSES));
-            problem(class, message).with_names("classes of traffic", &TRAFFIC_CLASSES)
+            let message = format!("unknown traffic class {}{}", quoted(class.text), did_you_mean(class.text, TRAFFIC_CLASSES));
+            problem(class, message).with_names("traffic classes", &TRAFFIC_CLASSES)
         })?;
         let from_bytes = parse_bytes(from.text).map_err(|message| problem(from, message))? as f64;
         match prices.tiers[index].last() {
             None if from_bytes > 0.0 => {
                 return Err(problem(
                     from,
-                    format!("the first tier of {} must begin at 0GB; a free tier has the price 0", class.text),
+                    format!("the first tier of {} must begin at 0GB; for a free tier, write the price 0", class.text),
                 ));
             }
             Some(previous) if previous.from_bytes >= from_bytes => {

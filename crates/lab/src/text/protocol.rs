@@ -1,4 +1,4 @@
-//! Parses `[protocol.NAME]` and `variant`. Each protocol declares its own options.
+//! Parses `[protocol.NAME]` and `variant`. Each protocol declares its own options and its variants with planted bugs.
 
 use super::error::{ParseResult, Problems};
 use super::spanned_value::SpannedValue;
@@ -9,13 +9,13 @@ use quorate_harness::registry::Protocol;
 /// The name of a protocol's correct variant, which has no planted bug.
 pub(crate) const RIGHT_VARIANT: &str = "right";
 
-/// Maximum number of combinations of randomised options. The limit exists because validation tries every combination.
+/// Maximum number of combinations of random options. The limit exists because validation tries every combination.
 const COMBINATIONS_MAX: u64 = 4_096;
 
 /// The protocol of a scenario and its options.
 pub(crate) struct ProtocolChoice {
     pub(crate) protocol: &'static Protocol,
-    /// The option values. A randomised option holds its first candidate value.
+    /// The option values. A random option holds its first candidate value.
     pub(crate) options: Values,
     /// The candidate values of each random option.
     pub(crate) random_options: Vec<(&'static str, Vec<Value>)>,
@@ -49,7 +49,7 @@ fn parse_candidates(value: &SpannedValue<'_>, field: &Field) -> ParseResult<Vec<
         return parse_option(value, field).map(|only| vec![only]);
     }
     let ("any", any) = value.require_single_entry("a random option")? else {
-        return Err(value.problem("expected a value, or { any = [..] } for a random one"));
+        return Err(value.problem("expected a value, or { any = [..] } to pick one at random"));
     };
     let values = any.list().ok_or_else(|| any.problem("expected a list of at least two values"))?;
     let parsed: Vec<Value> = values.iter().map(|item| parse_option(item, field)).collect::<ParseResult<_>>()?;

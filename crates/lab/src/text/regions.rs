@@ -26,12 +26,13 @@ pub(crate) fn parse_regions(section: Option<SpannedValue<'_>>, node_count: u32, 
     Some(regions)
 }
 
-/// Creates one region per node, for a headerless matrix file whose rows are nodes. `figures` is the matrix's key of that name,
-/// which errors point at.
+/// Creates one region per node, for a headerless matrix file whose rows are nodes. Errors point at `figures`, the
+/// key that declares the unit of the file's values.
 pub(crate) fn region_per_node(figures: &SpannedValue<'_>, node_count: u32) -> ParseResult<Vec<Region>> {
     if node_count as usize > REGIONS_MAX {
-        let message =
-            format!("without [regions], each row of the matrix is a node, and it has at most {REGIONS_MAX} rows; add [regions]");
+        let message = format!(
+            "without [regions], each row of the matrix is a node, and at most {REGIONS_MAX} rows are allowed; add [regions]"
+        );
         return Err(figures.problem(message));
     }
     let region = |node| Region { name: format!("node-{node}"), nodes: NodeSet::range(node, node + 1) };
@@ -69,7 +70,11 @@ fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], no
     let set = if is_empty { NodeSet::default() } else { parse_node_set(value, &Cluster::without_regions(node_count))? };
     for other in earlier {
         if let Some(node) = set.iter().find(|node| other.nodes.contains(*node)) {
-            return Err(value.problem(format!("node {} is already in {}; remove it from one", node.0, quoted(&other.name))));
+            return Err(value.problem(format!(
+                "node {} is already in {}; remove it from one region",
+                node.0,
+                quoted(&other.name)
+            )));
         }
     }
     Ok(Region { name: name.to_string(), nodes: set })

@@ -131,7 +131,7 @@ pub(crate) fn parse_name(root: &SpannedValue<'_>, kind: &str) -> ParseResult<Str
         let suggestion: String = name.to_lowercase().chars().map(sanitize).take(NAME_LENGTH_MAX).collect();
         let example = if suggestion.trim_matches('-').is_empty() { String::new() } else { format!(", such as \"{suggestion}\"") };
         return Err(value.problem(format!(
-            "{} is not a valid name of {kind}; use 1 to {NAME_LENGTH_MAX} characters of a-z, 0-9 and -{example}",
+            "{} is not a valid name for {kind}; use 1 to {NAME_LENGTH_MAX} characters of a-z, 0-9 and -{example}",
             value.describe()
         )));
     }
@@ -145,7 +145,7 @@ fn parse_node_count(root: &SpannedValue<'_>) -> ParseResult<u32> {
     let bytes = u128::from(node_count) * u128::from(NODE_BYTES);
     if bytes > u128::from(MEMORY_MAX) {
         return Err(value.problem(format!(
-            "{node_count} nodes need about {} GiB, and the limit is {}; write at most {}",
+            "{node_count} nodes need about {} GiB, but the limit is {} GiB; write at most {}",
             bytes >> 30,
             MEMORY_MAX >> 30,
             MEMORY_MAX / NODE_BYTES

@@ -1,5 +1,5 @@
-//! Parses `[schedule]`, the scripted outcomes that replace random draws. The matching formatters live here too, so that both
-//! directions stay in sync.
+//! Parses `[schedule]`, the scripted outcomes that replace random draws: each node's draws, and each message's fate (lost, or
+//! delivered after a delay). The matching formatters live here too, so that both directions stay in sync.
 
 use super::error::{ParseResult, Problems};
 use super::spanned_value::SpannedValue;
@@ -34,13 +34,13 @@ pub(crate) fn parse_schedule(section: Option<SpannedValue<'_>>, node_count: u32,
 fn parse_digest(value: &SpannedValue<'_>) -> ParseResult<Digest> {
     let text = value.text()?;
     let number = u128::from_str_radix(text, 16).ok().filter(|_| text.len() == 32);
-    number.map(Digest).ok_or_else(|| value.problem(format!("{} is not a digest, which has 32 hexadecimal digits", quoted(text))))
+    number.map(Digest).ok_or_else(|| value.problem(format!("{} is not a digest; write 32 hexadecimal digits", quoted(text))))
 }
 
 fn add_fates(script: &mut Script, value: &SpannedValue<'_>, node_count: u32) -> ParseResult<()> {
     let (from, to) = (parse_endpoint(&value.require("from")?, node_count)?, parse_endpoint(&value.require("to")?, node_count)?);
     if from == to {
-        return Err(value.problem("a message to its own sender never crosses a link; write two different nodes"));
+        return Err(value.problem("a message from a node to itself never crosses a link; write two different nodes"));
     }
     add_outcomes(script.messages.entry((from, to)).or_default(), value, "fate", parse_fate)
 }
@@ -115,8 +115,8 @@ fn parse_fate(text: &str) -> Result<Fate, String> {
     } else {
         (text, None)
     };
-    let (delay, copy) = delays.split_once('+').map_or((delays, None), |(delay, copy)| (delay, Some(copy)));
-    let copy_delay = copy.map(parse_duration).transpose()?;
+    let (delay, duplicate) = delays.split_once('+').map_or((delays, None), |(delay, duplicate)| (delay, Some(duplicate)));
+    let copy_delay = duplicate.map(parse_duration).transpose()?;
     Ok(Ok(Transit { delay: parse_duration(delay)?, copy_delay, corruption }))
 }
 
@@ -126,13 +126,13 @@ pub(crate) fn format_fate(fate: &Fate) -> String {
         Err(DropCause::Queue) => return OVERFLOW.to_string(),
         Err(_) => return LOST.to_string(),
     };
-    let copy = transit.copy_delay.map_or(String::new(), |copy| format!("+{}", format_duration(copy)));
+    let duplicate = transit.copy_delay.map_or(String::new(), |duplicate| format!("+{}", format_duration(duplicate)));
     let corruption = match transit.corruption {
         None => String::new(),
         Some(TransitCorruption::Detected) => CORRUPT_SUFFIX.to_string(),
         Some(TransitCorruption::Undetected(number)) => format!("{FORGED_SUFFIX}{number}"),
     };
-    format!("{}{copy}{corruption}", format_duration(transit.delay))
+    format!("{}{duplicate}{corruption}", format_duration(transit.delay))
 }
 
 pub(crate) fn format_draw(draw: NodeDraw, outcome: u64) -> String {

@@ -61,7 +61,7 @@ fn parse_listed_operation(
 fn parse_accesses(value: &SpannedValue<'_>) -> ParseResult<Vec<ClientOperation>> {
     let items = value.items();
     if items.is_empty() {
-        return Err(value.problem("the transaction is empty; write for example [{ read = 0 }, { update = 1 }]"));
+        return Err(value.problem("the transaction is empty; write its accesses, such as [{ read = 0 }, { update = 1 }]"));
     }
     let parse_access = |item: &SpannedValue<'_>| {
         let (name, key) = item.require_single_entry("an access")?;

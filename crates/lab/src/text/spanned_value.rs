@@ -230,7 +230,7 @@ impl<'a> SpannedValue<'a> {
         match from.0.checked_add(duration) {
             Some(until) if until <= end => Ok(duration),
             _ => Err(self.problem(format!(
-                "{} from {from} exceeds the run, which ends at {}; write at most \"{}\", or remove \"for\"",
+                "{} starting at {from} outlasts the run, which ends at {}; write at most \"{}\", or remove \"for\"",
                 format_duration(duration),
                 format_duration(end),
                 format_duration(end - from.0)
@@ -322,7 +322,7 @@ impl<'a> SpannedValue<'a> {
     /// Parses a keyword and returns the value that `words` maps it to.
     pub(crate) fn choice<T: Copy>(&self, words: &[(&'static str, T)]) -> ParseResult<T> {
         let chosen = self.one_of(words.iter().map(|(word, _)| *word))?;
-        Ok(words.iter().find(|(word, _)| *word == chosen).expect("one of the words").1)
+        Ok(words.iter().find(|(word, _)| *word == chosen).expect("`one_of` returns one of the words").1)
     }
 
     /// Returns the key and value of a single-entry table, such as `{ uniform = [..] }`. `table_name` names the table in error
@@ -334,7 +334,7 @@ impl<'a> SpannedValue<'a> {
             (Some((first, _)), Some((second, _))) => {
                 Err(self.problem(format!("{table_name} cannot have both \"{first}\" and \"{second}\"; remove one")))
             }
-            (None, _) => Err(self.problem(format!("{table_name} needs exactly one key, and this table is empty"))),
+            (None, _) => Err(self.problem(format!("{table_name} needs exactly one key, but this table is empty"))),
         }
     }
 }

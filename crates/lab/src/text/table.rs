@@ -1,5 +1,6 @@
-//! Parses table files, which compare measurements with published values. An expression in a table file depends on the scenario of
-//! its cell, so it stays an [`UnparsedValue`] until the scenarios have been parsed.
+//! Parses table files, which compare measurements with published values. There are two special forms: a museum lists published
+//! bugs, and a comparison measures protocols against each other. An expression in a table file depends on the scenario of its
+//! cell, so it stays an [`UnparsedValue`] until the scenarios have been parsed.
 
 use super::comparison::parse_comparison;
 use super::error::{Errors, ParseResult, Problem, Problems};
@@ -34,7 +35,7 @@ impl UnparsedValue {
         non_empty_text(value).map(|_| UnparsedValue::from_value(value))
     }
 
-    /// Another text at the same location.
+    /// Returns a value with different text at the same location.
     pub(crate) fn with_text(&self, text: &str) -> UnparsedValue {
         UnparsedValue {
             node: SyntaxNode { content: Content::Text(text.to_string()), ..self.node.clone() },
@@ -42,7 +43,7 @@ impl UnparsedValue {
         }
     }
 
-    /// Returns an empty string if the value has another type.
+    /// Returns the text, or an empty string if the value is not a string.
     pub(crate) fn text(&self) -> &str {
         match &self.node.content {
             Content::Text(text) => text,
@@ -66,8 +67,8 @@ impl UnparsedValue {
         problem
     }
 
-    fn with_value<T>(&self, run: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
-        with_empty_context(&self.node, |value| run(&SpannedValue { path: self.path.clone(), ..value.clone() }))
+    fn with_value<T>(&self, visit: impl FnOnce(&SpannedValue<'_>) -> T) -> T {
+        with_empty_context(&self.node, |value| visit(&SpannedValue { path: self.path.clone(), ..value.clone() }))
     }
 }
 
@@ -168,7 +169,7 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
 
 pub(super) fn non_empty_text(value: &SpannedValue<'_>) -> ParseResult<String> {
     let text = value.text()?.trim();
-    if text.is_empty() { Err(value.problem("the text is empty; write one")) } else { Ok(text.to_string()) }
+    if text.is_empty() { Err(value.problem("the text is empty; fill it in")) } else { Ok(text.to_string()) }
 }
 
 /// The values of `claimed`, which selects how reports label the source's values.
@@ -197,7 +198,7 @@ pub(super) fn parse_entries<T>(
             && let Ok(text) = name.text()
             && !seen_names.insert(text.trim())
         {
-            problems.add(name.problem(format!("duplicate name {}; choose another", quoted(text))));
+            problems.add(name.problem(format!("duplicate name {}; choose another name", quoted(text))));
         }
         entries.extend(parse(value, problems));
     }
@@ -243,8 +244,8 @@ fn parse_growth(value: &SpannedValue<'_>) -> ParseResult<GrowthOrder> {
 }
 
 fn parse_bug(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<Bug> {
-    let mut text = |key| problems.record(value.require(key).and_then(|text| non_empty_text(&text)));
-    let (name, source) = (text("name"), text("source"));
+    let mut required_text = |key| problems.record(value.require(key).and_then(|required_text| non_empty_text(&required_text)));
+    let (name, source) = (required_text("name"), required_text("source"));
     let minimal_faults = problems.record(value.require("faults").and_then(|faults| faults.integer(0..=u32::MAX)));
     let planted = parse_run_settings(value, problems);
     Some(Bug { name: name?, source: source?, minimal_faults: minimal_faults?, planted })
@@ -261,7 +262,8 @@ fn parse_per_column<T: Clone>(
     let Some(value) = row.get(key) else { return vec![None; column_count] };
     let Some(list) = value.list() else { return vec![problems.record(parse(&value)).flatten(); column_count] };
     if list.len() != column_count {
-        let message = format!("found {} values for {column_count} columns; write one for each, or \"\" for none", list.len());
+        let message =
+            format!("found {} values for {column_count} columns; write one per column, using \"\" for none", list.len());
         problems.add(value.problem(message));
         return vec![None; column_count];
     }
@@ -287,7 +289,7 @@ fn parse_claimed_value(value: &SpannedValue<'_>) -> ParseResult<Option<ClaimedVa
     Ok(Some(ClaimedValue { quantity, shown: location.describe(), location }))
 }
 
-/// Parses a number, or a text with a unit.
+/// Parses a number, or a string with a unit.
 fn parse_quantity(value: &SpannedValue<'_>) -> ParseResult<Quantity> {
     let number = match &value.node.content {
         Content::Text(text) => {
@@ -296,7 +298,9 @@ fn parse_quantity(value: &SpannedValue<'_>) -> ParseResult<Quantity> {
         Content::Integer(Some(number)) => Rational::from_integer(*number),
         Content::Float(number) if number.is_finite() => units::float_to_rational(*number),
         _ => {
-            return Err(value.problem(format!("invalid value {}; write a number, or a text such as \"430ms\"", value.describe())));
+            return Err(
+                value.problem(format!("invalid value {}; write a number, or a string such as \"430ms\"", value.describe()))
+            );
         }
     };
     number.map(Quantity::plain).ok_or_else(|| value.problem("the number has too many digits; write at most 38"))
@@ -346,7 +350,7 @@ pub(super) fn parse_scenario_change(key: &str, value: &SpannedValue<'_>) -> Pars
     if value.is_table() && !key.contains('.') && !value.node.is_explicit_table() {
         // TOML parses an unquoted dotted key as a nested table, which as an override would replace the whole section.
         let child = value.entries().next().map_or("KEY", |(child, _)| child);
-        return Err(value.problem(format!("the path of a key needs quotes; write set = {{ \"{key}.{child}\" = … }}")));
+        return Err(value.problem(format!("a dotted key needs quotes; write set = {{ \"{key}.{child}\" = … }}")));
     }
     let text = to_toml(value)?.to_string();
     Ok(ScenarioChange { change: Override { key: key.to_string(), value: text }, at: UnparsedValue::from_value(value) })
@@ -358,12 +362,12 @@ fn to_toml(value: &SpannedValue<'_>) -> ParseResult<toml::Value> {
         Content::Text(text) => toml::Value::String(text.clone()),
         Content::Integer(number) => {
             let number = number.and_then(|number| i64::try_from(number).ok());
-            toml::Value::Integer(number.ok_or_else(|| value.problem("the number has more than 64 bits; write a smaller one"))?)
+            toml::Value::Integer(number.ok_or_else(|| value.problem("the number does not fit in 64 bits; write a smaller one"))?)
         }
         Content::Float(number) => toml::Value::Float(*number),
         Content::Boolean(flag) => toml::Value::Boolean(*flag),
         Content::Date(_) => {
-            return Err(value.problem(format!("{} is a date, but no key takes one; write text in quotes", value.describe())));
+            return Err(value.problem(format!("{} is a date, but no key takes a date; put it in quotes", value.describe())));
         }
         Content::List(_) => toml::Value::Array(value.list().unwrap_or_default().iter().map(to_toml).collect::<ParseResult<_>>()?),
         Content::Table(_) => {
@@ -380,7 +384,7 @@ fn parse_named_expressions(section: &SpannedValue<'_>, problems: &mut Problems) 
     for (name, value) in section.entries() {
         let expression = match &value.node.content {
             Content::Text(_) => UnparsedValue::from_text(&value),
-            _ => Err(value.problem(format!("expected an expression, found {}; write it as text in quotes", value.describe()))),
+            _ => Err(value.problem(format!("expected an expression, found {}; put it in quotes", value.describe()))),
         };
         named.extend(problems.record(expression).map(|expression| (name.to_string(), expression)));
         if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(is_allowed) {

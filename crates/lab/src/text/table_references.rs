@@ -6,16 +6,17 @@ use super::spanned_value::SpannedValue;
 use crate::table::{Answer, AnswerPart, QUICK_SEEDS_DEFAULT, Quick};
 use crate::units::quoted;
 
-/// The names in a table's report. The rows of a museum are its bugs.
+/// The row and column names of a table's report. In a museum, a table of published bugs, each bug is a row.
 pub(super) struct CellNames<'a> {
     pub(super) rows: Vec<&'a str>,
     pub(super) columns: Vec<&'a str>,
 }
 
+/// Parses `answer`, a sentence in which `{ROW | COLUMN}` stands for the value of a cell.
 pub(super) fn parse_answer(value: &SpannedValue<'_>, names: &CellNames<'_>) -> ParseResult<Answer> {
     let mut rest = value.text()?.trim();
     if rest.is_empty() {
-        return Err(value.problem("the text is empty; write one"));
+        return Err(value.problem("the text is empty; fill it in"));
     }
     let mut parts = Vec::new();
     while let Some((text, after_brace)) = rest.split_once('{') {
@@ -25,8 +26,8 @@ pub(super) fn parse_answer(value: &SpannedValue<'_>, names: &CellNames<'_>) -> P
         let Some((row, column)) = reference.rsplit_once('|') else {
             return Err(value.problem(format!("{} names no column; write {{ROW | COLUMN}}", quoted(reference))));
         };
-        let row = known_name(value, row, "row", &names.rows)?;
-        let column = known_name(value, column, "column", &names.columns)?;
+        let row = require_known_name(value, row, "row", &names.rows)?;
+        let column = require_known_name(value, column, "column", &names.columns)?;
         parts.extend([AnswerPart::Text(text.to_string()), AnswerPart::Cell { row, column }]);
         rest = after_reference;
     }
@@ -34,7 +35,7 @@ pub(super) fn parse_answer(value: &SpannedValue<'_>, names: &CellNames<'_>) -> P
     Ok(Answer { parts })
 }
 
-/// Parses `quick` at the top level of the file. `names` holds what may be left out.
+/// Parses `quick`, the reduced settings for `--quick`. `names` holds the rows and columns that may be left out.
 pub(super) fn parse_quick(root: &SpannedValue<'_>, names: &CellNames<'_>, problems: &mut Problems) -> Quick {
     let Some(section) = root.get("quick") else { return Quick { seeds_max: QUICK_SEEDS_DEFAULT, without: Vec::new() } };
     let seeds_max = problems.optional(&section, "seeds", |seeds| seeds.integer(1..=u32::MAX)).unwrap_or(QUICK_SEEDS_DEFAULT);
@@ -56,12 +57,13 @@ pub(super) fn parse_names(
     known: &[&str],
     problems: &mut Problems,
 ) -> Vec<String> {
-    let parse_name = |item: &SpannedValue<'_>| known_name(item, item.text()?, noun, known);
+    let parse_name = |item: &SpannedValue<'_>| require_known_name(item, item.text()?, noun, known);
     let items = section.get(key).map_or_else(Vec::new, |list| list.items());
     items.iter().filter_map(|item| problems.record(parse_name(item))).collect()
 }
 
-pub(super) fn known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {
+/// Returns the trimmed name, or fails with a suggestion if it is not in `known`. `noun` names its kind in the error message.
+pub(super) fn require_known_name(value: &SpannedValue<'_>, name: &str, noun: &str, known: &[&str]) -> ParseResult<String> {
     let name = name.trim();
     if known.contains(&name) {
         return Ok(name.to_string());

@@ -1,6 +1,6 @@
-//! Parses node sets that may contain a dynamic target: a node that is resolved during the run, written as `"leader"`,
-//! `"fact:NAME"` or `"there"`. Further nodes can be given by their distance from the target in node numbers: `"leader+1"`,
-//! `"leader+1..3"`.
+//! Parses node sets that may contain a dynamic target: a node that is resolved during the run. It is written as `"leader"`,
+//! `"fact:NAME"` (the node that most recently reported that fact about itself) or `"there"` (the node where the trigger fired).
+//! Further nodes can be given by their distance from the target, an offset in node numbers: `"leader+1"`, `"leader+1..3"`.
 
 use super::error::ParseResult;
 use super::nodes::{Cluster, is_dynamic_target, parse_union};
@@ -78,7 +78,7 @@ impl<'a> TargetParser<'a> {
             parse_union(value, &static_items, self.cluster)?
         };
         if nodes.len() == u64::from(self.cluster.count) && !dynamic_items.is_empty() {
-            return Err(value.problem("names all nodes and also a single node; remove one of them"));
+            return Err(value.problem("lists all nodes as well as a dynamic target; remove one of them"));
         }
         Ok(TargetSet { nodes, selector, distances })
     }
@@ -120,7 +120,7 @@ impl<'a> TargetParser<'a> {
             return Err(value.problem(format!("{message}; write two different sides")));
         }
         let sides = self.finish(value, sides.into())?;
-        Ok(sides.try_into().expect("two sides, because `finish` keeps their number"))
+        Ok(sides.try_into().expect("`finish` returns one set per side"))
     }
 
     /// Returns the static members of each set and stores the dynamic members in `self.target`.
@@ -137,7 +137,7 @@ impl<'a> TargetParser<'a> {
 }
 
 const TWO_TARGETS_MESSAGE: &str =
-    "a fault can have only one of \"leader\", \"fact:NAME\" and \"there\"; write other nodes by distance, such as \"leader+1\"";
+    "a fault can have only one of \"leader\", \"fact:NAME\" and \"there\"; select further nodes by offset, such as \"leader+1\"";
 
 /// Rejects dynamic targets in a fault that ends another fault, as `restart` ends `crash`: the target could resolve to a different
 /// node by then. `started_by` names the original fault.
@@ -145,7 +145,7 @@ pub(crate) fn reject_dynamic_targets(value: &SpannedValue<'_>, started_by: &str)
     match value.items().iter().find(|item| is_dynamic_target(item)) {
         None => Ok(()),
         Some(item) => Err(item.problem(format!(
-            "{} may be a different node than at the {started_by}; to end the {started_by} for the same node, add for = \"5s\" to it instead",
+            "{} may have changed since the {started_by}; to end the {started_by} on the same node, add for = \"5s\" to that entry instead",
             item.describe()
         ))),
     }

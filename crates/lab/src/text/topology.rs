@@ -94,7 +94,7 @@ fn parse_edges(options: &TopologyOptions<'_>) -> ParseResult<Vec<(u32, u32)>> {
             let renumbered: Vec<_> = renumbered.map_while(|edge| edge).collect();
             if renumbered.len() < edges.len() {
                 let span = edge_list::edge_position(text, renumbered.len()).unwrap_or_default();
-                return Err(file.problem(span, format!("this node is below first = {first}; write a lower \"first\"")));
+                return Err(file.problem(span, format!("this node number is below first = {first}; write a lower \"first\"")));
             }
             Ok(renumbered)
         }
@@ -157,7 +157,7 @@ fn unknown_node_in_file_problem(value: &SpannedValue<'_>, invalid: &InvalidTopol
     let hint = if first > 0 {
         format!("; the file calls this node {}", u64::from(node) + u64::from(first))
     } else if index == 0 && starts_with_node_and_edge_counts(&edges) {
-        "; this line seems to contain the numbers of nodes and edges: remove it".to_string()
+        "; this line seems to contain the node and edge counts: remove it".to_string()
     } else if edges.iter().all(|&(a, b)| a.min(b) > 0) {
         "; if the file numbers nodes from 1, add first = 1 to the scenario".to_string()
     } else {

@@ -1,5 +1,6 @@
-//! Parses `[workload]`: planned operations and recorded editing sessions, with client populations delegated to `clients`. Entries
-//! are expanded to individual operations only after their total has been checked against the limits.
+//! Parses `[workload]`: planned operations (sent at fixed times) and recorded editing sessions. The `clients` module parses the
+//! clients that generate random operations. Entries are expanded to individual operations only after their total has been checked
+//! against the limits.
 
 use super::clients::parse_clients;
 use super::editing_session::{self, EditingSession};
@@ -35,13 +36,13 @@ impl OperationCount {
         self.0 = self.0.saturating_add(operations);
         let total = self.0;
         if total > OPERATIONS_MAX {
-            return Err(value.problem(format!("too many operations: {total} up to this entry; plan at most {OPERATIONS_MAX}")));
+            return Err(value.problem(format!("too many operations: {total} up to this entry; the maximum is {OPERATIONS_MAX}")));
         }
         // Each operation also needs one bit per node, which records whether the node has received it.
         let bytes = u128::from(total) * u128::from(u64::from(cluster.count) / 8 + OPERATION_BYTES);
         if bytes > u128::from(MEMORY_MAX) {
             return Err(value.problem(format!(
-                "{total} operations with {} nodes need about {} GiB, and the limit is {}; plan fewer",
+                "{total} operations with {} nodes need about {} GiB, but the limit is {} GiB; plan fewer operations",
                 cluster.count,
                 bytes >> 30,
                 MEMORY_MAX >> 30
@@ -126,7 +127,7 @@ fn parse_editing_session(
     };
     if session.agents > cluster.count {
         return Err(value.problem(format!(
-            "the recorded session has {0} agents but the scenario only {1} nodes; write nodes = {0}",
+            "the recorded session has {0} agents, but the scenario has only {1} nodes; write nodes = {0}",
             session.agents, cluster.count
         )));
     }
@@ -140,14 +141,14 @@ fn check_no_other_writes(
     entries: &[OperationEntry],
     populations: &[PopulationEntry],
 ) -> ParseResult<()> {
-    let only_reads = |mix: OperationMix| OperationMix { reads: 0, ..mix }.weights().iter().all(|weight| *weight == 0);
+    let is_read_only = |mix: OperationMix| OperationMix { reads: 0, ..mix }.weights().iter().all(|weight| *weight == 0);
     let conflicting = match entries.iter().find(|entry| !matches!(entry.ask, ClientOperation::Read { .. })) {
         Some(entry) => entry.ask.name(),
-        None if populations.iter().all(|entry| only_reads(entry.population.mix)) => return Ok(()),
+        None if populations.iter().all(|entry| is_read_only(entry.population.mix)) => return Ok(()),
         None => "clients that write",
     };
     Err(trace.problem(format!(
-        "a recorded session cannot be combined with {conflicting}; remove one of them, or let clients only read, with mix = {{ reads = 1 }}"
+        "a recorded session cannot be combined with {conflicting}; remove one of them, or make the clients read-only with mix = {{ reads = 1 }}"
     )))
 }
 
@@ -245,7 +246,7 @@ fn parse_transaction(value: &SpannedValue<'_>) -> ParseResult<ClientOperation> {
         return Err(value.problem("the transaction is empty; add reads = 2 or updates = 2"));
     }
     if u64::from(first_key) + u64::from(reads.max(updates)) > 1 << 32 {
-        return Err(value.problem("the transaction exceeds the last register, 4294967295; write a lower key"));
+        return Err(value.problem("the transaction goes past the last register, 4294967295; write a lower key"));
     }
     let amount = parse_amount(value, i64::MIN)?;
     let reads = (first_key..=u32::MAX).take(reads as usize).map(|key| ClientOperation::Read { key });
@@ -275,7 +276,7 @@ fn parse_admin_command(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> Parse
     match commands.len() {
         1 => Ok(ClientOperation::Administer(commands.remove(0))),
         0 => Err(value.problem("has no change; write one of \"add\", \"learn\", \"remove\", \"members\" and \"lead\"")),
-        _ => Err(value.problem("has several changes; write an entry for each")),
+        _ => Err(value.problem("has several changes; write one entry per change")),
     }
 }
 
@@ -336,7 +337,7 @@ impl ClientNumbers {
 
     fn client_of(&self, replica: NodeId) -> u32 {
         let (first_replica, first_client) =
-            self.first_clients.range(..=replica.0).next_back().expect("the client of a replica that receives operations");
+            self.first_clients.range(..=replica.0).next_back().expect("every replica that receives operations has a client");
         first_client + (replica.0 - first_replica)
     }
 }

@@ -8,7 +8,7 @@ pub(super) struct Decimal {
     places: u32,
 }
 
-/// The reason why a product cannot be represented as an `i128`.
+/// Why [`Decimal::multiply`] failed.
 pub(super) enum ScaleError {
     /// The result is not a whole number.
     NotWhole,

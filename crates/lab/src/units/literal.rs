@@ -6,6 +6,7 @@ use crate::arithmetic::Rational;
 
 /// The units of one kind of quantity, and the wording of its error messages.
 pub(super) struct Units {
+    /// The name of the quantity, such as "duration".
     quantity: &'static str,
     /// A small and a large unit, used as examples in error messages.
     examples: [&'static str; 2],
@@ -141,7 +142,7 @@ pub(crate) fn corrected_spelling(text: &str) -> Option<String> {
     }
     let lowercase_unit = unit.trim().to_lowercase();
     let singular = lowercase_unit.strip_suffix('s').unwrap_or(&lowercase_unit);
-    let unit_symbol = UNIT_WORDS.iter().find(|(long_name, _)| *long_name == singular).map(|(_, short)| *short);
+    let unit_symbol = UNIT_WORDS.iter().find(|(long_name, _)| *long_name == singular).map(|(_, symbol)| *symbol);
     (corrected_number != number || unit_symbol.is_some() || text != written)
         .then(|| format!("{corrected_number}{}", unit_symbol.unwrap_or(unit.trim())))
 }

@@ -192,7 +192,7 @@ pub(crate) fn parse_any_quantity(text: &str) -> Result<Quantity, String> {
         unit if BYTE_UNITS.scale(unit).is_some() => BYTE_UNITS.parse_rational(text).map(with_dimension(Dimension::Data)),
         unit if DURATION_UNITS.scale(unit).is_some() => DURATION_UNITS.parse_rational(text).map(with_dimension(Dimension::Time)),
         _ => Err(format!(
-            "{} has an unknown unit; durations take {}, sizes {}",
+            "{} has an unknown unit; durations take {}, and sizes take {}",
             quoted(text),
             DURATION_UNITS.unit_list,
             BYTE_UNITS.unit_list
@@ -252,7 +252,7 @@ mod tests {
             ("18446744073709551615ns", u64::MAX),
         ] {
             assert_eq!(parse_duration(text), Ok(nanos), "{text}");
-            assert_eq!(parse_duration(&format_duration(nanos)), Ok(nanos), "{text} as shown");
+            assert_eq!(parse_duration(&format_duration(nanos)), Ok(nanos), "{text} after formatting");
         }
         assert_eq!(parse_signed_duration("-50ms"), Ok(-50_000_000));
         assert_eq!(format_signed_duration(-50_000_000), "-50ms");

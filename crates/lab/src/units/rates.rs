@@ -11,7 +11,7 @@ use quorate_engine::time::Nanos;
 pub struct Rate {
     pub count: u64,
     /// The time in which `count` events occur, in nanoseconds. Always at least 1.
-    pub per: Nanos,
+    pub period: Nanos,
 }
 
 /// The time units allowed after the slash, with their lengths. Minutes are `min`, because `/m` could mean per metre.
@@ -72,7 +72,7 @@ pub(crate) fn to_rate(value: Rational, text: &str) -> Result<Rate, String> {
         return Err(format!("{} is negative; write 0/s or more", quoted(text)));
     }
     match (u64::try_from(value.numerator()), u64::try_from(value.denominator())) {
-        (Ok(count), Ok(per)) => Ok(Rate { count, per }),
+        (Ok(count), Ok(period)) => Ok(Rate { count, period }),
         _ => Err(format!("{} has too many digits; write a simpler rate", quoted(text))),
     }
 }
@@ -126,9 +126,9 @@ pub(super) fn parse_rate_or_bandwidth(text: &str) -> Result<Quantity, String> {
 
 /// The inverse of [`parse_rate`]. Falls back to a quotient if no literal is exact.
 pub fn format_rate(rate: Rate) -> String {
-    match Rational::new(i128::from(rate.count), i128::from(rate.per)) {
+    match Rational::new(i128::from(rate.count), i128::from(rate.period)) {
         Some(value) => Quantity { value, dimension: Dimension::Rate }.to_literal(),
-        None => format!("{}/{}ns", rate.count, rate.per),
+        None => format!("{}/{}ns", rate.count, rate.period),
     }
 }
 
@@ -151,7 +151,7 @@ fn parse_period(period_name: &str, amount: &str, text: &str) -> Result<Rational,
             word if word.starts_with('h') => "h",
             _ => "s",
         };
-        format!("unknown unit of time in {}; write \"{amount}/{suggestion}\", with one of s, ms, min, h", quoted(text))
+        format!("unknown unit of time in {}; write \"{amount}/{suggestion}\"; units are s, ms, min, h", quoted(text))
     })
 }
 
@@ -178,7 +178,7 @@ fn missing_period_message(text: &str, quantity: &str, examples: &str) -> String 
         Some(_) if bytes_per_bandwidth_unit(unit).is_some() && quantity == "bandwidth" => {
             format!("{} has no unit of time; write \"{}/s\"", quoted(text), text.trim())
         }
-        _ => format!("invalid {quantity} {}; write one such as \"{examples}\"", quoted(text)),
+        _ => format!("invalid {quantity} {}; write a value such as \"{examples}\"", quoted(text)),
     }
 }
 
@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn rates_are_exact() {
-        for (text, count, per, shown) in [
+        for (text, count, period, formatted) in [
             ("500/s", 1, 2_000_000, "500/s"),
             ("2/min", 1, 30 * SECOND_NS as u64, "2/min"),
             ("1/h", 1, 3_600 * SECOND_NS as u64, "1/h"),
@@ -216,14 +216,14 @@ mod tests {
             ("3/ms", 3, 1_000_000, "3000/s"),
             ("0/h", 0, 1, "0/s"),
         ] {
-            assert_eq!(parse_rate(text), Ok(Rate { count, per }), "{text}");
-            assert_eq!(format_rate(Rate { count, per }), shown, "{text}");
+            assert_eq!(parse_rate(text), Ok(Rate { count, period }), "{text}");
+            assert_eq!(format_rate(Rate { count, period }), formatted, "{text}");
         }
     }
 
     #[test]
     fn bandwidths_are_exact() {
-        for (text, bytes, shown) in [
+        for (text, bytes, formatted) in [
             ("10MB/s", 10_000_000, "10MB/s"),
             ("1Gbit/s", 125_000_000, "125MB/s"),
             ("1KiB/s", 1_024, "1024B/s"),
@@ -231,8 +231,8 @@ mod tests {
             ("6MB/min", 100_000, "100KB/s"),
         ] {
             assert_eq!(parse_bytes_per_second(text), Ok(bytes), "{text}");
-            assert_eq!(format_bytes_per_second(bytes), shown, "{text}");
-            assert_eq!(parse_bytes_per_second(shown), Ok(bytes), "{text}");
+            assert_eq!(format_bytes_per_second(bytes), formatted, "{text}");
+            assert_eq!(parse_bytes_per_second(formatted), Ok(bytes), "{text}");
         }
     }
 
@@ -242,7 +242,7 @@ mod tests {
             ("500", r#""500" has no unit; write "500/s" or "500/min""#),
             ("10MB/s", r#"expected a rate of events, such as "500/s", but "10MB/s" is a bandwidth"#),
             ("5/m", r#"write "5/min""#),
-            ("5/second", r#"write "5/s", with one of s, ms, min, h"#),
+            ("5/second", r#"write "5/s"; units are s, ms, min, h"#),
             ("often", r#"invalid rate "often""#),
             ("-5/s", "is negative; write 0/s or more"),
             ("x/s", r#"invalid rate "x/s""#),

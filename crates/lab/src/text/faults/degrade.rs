@@ -8,7 +8,7 @@ use crate::text::targets::TargetParser;
 use quorate_engine::fault::Degradation;
 use quorate_engine::random::Probability;
 
-/// Parses the effects on messages and adds them to `links`, which so far only selects the affected links.
+/// Parses the effects on messages and adds them to `links`, a degradation that selects links but has no effect yet.
 pub(crate) fn parse_link_effects(value: &SpannedValue<'_>, links: Degradation) -> ParseResult<Degradation> {
     let probability =
         |name| value.optional(name, SpannedValue::probability).map(|probability| probability.unwrap_or(Probability::never()));
@@ -31,7 +31,7 @@ pub(crate) fn parse_link_effects(value: &SpannedValue<'_>, links: Degradation) -
 pub(super) fn parse_degraded_links(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> ParseResult<Degradation> {
     let selections = ["from", "to", "between", "within", "around"].map(|name| value.get(name));
     let (sides, both_ways) = match &selections {
-        [None, None, None, None, None] => return Err(value.problem(NO_LINKS_MESSAGE)),
+        [None, None, None, None, None] => return Err(value.problem(LINK_SELECTION_MESSAGE)),
         [_, _, None, None, None] => (targets.parse_sides(value)?, false),
         [None, None, Some(between), None, None] => {
             let [first, second] = between.pair("[\"0..2\", \"3..5\"]")?;
@@ -46,11 +46,11 @@ pub(super) fn parse_degraded_links(value: &SpannedValue<'_>, targets: &mut Targe
             let all_nodes = set.with_nodes(targets.cluster.all_nodes());
             ([set, all_nodes], true)
         }
-        _ => return Err(value.problem(NO_LINKS_MESSAGE)),
+        _ => return Err(value.problem(LINK_SELECTION_MESSAGE)),
     };
     let [from, to] = targets.finish_pair(value, sides, "a node has no link to itself")?;
     Ok(Degradation { both_ways, ..Degradation::without_effect(from, to) })
 }
 
-const NO_LINKS_MESSAGE: &str =
-    "the entry does not select links; write from = SET, to = SET or both, between = [SET, SET], within = SET or around = SET";
+const LINK_SELECTION_MESSAGE: &str =
+    "select the links in exactly one way: from = SET and/or to = SET, between = [SET, SET], within = SET, or around = SET";

@@ -1,4 +1,7 @@
 //! Parses each entry of `[[faults]]` in isolation. The `timeline` module checks that the entries are consistent with each other.
+//!
+//! A fault starts at a fixed time (`at`) or when an event fires its trigger (`when`). It affects either fixed nodes or a dynamic
+//! target, such as "leader", which is resolved during the run.
 
 mod degrade;
 mod partition;
@@ -67,7 +70,9 @@ fn parse_entry<'a>(index: u32, value: &SpannedValue<'a>, context: FaultContext<'
         && earliest_start >= run_duration
     {
         let (delay, end) = (format_duration(delay), format_duration(run_duration));
-        let message = format!("{delay} after an event at {at} or later, the run is over, because it ends at {end}; write less");
+        let message = format!(
+            "the fault would start {delay} after an event at {at} or later, but the run ends at {end}; shorten the delay"
+        );
         return Err(when.problem_at("after", message));
     }
     let duration = value.optional("for", |value| parse_fault_duration(value, kind, Time(earliest_start), run_duration))?;
@@ -89,7 +94,7 @@ fn require_single_fault<'a>(value: &SpannedValue<'a>) -> ParseResult<(&'static s
     match (faults.next(), faults.next()) {
         (Some(only), None) => Ok(only),
         (Some((first, _)), Some((second, other))) => {
-            Err(other.problem(format!("the entry already has the fault \"{first}\"; write another entry for \"{second}\"")))
+            Err(other.problem(format!("the entry already has the fault \"{first}\"; add a separate entry for \"{second}\"")))
         }
         (None, _) => Err(value.problem(format!("has no fault; write one of {}", fault_names().collect::<Vec<_>>().join(", ")))),
     }
@@ -104,7 +109,7 @@ fn parse_fault_duration(value: &SpannedValue<'_>, kind: &str, earliest_start: Ti
     if !FAULTS_WITH_DURATION.contains(&kind) {
         let [others @ .., last] = &FAULTS_WITH_DURATION;
         return Err(value.problem(format!(
-            "\"{kind}\" cannot have a duration; remove \"for\", which is possible with {} and {last}",
+            "\"{kind}\" cannot have a duration; remove \"for\", which applies only to {} and {last}",
             others.join(", ")
         )));
     }
@@ -139,7 +144,7 @@ fn parse_action(
         "join" => Fault::Join(parse_static_nodes("leave")?),
         "slow" => {
             if context.hosts.iter().all(|hosts| hosts.service.is_none()) {
-                return Err(value.problem("hosts cannot be slow without a processing time; add [hosts] service = \"50us\""));
+                return Err(value.problem("hosts need a processing time to be slowed down; add [hosts] service = \"50us\""));
             }
             Fault::Slow(parse_nodes()?, parse_slowdown_factor(&value.require("factor")?)?)
         }
@@ -147,7 +152,7 @@ fn parse_action(
         "slow-disk" => {
             require_disk_usage("forced write to slow down")?;
             if context.disks.iter().all(|disks| disks.sync.is_none()) {
-                return Err(value.problem("disks cannot be slow without a write time; add [disks] sync = \"2ms\""));
+                return Err(value.problem("disks need a write latency to be slowed down; add [disks] sync = \"2ms\""));
             }
             Fault::SlowDisk(parse_nodes()?, parse_slowdown_factor(&value.require("factor")?)?)
         }
@@ -175,16 +180,17 @@ pub(crate) fn parse_tail(value: &SpannedValue<'_>) -> ParseResult<UnsyncedTail> 
     Ok(value.optional("tail", |tail| tail.choice(TAILS))?.unwrap_or(UnsyncedTail::Lost))
 }
 
+/// Parses `bits`, the number of bits that a corruption flips.
 pub(crate) fn parse_bits(value: &SpannedValue<'_>) -> ParseResult<u32> {
     Ok(value.optional("bits", |bits| bits.integer(1..=u32::MAX))?.unwrap_or(1))
 }
 
-const FACTOR_MAX: f64 = 1e6;
+const SLOWDOWN_FACTOR_MAX: f64 = 1e6;
 
 /// Parses a slowdown factor above 1 and returns it in thousandths.
 pub(crate) fn parse_slowdown_factor(value: &SpannedValue<'_>) -> ParseResult<u32> {
     let factor = value.number()?;
-    if !(factor > 1.0 && factor <= FACTOR_MAX) {
+    if !(factor > 1.0 && factor <= SLOWDOWN_FACTOR_MAX) {
         return Err(value.problem(format!("{} is out of range; write a factor above 1 and up to 1000000", value.describe())));
     }
     to_thousandths(factor).ok_or_else(|| value.problem(format!("{} has too many decimals; write at most 3", value.describe())))

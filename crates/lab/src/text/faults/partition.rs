@@ -22,7 +22,7 @@ pub(super) fn parse_partition(value: &SpannedValue<'_>, targets: &mut TargetPars
         [("ring-of-majorities", ring)] => parse_ring_of_majorities(ring, targets),
         [("partial", sides)] => parse_partial(sides, targets),
         _ => Err(value.problem(
-            "a partition needs exactly one of groups, isolate, from and to, bridge, ring-of-majorities and partial; write for example \
+            "a partition needs exactly one of groups, isolate, from/to, bridge, ring-of-majorities or partial; for example, write \
              { isolate = SET }",
         )),
     }
@@ -51,7 +51,7 @@ fn parse_groups(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> Par
         return Err(value.problem(format!("a partition needs at least 2 groups, found {}", items.len())));
     }
     if items.len() > GROUPS_MAX {
-        return Err(value.problem(format!("a partition has at most {GROUPS_MAX} groups, found {}", items.len())));
+        return Err(value.problem(format!("a partition can have at most {GROUPS_MAX} groups, found {}", items.len())));
     }
     let sets = items.iter().map(|item| targets.parse_set(item)).collect::<Result<_, _>>()?;
     targets.finish(value, sets).map(Partition::Groups)
@@ -61,10 +61,10 @@ fn parse_groups(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> Par
 fn parse_bridge(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> ParseResult<Partition> {
     let set = targets.parse_set(value)?;
     if set.len() != 1 {
-        return Err(value.problem(format!("a bridge is a single node, found {}; write one, or use groups", set.len())));
+        return Err(value.problem(format!("a bridge must be a single node, found {}; name one node, or use groups", set.len())));
     }
     let is_static = set.distances.is_empty();
-    // If the bridge is a dynamic target, the halves consist of distances from the target instead of node numbers.
+    // A dynamic target, such as "leader", has no node number yet, so the halves then consist of offsets from the target.
     let bridge = if is_static { &set.nodes } else { &set.distances };
     let others: Vec<NodeId> = targets.cluster.all_nodes().without(bridge).iter().collect();
     if others.len() < 2 {
@@ -87,16 +87,16 @@ fn add_nodes(set: &NodeSet, nodes: &[NodeId]) -> NodeSet {
 fn parse_ring_of_majorities(value: &SpannedValue<'_>, targets: &TargetParser<'_>) -> ParseResult<Partition> {
     let target_set = targets.parse_set(value)?;
     if !target_set.distances.is_empty() {
-        return Err(value.problem("a ring of majorities cannot have a dynamic target; write \"all\" or the numbers of nodes"));
+        return Err(value.problem("a ring of majorities cannot have a dynamic target; write \"all\" or node numbers"));
     }
     let set = target_set.nodes;
     if set.len() > GROUPS_MAX as u64 {
-        return Err(value.problem(format!("a ring of majorities has at most {GROUPS_MAX} nodes, found {}", set.len())));
+        return Err(value.problem(format!("a ring of majorities can have at most {GROUPS_MAX} nodes, found {}", set.len())));
     }
     let ring: Vec<NodeId> = set.iter().collect();
     let size = ring.len();
     if size < 4 {
-        return Err(value.problem(format!("a ring of majorities has at least 4 nodes, found {size}")));
+        return Err(value.problem(format!("a ring of majorities needs at least 4 nodes, found {size}")));
     }
     // Each node shares a group with this many neighbours on either side, which gives it a majority.
     let neighbours_per_side = (size / 2).div_ceil(2);
@@ -113,7 +113,7 @@ fn parse_partial(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> Pa
     let (first, second) = (targets.parse_set(&first)?, targets.parse_set(&second)?);
     let shared_node = first.nodes.iter().find(|node| second.nodes.contains(*node));
     match shared_node {
-        Some(node) => Err(value.problem(format!("node {} is on both sides; remove it from one", node.0))),
+        Some(node) => Err(value.problem(format!("node {} is on both sides; remove it from one side", node.0))),
         None => targets.finish(value, vec![first, second]).map(Partition::Groups),
     }
 }
@@ -129,7 +129,7 @@ pub(super) fn parse_flapping(value: &SpannedValue<'_>, fault_duration: Option<Na
     let (down, up) = (value.require("down")?.positive_duration()?, value.require("up")?.positive_duration()?);
     if down >= duration {
         return Err(value.problem(format!(
-            "the partition is down for {} of {}, so it never recovers in between; write less, or remove \"flapping\"",
+            "a down phase of {} covers the whole fault of {}, so the partition never heals; shorten \"down\", or remove \"flapping\"",
             format_duration(down),
             format_duration(duration)
         )));
@@ -137,7 +137,7 @@ pub(super) fn parse_flapping(value: &SpannedValue<'_>, fault_duration: Option<Na
     let cycle_count = duration.div_ceil(down.saturating_add(up));
     if cycle_count > FLAPS_MAX {
         return Err(value.problem(format!(
-            "the partition would start {cycle_count} times within {}; write longer phases, for at most {FLAPS_MAX} times",
+            "the partition would start {cycle_count} times within {}; the maximum is {FLAPS_MAX}, so write longer phases",
             format_duration(duration)
         )));
     }

@@ -1,4 +1,5 @@
-//! Parses `when`, the trigger of a fault. The facts and message kinds that a trigger names must exist in the protocol.
+//! Parses `when`, the trigger of a fault. A trigger waits for a message, a forced write (`fsync`) or a fact, which is a statement
+//! that a node makes about itself, such as "elected". The message kinds and facts that it names must exist in the protocol.
 
 use crate::text::error::ParseResult;
 use crate::text::nodes::{Cluster, parse_node_set};

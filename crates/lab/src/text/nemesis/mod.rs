@@ -1,5 +1,6 @@
-//! Parses `[nemesis]`, which injects random faults. This module handles the time window and each pattern's nodes and frequency;
-//! `pattern` handles the pattern-specific options. A pattern that can never cause a fault is rejected.
+//! Parses `[nemesis]`, which injects random faults. Each pattern, such as `crash` or `partition`, describes one recurring kind of
+//! fault. This module parses the time window and each pattern's nodes and frequency; `pattern` parses the remaining options. A
+//! pattern that can never cause a fault is rejected.
 
 mod pattern;
 
@@ -35,7 +36,7 @@ struct NemesisContext<'a> {
     regions: Vec<NodeSet>,
     /// When the nemesis starts injecting faults.
     start: Time,
-    /// Time from `start` until the quiet period at the end of the run.
+    /// Time from `start` until the quiet (fault-free) period at the end of the run.
     window: Nanos,
     /// The value of the `spare` key: how many nodes may be unavailable at once. `None` means no limit.
     max_unavailable: Option<u32>,
@@ -87,7 +88,7 @@ fn parse_window(section: &SpannedValue<'_>, run_duration: Nanos) -> ParseResult<
     match run_duration.checked_sub(quiet).filter(|until| *until > from) {
         Some(until) => Ok((Time(from), Time(until))),
         None => Err(quiet_value.problem(format!(
-            "no time is left for faults: the run ends at {}, with {} of quiet, and the nemesis starts at {}; write a shorter \"quiet\"",
+            "no time is left for faults: the run ends at {}, its last {} are quiet, and the nemesis starts at {}; shorten \"quiet\"",
             format_duration(run_duration),
             format_duration(quiet),
             format_duration(from)
@@ -145,7 +146,7 @@ fn parse_targets(value: &SpannedValue<'_>, name: &str, context: &NemesisContext<
     let Some(nodes) = value.get("nodes") else { return Ok(TargetNodes::Nodes(cluster.all_nodes())) };
     if let Some(target) = nodes.list().unwrap_or_default().iter().find(|item| is_dynamic_target(item)) {
         return Err(
-            target.problem(format!("{} cannot be combined with other nodes; write another entry for it", target.describe()))
+            target.problem(format!("{} cannot be combined with other nodes; give it a separate entry", target.describe()))
         );
     }
     if matches!(&nodes.node.content, Content::Text(word) if word == "there") {
@@ -162,7 +163,7 @@ fn parse_targets(value: &SpannedValue<'_>, name: &str, context: &NemesisContext<
         ((TargetSelector::LastToState(fact), distances), _) if distances.contains(NodeId(0)) && distances.len() == 1 => {
             Ok(TargetNodes::LastToState(fact))
         }
-        _ => Err(nodes.problem("a pattern cannot have a distance from a dynamic target; remove \"+\" and what follows it")),
+        _ => Err(nodes.problem("a pattern cannot use an offset from a dynamic target; remove \"+\" and what follows it")),
     }
 }
 
@@ -179,7 +180,7 @@ fn parse_count(value: &SpannedValue<'_>, set_size: u32) -> ParseResult<u32> {
         _ => value.integer(1..=u32::MAX)?,
     };
     match count {
-        0 => Err(value.problem(format!("a minority of {set_size} has no nodes; write a number from 1 to {set_size}"))),
+        0 => Err(value.problem(format!("a minority of {set_size} is empty; write a number from 1 to {set_size}"))),
         count if count > set_size => Err(value.problem(format!("{count} is out of range; the set has {set_size} nodes"))),
         count => Ok(count),
     }
@@ -197,7 +198,7 @@ fn check_frequency(value: &SpannedValue<'_>, kind: &FaultKind, context: &Nemesis
     let shortest = time_between_faults.distribution().quantile(1e-9);
     if shortest >= context.window as f64 {
         return Err(interval_value.problem(format!(
-            "is at least {}, but the nemesis lasts only {}, so there would be no fault; write a shorter time",
+            "is at least {}, but the nemesis lasts only {}, so no fault would occur; write a shorter interval",
             format_duration(shortest as u64),
             format_duration(context.window)
         )));
@@ -205,7 +206,7 @@ fn check_frequency(value: &SpannedValue<'_>, kind: &FaultKind, context: &Nemesis
     let fault_count = pattern::expected_faults(kind, context);
     if fault_count > FAULTS_MAX {
         return Err(interval_value.problem(format!(
-            "would cause about {fault_count:.0} faults in a run; write a longer time, for at most {FAULTS_MAX}"
+            "would cause about {fault_count:.0} faults in a run; the maximum is {FAULTS_MAX}, so write a longer interval"
         )));
     }
     Ok(())

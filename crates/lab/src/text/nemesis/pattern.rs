@@ -1,4 +1,5 @@
-//! Parses the options of each pattern, and rejects patterns that can never cause a fault.
+//! Parses the options of each nemesis pattern, and rejects patterns that can never cause a fault. The messages refer to `spare`,
+//! the scenario's limit on how many nodes may be unavailable at once.
 
 use super::NemesisContext;
 use crate::text::clocks::{parse_drift_spread, parse_jump_spread};
@@ -43,7 +44,7 @@ pub(super) fn parse_pattern(
             let hosts_with_service_time = context.scenario.hosts.iter().filter(|hosts| hosts.service.is_some());
             if !can_affect_any(targets, hosts_with_service_time.map(|hosts| &hosts.nodes)) {
                 return Err(value
-                    .problem("hosts cannot be slow without a processing time; add [hosts] service = \"50us\" for these nodes"));
+                    .problem("hosts need a processing time to be slowed down; add [hosts] service = \"50us\" for these nodes"));
             }
             Pattern::Slow(parse_slowdown_factor(&value.require("factor")?)?)
         }
@@ -52,7 +53,7 @@ pub(super) fn parse_pattern(
             let disks_with_sync_time = context.scenario.disks.iter().filter(|disks| disks.sync.is_some());
             if !can_affect_any(targets, disks_with_sync_time.map(|disks| &disks.nodes)) {
                 return Err(
-                    value.problem("disks cannot be slow without a write time; add [disks] sync = \"2ms\" for these nodes")
+                    value.problem("disks need a write latency to be slowed down; add [disks] sync = \"2ms\" for these nodes")
                 );
             }
             Pattern::SlowDisk(parse_slowdown_factor(&value.require("factor")?)?)
@@ -96,7 +97,7 @@ fn parse_partition_shapes(value: &SpannedValue<'_>, targets: &TargetNodes) -> Pa
         }
     };
     match list.list() {
-        Some(items) if items.is_empty() => Err(list.problem("the list is empty; write at least one, such as [\"halves\"]")),
+        Some(items) if items.is_empty() => Err(list.problem("the list is empty; write at least one shape, such as [\"halves\"]")),
         Some(items) => items.iter().map(parse_shape).collect(),
         None => Err(list.problem(format!("expected a list, such as [\"halves\", \"bridge\"], found {}", list.describe()))),
     }
@@ -141,7 +142,7 @@ pub(super) fn check_possible(
             | Pattern::Byzantine(_)
     );
     if makes_unavailable && max_unavailable == 0 {
-        return Err(value.problem(format!("{} is not possible with spare = 0; write a higher \"spare\"", kind.pattern.name())));
+        return Err(value.problem(format!("{} is not possible with spare = 0; raise \"spare\"", kind.pattern.name())));
     }
     match &kind.pattern {
         Pattern::Partition(shapes) => {
@@ -151,23 +152,23 @@ pub(super) fn check_possible(
             Err(value.problem_at("ways", format!("\"{}\" is not possible: {reason}", shape.name())))
         }
         Pattern::FlappingLink { .. } if max_unavailable == 0 && has_dynamic_target(kind) => {
-            Err(value.problem("is not possible with spare = 0; write a higher \"spare\""))
+            Err(value.problem("is not possible with spare = 0; raise \"spare\""))
         }
         Pattern::Byzantine(_) if has_dynamic_target(kind) && context.start.0 == 0 => Err(value.problem(
-            "needs its target at the start of the nemesis, when there is none yet; write a later start: [nemesis] from = \"5s\"",
+            "picks its target when the nemesis starts, but there is none at time 0; start later: [nemesis] from = \"5s\"",
         )),
         Pattern::FlappingLink { .. } if set_size < 2 => {
-            Err(value.problem("a link needs two nodes, but the set has one; add another"))
+            Err(value.problem("a link needs two nodes, but the set has only one; add another node"))
         }
         Pattern::Outage { of_region: true, .. } => match smallest_region_size(&context.regions) {
             None => Err(value.problem("no region has nodes; add one under [regions], such as eu = \"0..30\"")),
             Some(region_size) if region_size > max_unavailable => Err(value.problem(format!(
-                "the smallest region has {region_size} nodes, but \"spare\" allows only {max_unavailable} to be down; write a higher \"spare\""
+                "the smallest region has {region_size} nodes, but \"spare\" allows only {max_unavailable} to be down; raise \"spare\""
             ))),
             Some(_) => Ok(()),
         },
         Pattern::Outage { of_region: false, .. } if node_count > max_unavailable => Err(value.problem(format!(
-            "crashes all {node_count} nodes, but \"spare\" allows only {max_unavailable} to be down; write a higher \"spare\""
+            "crashes all {node_count} nodes, but \"spare\" allows only {max_unavailable} to be down; raise \"spare\""
         ))),
         _ => Ok(()),
     }
@@ -183,7 +184,7 @@ fn impossibility_reason(shape: PartitionShape, kind: &FaultKind, set_size: u64, 
     let max_unavailable = context.max_unavailable.map_or(u64::MAX, u64::from);
     let nodes_min = shape.nodes_min();
     if set_size < nodes_min {
-        return Some(format!("it needs {nodes_min} nodes, but there are {set_size}"));
+        return Some(format!("it needs {nodes_min} nodes, but the set has {set_size}"));
     }
     match shape {
         PartitionShape::Isolate | PartitionShape::OneWay if u64::from(kind.node_count) == node_count => {

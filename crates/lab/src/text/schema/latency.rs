@@ -10,37 +10,37 @@ static DISTRIBUTIONS: [Key; 10] = [
     key("constant", "duration", "The same duration each time."),
     key("uniform", "[\"1ms\", \"10ms\"]", "Uniform between two durations."),
     key("lognormal", "{ median = \"5ms\", p99 = \"40ms\" }",
-        "Lognormal: most values near the median, few far above.").table(LOGNORMAL),
-    key("exponential", "{ mean = \"5ms\" }", "Exponential: the time between two independent random events.").table(EXPONENTIAL),
-    key("normal", "{ mean = \"5ms\", stddev = \"1ms\" }", "Normal, without its negative values.").table(NORMAL),
+        "Lognormal: most values are near the median, with a long upper tail.").table(LOGNORMAL),
+    key("exponential", "{ mean = \"5ms\" }", "Exponential: the time between events of a Poisson process.").table(EXPONENTIAL),
+    key("normal", "{ mean = \"5ms\", stddev = \"1ms\" }", "Normal, truncated at 0.").table(NORMAL),
     key("pareto", "{ scale = \"1ms\", shape = 1.5 }",
-        "Pareto, with a heavy tail: above x with probability (scale/x)^shape.").table(PARETO),
+        "Pareto, with a heavy tail: exceeds x with probability (scale/x)^shape.").table(PARETO),
     key("mixture", "[{ weight = 9, latency = \"1ms\" }, { weight = 1, latency = LATENCY }]",
         "One of several latencies, chosen at random each time.").tables(&COMPONENT),
     key("empirical", "{ samples = [\"1ms\", \"1.2ms\", \"9ms\"] }",
         "One of the measured samples, chosen at random each time.").table(EMPIRICAL),
-    key("shifted", "{ by = \"2ms\", latency = LATENCY }", "Another latency plus a constant.").table(&SHIFTED),
+    key("shifted", "{ by = \"2ms\", latency = LATENCY }", "A latency plus a constant.").table(&SHIFTED),
     key("truncated", "{ low = \"1ms\", high = \"50ms\", latency = LATENCY }",
-        "Another latency without the values outside the bounds.").table(&TRUNCATED),
+        "A latency restricted to the values between two bounds.").table(&TRUNCATED),
 ];
 
 const LOGNORMAL: &[Key] =
     &[key("median", "duration", "The median.").required(), key("p99", "duration", "The 99th percentile.").required()];
 const EXPONENTIAL: &[Key] = &[key("mean", "duration", "The mean.").required()];
 const NORMAL: &[Key] = &[
-    key("mean", "duration", "Mean of the whole distribution, negative values included.").required(),
-    key("stddev", "duration", "Standard deviation of the whole distribution, negative values included.").required(),
+    key("mean", "duration", "Mean before the negative values are cut off.").required(),
+    key("stddev", "duration", "Standard deviation before the negative values are cut off.").required(),
 ];
 const PARETO: &[Key] = &[
     key("scale", "duration", "The smallest value.").required(),
-    key("shape", "number", "Tail index, above 0: the smaller, the heavier the tail. Up to 1, the mean is infinite.").required(),
+    key("shape", "number", "Tail index, above 0: smaller values give a heavier tail. At 1 or below, the mean is infinite.").required(),
 ];
 static COMPONENT: [Key; 2] =
     [key("weight", "number", "How often this latency is chosen, relative to the other weights.").required(), nested_latency()];
 const EMPIRICAL: &[Key] = &[
     key("samples", "[duration, duration, …]", "1 to 100000 samples, each equally likely."),
     key("file", "path",
-        "File with the samples: one duration per line, or numbers under a heading such as latency_ms.")
+        "File with the samples: one duration per line, or numbers under a header such as latency_ms.")
     .with_shape(ValueShape::File),
 ];
 static SHIFTED: [Key; 2] = [key("by", "duration", "The constant to add.").required(), nested_latency()];
@@ -57,5 +57,5 @@ pub(super) const fn latency_key(name: &'static str, doc: &'static str) -> Key {
 
 /// Declares the required `latency` key of a distribution that wraps another latency.
 const fn nested_latency() -> Key {
-    key("latency", "latency", "The latency: a duration or a distribution.").required().value_or_table(&DISTRIBUTIONS)
+    key("latency", "latency", "The underlying latency: a duration or a distribution.").required().value_or_table(&DISTRIBUTIONS)
 }

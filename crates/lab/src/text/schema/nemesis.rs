@@ -1,4 +1,4 @@
-//! Declares the keys of `[nemesis]`.
+//! Declares the keys of `[nemesis]`, which injects random faults.
 
 use super::faults::{BEHAVIOUR_KEY, BITS_KEY, DELAY_KEY, FACTOR_KEY, TAIL_KEY};
 use super::network::{BURSTS_KEY, CORRUPTION_KEY, DUPLICATION_KEY, LOSS_KEY, REORDERING_KEY};
@@ -8,36 +8,36 @@ use super::{Key, key, latency_key};
 /// The keys of `[nemesis]`: its time window, its limits, and one key per pattern of random faults.
 pub const NEMESIS: &[Key] = &[
     key("from", "duration", "Time of the first possible fault. Default: \"0s\"."),
-    key("quiet", "duration", "Time without faults at the end of the run, in which the system can recover.").required(),
+    key("quiet", "duration", "Fault-free period at the end of the run, in which the system can recover.").required(),
     key("swarm", "true or false",
-        "Whether each seed uses a random half of the patterns, each up to 4 times more or less often. Default: false."),
+        "Whether each seed uses a random half of the patterns, each with its rate scaled by a factor from 1/4 to 4. Default: false."),
     key("spare", "whole number, \"minority\" or \"none\"",
         "Maximum number of nodes that are down, paused, removed, byzantine or cut off at the same time. Default: \"none\", no limit."),
     pattern("partition", "{ every = \"10s\", lasts = \"2s\" }", "Partitions, each of a random kind from a list.", PARTITION),
     pattern("flapping-link", "{ every = \"10s\", lasts = \"2s\", down = \"50ms\", up = \"50ms\" }",
         "The link between two random nodes breaks and recovers repeatedly.", FLAPPING),
-    pattern("degrade", "{ every = \"10s\", lasts = \"2s\", loss = 0.3 }", "The links of some nodes get worse.", DEGRADE),
+    pattern("degrade", "{ every = \"10s\", lasts = \"2s\", loss = 0.3 }", "The links of some nodes suffer delay, loss or other errors.", DEGRADE),
     pattern("crash", "{ every = \"10s\", lasts = \"2s\" }", "Nodes crash and restart.", CRASH),
     pattern("crash-storm", "{ every = \"30s\", lasts = \"5s\", gap = \"200ms\", down = \"1s\" }",
-        "One node after another crashes.", CRASH_STORM),
+        "Nodes crash in quick succession.", CRASH_STORM),
     pattern("rolling-restart", "{ every = \"30s\", lasts = \"500ms\", gap = \"1s\" }",
         "Each node crashes and restarts once, in the order of the node numbers.", ROLLING_RESTART),
     pattern("outage", "{ every = \"30s\", lasts = \"5s\", of = \"region\" }",
-        "A region, or every node, crashes at once.", OUTAGE),
-    pattern("churn", "{ up = \"30s\", away = \"5s\" }", "Each node leaves and returns at times of its own.", CHURN),
+        "All nodes of a region, or of the cluster, crash at once.", OUTAGE),
+    pattern("churn", "{ up = \"30s\", away = \"5s\" }", "Each node leaves and returns independently of the others.", CHURN),
     pattern("pause", "{ every = \"10s\", lasts = \"2s\" }", "Nodes pause. Their messages and timers wait.", TEMPORARY),
     pattern("slow", "{ every = \"10s\", lasts = \"2s\", factor = 10 }", "Hosts take longer to process messages.", SLOW),
     pattern("slow-disk", "{ every = \"10s\", lasts = \"2s\", factor = 10 }", "Forced writes take longer.", SLOW),
     pattern("full-disk", "{ every = \"10s\", lasts = \"2s\" }", "Disks accept no more records.", TEMPORARY),
     pattern("corrupt", "{ every = \"10s\", bits = 2 }",
-        "Random bits of records on disk flip. Checksums reveal them at recovery.", CORRUPT),
+        "Random bits of records on disk flip. Checksums reveal the damage at recovery.", CORRUPT),
     pattern("wipe", "{ every = \"10s\" }", "Disks are erased. Running nodes notice only when they recover.", WIPE),
     pattern("clock-jump", "{ every = \"10s\", by = { uniform = [\"-1s\", \"1s\"] } }",
         "Wall clocks jump, each by its own random amount.", CLOCK_JUMP),
     pattern("drift", "{ every = \"10s\", lasts = \"5s\", ppm = { uniform = [-500, 500] } }",
         "Clocks run too fast or too slow, each by its own random amount.", DRIFT),
     pattern("byzantine", "{ count = 1, behaviour = \"silent\" }",
-        "Some nodes deviate from their protocol, the same ones until the quiet end.", BYZANTINE),
+        "A fixed set of nodes deviates from the protocol until the quiet period.", BYZANTINE),
 ];
 
 /// Declares a pattern, whose value is one table or a list of tables.
@@ -46,11 +46,11 @@ const fn pattern(name: &'static str, takes: &'static str, doc: &'static str, key
 }
 
 const EVERY: Key =
-    latency_key("every", "Time from the end of one fault, or from the nemesis's start, to the next fault.").required();
+    latency_key("every", "Time from the end of one fault, or from the start of the nemesis, to the next fault.").required();
 const LASTS: Key = latency_key("lasts", "How long a fault lasts.").required();
 const NODES: Key = key("nodes", "SET", "Nodes that can be affected. Default: all.");
 const NODES_OR_TARGET: Key = key("nodes", "SET or TARGET",
-    "Nodes that can be affected, or a node to look up at each fault, such as \"leader\". Default: all.");
+    "Nodes that can be affected, or a target that is resolved at each fault, such as \"leader\". Default: all.");
 const COUNT_TAKES: &str = "whole number, \"minority\", \"majority\" or \"all\"";
 const COUNT: Key = key("count", COUNT_TAKES, "How many of the nodes to affect at once, chosen at random. Default: 1.");
 
@@ -59,19 +59,19 @@ const TEMPORARY: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT];
 const CRASH: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, TAIL_KEY];
 const PARTITION: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
-    key("count", COUNT_TAKES, "How many nodes to cut off, for the ways \"isolate\" and \"one-way\". Default: 1."),
+    key("count", COUNT_TAKES, "How many nodes to cut off, for \"isolate\" and \"one-way\" partitions. Default: 1."),
     key("ways", "[\"halves\", \"bridge\"]",
-        "Kinds of partition to choose from: \"halves\", \"isolate\", \"one-way\", \"bridge\" (two halves and a node that reaches both), \"ring-of-majorities\", \"partial\" (two nodes do not reach each other) or \"region\". If `nodes` is a TARGET, the default is [\"isolate\"], and \"ring-of-majorities\" and \"region\" are not possible. Default: [\"halves\"]."),
+        "Kinds of partition to choose from: \"halves\", \"isolate\", \"one-way\", \"bridge\" (two halves and a node that reaches both), \"ring-of-majorities\", \"partial\" (two nodes cannot reach each other) or \"region\". If `nodes` is a TARGET, the default is [\"isolate\"], and \"ring-of-majorities\" and \"region\" are not possible. Default: [\"halves\"]."),
 ];
 const FLAPPING: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
     latency_key("down", "How long the link is broken each time.").required(),
-    latency_key("up", "How long the link works in between.").required(),
+    latency_key("up", "How long the link works between failures.").required(),
 ];
 const DEGRADE: &[Key] = &[
     EVERY, LASTS, NODES_OR_TARGET,
-    key("count", COUNT_TAKES, "How many of the nodes get worse links, chosen at random each time. Default: \"all\"."),
-    key("one-way", "true or false", "Whether to affect only the messages that they send. Default: false."),
+    key("count", COUNT_TAKES, "How many of the nodes get degraded links, chosen at random each time. Default: \"all\"."),
+    key("one-way", "true or false", "Whether to affect only the messages that these nodes send. Default: false."),
     DELAY_KEY, LOSS_KEY, BURSTS_KEY, DUPLICATION_KEY, REORDERING_KEY, CORRUPTION_KEY,
 ];
 const CRASH_STORM: &[Key] = &[
@@ -81,7 +81,7 @@ const CRASH_STORM: &[Key] = &[
     TAIL_KEY,
 ];
 const ROLLING_RESTART: &[Key] = &[
-    latency_key("every", "Time from the end of one round, or from the nemesis's start, to the next round.").required(),
+    latency_key("every", "Time from the end of one round, or from the start of the nemesis, to the next round.").required(),
     latency_key("lasts", "How long each node is down.").required(),
     latency_key("gap", "Time from one node's restart to the next node's crash.").required(),
     key("nodes", "SET", "Nodes to restart. Default: all."),
@@ -89,7 +89,7 @@ const ROLLING_RESTART: &[Key] = &[
 ];
 const OUTAGE: &[Key] = &[
     EVERY, LASTS,
-    key("of", "\"region\" or \"everything\"", "What crashes: a random region of [regions], or all nodes.").required(),
+    key("of", "\"region\" or \"everything\"", "Which nodes crash: a random region of [regions], or all nodes.").required(),
     TAIL_KEY,
 ];
 const CHURN: &[Key] = &[
@@ -97,7 +97,7 @@ const CHURN: &[Key] = &[
     latency_key("away", "How long a node is away each time.").required(),
     NODES,
     key("by", "\"leave\", \"crash\" or \"pause\"",
-        "How nodes go away: they \"leave\" with their disks, \"crash\" or \"pause\". Default: \"leave\"."),
+        "How nodes go away: \"leave\" (losing their disks), \"crash\" or \"pause\". Default: \"leave\"."),
     TAIL_KEY,
 ];
 const SLOW: &[Key] = &[EVERY, LASTS, NODES_OR_TARGET, COUNT, FACTOR_KEY];

@@ -3,25 +3,25 @@
 use super::{Key, key};
 
 pub(super) const SCHEDULE: &[Key] = &[
-    key("digest", "text", "Digest of the recorded run, with which `quorate replay` compares its own."),
-    key("messages", "[[schedule.messages]]", "Fates of single messages. All others cross the network as usual.").tables(MESSAGES),
+    key("digest", "text", "Digest of the recorded run. `quorate replay` checks that it gets the same digest."),
+    key("messages", "[[schedule.messages]]", "Delay or loss of individual messages. All other messages cross the network as usual.").tables(MESSAGES),
     key("choices", "[[schedule.choices]]", "Random choices of replicas, as whole numbers.").tables(DRAWS),
-    key("timers", "[[schedule.timers]]", "Durations of timers that have a random one.").tables(DRAWS),
+    key("timers", "[[schedule.timers]]", "Durations of randomised timers.").tables(DRAWS),
     key("writes", "[[schedule.writes]]", "Durations of forced writes.").tables(DRAWS),
     key("services", "[[schedule.services]]", "Processing times of hosts.").tables(DRAWS),
 ];
 
 const MESSAGES: &[Key] = &[
     key("from", "node or text", "Sender: a node, or \"client-0\" for the first client.").required(),
-    key("to", "node or text", "Receiver, in the same form.").required(),
-    key("nth", "whole number", "Which message from the sender to the receiver, from 1. Default: 1."),
+    key("to", "node or text", "Receiver: a node, or a client such as \"client-0\".").required(),
+    key("nth", "whole number", "Position among the messages from this sender to this receiver, counted from 1. Default: 1."),
     key("fate", "text",
-        "The delay of the message, such as \"3s\", or \"lost\". With \"1ms+5ms\" it arrives twice. Further fates, after spaces, are those of the following messages.")
+        "The delay of the message, such as \"3s\", or \"lost\". \"1ms+5ms\" delivers it twice. Further values, separated by spaces, apply to the following messages.")
     .required(),
 ];
 
 const DRAWS: &[Key] = &[
-    key("node", "node", "The node.").required(),
-    key("nth", "whole number", "Which of the node's draws of this kind, from 1. Default: 1."),
-    key("value", "text", "The outcome. Further outcomes, after spaces, are those of the following draws.").required(),
+    key("node", "node", "Node that makes the draws.").required(),
+    key("nth", "whole number", "Position among the node's draws of this kind, counted from 1. Default: 1."),
+    key("value", "text", "Outcome of the draw. Further values, separated by spaces, apply to the following draws.").required(),
 ];

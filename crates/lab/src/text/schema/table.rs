@@ -8,7 +8,7 @@ pub const TABLE: &[Key] = &[
     key("name", "a-z, 0-9 and -", "Name of the table, used in commands and file names.").required(),
     key("summary", "text", "What the table compares, in one sentence.").required(),
     key("source", "text", "Source of the published values: authors, title, year, and the figure or section.").required(),
-    key("claimed", "\"claimed\" or \"published\"", "Word for the source's values in the report. Default: \"claimed\"."),
+    key("claimed", "\"claimed\" or \"published\"", "Label for the source's values in the report. Default: \"claimed\"."),
     key("note", "text", "Note for readers of the table, such as a convention it follows."),
     QUESTION, ANSWER, SCENARIO, SEEDS, SET, QUICK,
     key("where", "[where]", "Named expressions for use in `closed`: NAME = \"expression\".").with_shape(ValueShape::Names),
@@ -21,7 +21,7 @@ pub const MUSEUM: &[Key] = &[
     key("schema", "1", "Version of the file format.").required(),
     key("name", "a-z, 0-9 and -", "Name of the museum, used in commands and file names.").required(),
     key("summary", "text", "What the museum shows, in one sentence.").required(),
-    key("source", "text", "Where the bugs come from.").required(),
+    key("source", "text", "Publications that the bugs come from.").required(),
     key("note", "text", "Note for readers of the museum."),
     QUESTION, ANSWER, SEEDS, SET, QUICK,
     key("bugs", "[[bugs]]", "The bugs to find.").required().tables(BUG),
@@ -31,13 +31,13 @@ pub const MUSEUM: &[Key] = &[
 pub const BUG: &[Key] = &[
     key("name", "text", "Name of the bug.").required(),
     key("source", "text", "Where the bug was published.").required(),
-    key("scenario", "path", "Scenario that finds the bug, relative to this file. Without the bug, every run must hold.").required(),
-    key("set", "{ \"KEY\" = value }", "Keys of the scenario that plant the bug, as with --set.").with_shape(ValueShape::Names).required(),
+    key("scenario", "path", "Scenario that finds the bug, relative to this file. Without the bug, every run must pass.").required(),
+    key("set", "{ \"KEY\" = value }", "Scenario overrides that plant the bug, as with --set.").with_shape(ValueShape::Names).required(),
     key("faults", "whole number", "Number of faults in the smallest known schedule that shows the bug.").required(),
 ];
 
 /// An entry of `[[columns]]`.
-pub const COLUMN: &[Key] = &[key("name", "text", "Heading, at most 40 characters.").required(), SCENARIO, SEEDS, SET];
+pub const COLUMN: &[Key] = &[key("name", "text", "Column heading, at most 40 characters.").required(), SCENARIO, SEEDS, SET];
 
 /// An entry of `[[rows]]`.
 pub const ROW: &[Key] = &[
@@ -48,20 +48,20 @@ pub const ROW: &[Key] = &[
     key("claimed", "one value, or a list of one for each column",
         "Value that the source states, in the unit of the measure, or \"\" for none."),
     key("closed", "one text, or a list of one for each column",
-        "Formula for the value over nodes, options, parameters and [where], or \"\" for none."),
+        "Closed-form value as a formula in nodes, options, parameters and [where], or \"\" for none."),
     key("tolerance", "one value, or a list of one for each column",
         "Accepted difference: \"exact\", \"3%\" of the claimed value, an amount such as \"10ms\" or 0.2, or \"3 sigma\" of the mean. Default: \"exact\"."),
     key("growth", "text",
         "Claimed order of growth with the number of nodes: \"1\", \"log n\", \"n\", \"n log n\" or \"n^2\". The report fits the exponent."),
-    key("without", "[\"n = 100\", …]", "Names of the columns in which this row runs nothing."),
+    key("without", "[\"n = 100\", …]", "Names of the columns to skip in this row."),
     key("note", "text", "Note for readers of this row."),
     SCENARIO, SEEDS, SET,
 ];
 
 pub(super) const QUESTION: Key = key("question", "text", "The question that the table answers.");
-pub(super) const ANSWER: Key = key("answer", "text", "The answer in a sentence, in which {ROW | COLUMN} stands for the value of that cell.");
-pub(super) const QUICK: Key = key("quick", "{ seeds = 5 }", "What --quick changes.").table(&[
-    key("seeds", "whole number", "Largest number of seeds for a cell. Default: 20."),
+pub(super) const ANSWER: Key = key("answer", "text", "One-sentence answer to the question. {ROW | COLUMN} is replaced by that cell's value.");
+pub(super) const QUICK: Key = key("quick", "{ seeds = 5 }", "Reduced settings that --quick uses.").table(&[
+    key("seeds", "whole number", "Maximum number of seeds per cell. Default: 20."),
     key("without", "[\"n = 100\", …]", "Names of the columns, rows or bugs to leave out."),
 ]);
 const SCENARIO: Key = key("scenario", "path",
@@ -69,5 +69,5 @@ const SCENARIO: Key = key("scenario", "path",
 const SEEDS: Key = key("seeds", "whole number",
     "Number of seeds to run. A row's number overrides the column's, which overrides the table's. Default: 1.");
 const SET: Key = key("set", "{ \"KEY\" = value }",
-    "Keys of the scenario to change, as with --set. The table's apply first, then the column's, then the row's.")
+    "Scenario keys to override, as with --set. The table's overrides apply first, then the column's, then the row's.")
 .with_shape(ValueShape::Names);

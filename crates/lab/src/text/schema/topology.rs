@@ -7,7 +7,7 @@ pub const TOPOLOGY: &[Key] = &[
     key("mesh", "no options", "Every node is linked to every other.").table(&[]),
     key("star", "{ hub = 0 }", "Every node is linked to the hub only.").table(STAR),
     key("tree", "{ branching = 2 }",
-        "A tree with root 0. The children of node i are branching*i + 1 and the following.").table(TREE),
+        "A tree with root 0. The children of node i are numbered from branching*i + 1.").table(TREE),
     key("ring", "{ reach = 1 }", "A ring in the order of the node numbers.").table(RING),
     key("line", "no options", "A line in the order of the node numbers.").table(&[]),
     key("grid", "{ columns = 10, wraps = true }",
@@ -18,13 +18,13 @@ pub const TOPOLOGY: &[Key] = &[
     key("erdos-renyi", "{ mean-degree = 6 }",
         "A random graph in which each pair of nodes is linked with the same probability.").table(ERDOS_RENYI),
     key("small-world", "{ degree = 6, rewire = 0.1 }",
-        "A ring with some links moved at random (Watts and Strogatz).").table(SMALL_WORLD),
+        "A ring with some links rewired at random (Watts and Strogatz).").table(SMALL_WORLD),
     key("scale-free", "{ edges = 3 }",
-        "Nodes join one by one and prefer those with many links (Barabási and Albert).").table(SCALE_FREE),
+        "Nodes join one by one and prefer to link to well-connected nodes (Barabási and Albert).").table(SCALE_FREE),
     key("edge-list", "{ edges = [[0, 1], [1, 2]] }", "The listed links and no others.").table(EDGE_LIST),
 ];
 
-const STAR: &[Key] = &[key("hub", "node", "The node in the middle. Default: 0.")];
+const STAR: &[Key] = &[key("hub", "node", "The central node. Default: 0.")];
 
 const TREE: &[Key] = &[key("branching", "whole number", "Maximum number of children of a node. Default: 2.")];
 
@@ -43,30 +43,30 @@ const TWO_LEVEL: &[Key] = &[
 ];
 
 const REGULAR: &[Key] = &[
-    key("degree", "whole number", "Number of neighbours of each node. This times the number of nodes must be even.").required(),
+    key("degree", "whole number", "Number of neighbours of each node. The degree times the number of nodes must be even.").required(),
     CONNECTED, SEED,
 ];
 
 const ERDOS_RENYI: &[Key] = &[
-    key("probability", "probability", "Probability of each link. Write this or mean-degree."),
-    key("mean-degree", "number", "Mean number of neighbours of a node. Write this or probability."),
+    key("probability", "probability", "Probability of each link. Alternative to `mean-degree`."),
+    key("mean-degree", "number", "Mean number of neighbours of a node. Alternative to `probability`."),
     key("connected", "true or false", "Whether to draw up to 100 graphs until one is connected. Default: false."),
     SEED,
 ];
 
 const SMALL_WORLD: &[Key] = &[
     key("degree", "even whole number", "Number of neighbours of each node in the ring.").required(),
-    key("rewire", "probability", "Probability that a link is moved to a random node.").required(),
+    key("rewire", "probability", "Probability that a link is rewired to a random node.").required(),
     CONNECTED, SEED,
 ];
 
-const SCALE_FREE: &[Key] = &[key("edges", "whole number", "Number of links with which each node joins.").required(), SEED];
+const SCALE_FREE: &[Key] = &[key("edges", "whole number", "Number of links that each new node adds.").required(), SEED];
 
 const EDGE_LIST: &[Key] = &[
     key("edges", "[[0, 1], [1, 2]]", "The links, each as a pair of nodes."),
     key("file", "path",
         "File with the links: one per line, as 0 1 or 0,1, or a graph in Graphviz's DOT format.").with_shape(ValueShape::File),
-    key("first", "whole number", "Number of the first node in the file. Default: 0."),
+    key("first", "whole number", "Number at which the file starts counting nodes. Default: 0."),
 ];
 
 const CONNECTED: Key =

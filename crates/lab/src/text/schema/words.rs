@@ -22,5 +22,5 @@ pub(crate) const REPLICA_CHOICES: Keywords<ReplicaChoice> = &[
 
 /// Returns the keyword for `value`. Panics if the table has none.
 pub(crate) fn keyword_for<T: PartialEq>(keywords: Keywords<T>, value: T) -> &'static str {
-    keywords.iter().find(|(_, candidate)| *candidate == value).expect("the word for a value of a plan").0
+    keywords.iter().find(|(_, candidate)| *candidate == value).expect("every value has a keyword").0
 }

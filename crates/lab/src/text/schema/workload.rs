@@ -5,8 +5,8 @@ use super::{Key, ValueShape, key, latency_key};
 pub(super) const WORKLOAD: &[Key] = &[
     key("updates", "[workload.updates]", "Updates of the replicated state.").table_or_tables(UPDATES),
     key("removes", "[workload.removes]",
-        "Removals of a set's element or of characters, or decrements of a counter.").table_or_tables(REMOVES),
-    key("edits", "[workload.edits]", "Edits of a text.").table_or_tables(EDITS),
+        "Removals of set elements or characters, or decrements of a counter.").table_or_tables(REMOVES),
+    key("edits", "[workload.edits]", "Edits of a replicated text.").table_or_tables(EDITS),
     key("moves", "[workload.moves]", "Moves of nodes in a replicated tree.").table_or_tables(MOVES),
     key("reads", "[workload.reads]", "Reads of the replicated state.").table_or_tables(READS),
     key("clears", "[workload.clears]", "Operations that delete everything under a key.").table_or_tables(READS),
@@ -15,7 +15,7 @@ pub(super) const WORKLOAD: &[Key] = &[
     key("changes", "[workload.changes]",
         "Changes of membership or leadership, as an operator would make them.").table_or_tables(CHANGES),
     key("trace", "path",
-        "Recorded editing session to replay: a JSON file, also with gzip, or the JSON itself. Replica k makes the edits of agent k.")
+        "Recorded editing session to replay: a JSON file (optionally gzipped) or inline JSON. Replica k makes the edits of agent k.")
     .with_shape(ValueShape::File),
     key("clients", "[[workload.clients]]", "Clients that generate random operations.").tables(CLIENTS),
 ];
@@ -24,7 +24,7 @@ const UPDATES: &[Key] =
     &[AT, FROM, COUNT, EVERY, KEY, key("amount", "whole number", "Amount to add to a counter. Default: 1."), TIMEOUT];
 
 const REMOVES: &[Key] =
-    &[AT, FROM, COUNT, EVERY, KEY, key("amount", "whole number", "Amount to take from a counter. Default: 1."), TIMEOUT];
+    &[AT, FROM, COUNT, EVERY, KEY, key("amount", "whole number", "Amount to subtract from a counter. Default: 1."), TIMEOUT];
 
 const EDITS: &[Key] = &[
     AT, FROM, COUNT, EVERY,
@@ -46,8 +46,8 @@ const READS: &[Key] = &[AT, FROM, COUNT, EVERY, KEY, TIMEOUT];
 
 const TRANSACTIONS: &[Key] = &[
     AT, FROM, COUNT, EVERY, KEY,
-    key("reads", "whole number", "Number of registers to read, from `key` on. Default: 0."),
-    key("updates", "whole number", "Number of registers to update after the reads, from `key` on. Default: 0."),
+    key("reads", "whole number", "Number of registers to read, starting at `key`. Default: 0."),
+    key("updates", "whole number", "Number of registers to update after the reads, starting at `key`. Default: 0."),
     key("amount", "whole number", "Amount to add to each updated register that holds a number. Default: 1."),
     TIMEOUT,
 ];
@@ -56,7 +56,7 @@ const TRANSACTIONS: &[Key] = &[
 const CHANGES: &[Key] = &[
     AT, FROM, COUNT, EVERY,
     key("add", "SET", "Nodes to add as voting members."),
-    key("learn", "SET", "Nodes to add as learners, which follow without a vote."),
+    key("learn", "SET", "Nodes to add as learners, which replicate but do not vote."),
     key("remove", "SET", "Members to remove."),
     key("members", "SET", "The complete new set of members."),
     key("lead", "node", "Node to make the leader."),
@@ -64,7 +64,7 @@ const CHANGES: &[Key] = &[
 ];
 
 const AT: Key = key("at", "duration", "Time of the first operation.").required();
-const FROM: Key = key("from", "SET", "Replicas to send the operation to, each by its own client.").required();
+const FROM: Key = key("from", "SET", "Replicas to send the operation to. Each replica has its own client.").required();
 const COUNT: Key = key("count", "whole number", "Number of operations for each replica. Default: 1.");
 const EVERY: Key = key("every", "duration", "Time between two operations. Required if `count` is above 1.");
 const KEY: Key = key("key", "whole number", "Key of the register or other object. Default: 0.");
@@ -73,29 +73,29 @@ const TIMEOUT: Key = key("timeout", "duration", "Time after which the client giv
 /// An entry needs exactly one of `rate`, `every`, `think` and `sends`.
 const CLIENTS: &[Key] = &[
     key("name", "a-z, 0-9 and -",
-        "Seeds these clients' random choices, so that other entries can change without changing them. Default: the entry's position."),
+        "Seeds these clients' random choices, so that editing other entries does not affect them. Default: the entry's position."),
     key("odds", "probability", "Fraction of the seeds in which these clients exist. Default: 1."),
     key("count", "whole number", "Number of clients. Default: 1."),
     key("homes", "SET",
-        "Replicas next to which the clients live, in turn. With [regions], the way to other replicas starts there. Default: all."),
+        "Home replicas, assigned to the clients round robin. With [regions], a client is located at its home. Default: all."),
     key("at", "duration", "Time at which the clients start. Default: \"0s\"."),
     key("until", "duration", "Time after which the clients start no new operations. Default: the end of the run."),
     key("operations", "whole number", "Maximum number of operations per client. Default: unlimited."),
     key("rate", "frequency",
-        "Open loop: operations per time of all clients together, sent at random (Poisson) without waiting for responses."),
-    latency_key("every", "Open loop: time between two operations of all clients together, without waiting for responses."),
-    latency_key("think", "Closed loop: time that each client waits between the outcome of an operation and the next one."),
+        "Open loop: total rate of all clients. Operations arrive as a Poisson process, without waiting for responses."),
+    latency_key("every", "Open loop: time between operations, across all clients. Clients do not wait for responses."),
+    latency_key("think", "Closed loop: time that each client waits after an operation ends, before it sends the next."),
     key("sends", "[{ at = \"1s\", to = 0, update = 1 }]",
-        "Operations to send at given times, whether or not earlier ones are complete. Instead of `mix`, `keys`, `ask`, `at`, `until` and `operations`.")
+        "Operations to send at given times, whether or not earlier ones are complete. Excludes `mix`, `keys`, `ask`, `at`, `until` and `operations`.")
     .tables(SENDS),
     key("mix", "{ reads = 9, updates = 1 }",
         "Kinds of operations, by relative weight. Default: { reads = 1, updates = 1 }.").table(MIX),
     key("keys", "whole number or { count = 1000, zipf = 0.99 }",
         "Number of registers that the operations use. Default: 1.").value_or_table(KEYS),
     key("ask", "\"home\", \"any\", \"turn\" or \"sticky\"",
-        "Which replica to contact: \"home\", \"any\" (random), \"turn\" (round robin) or \"sticky\" (the last that answered, or the redirect target). Default: \"home\"."),
+        "Which replica to contact: \"home\", \"any\" (random), \"turn\" (round robin) or \"sticky\" (the last to answer, or the redirect target). Default: \"home\"."),
     key("timeout", "duration",
-        "Time after which a client gives up an operation with all its attempts; the outcome is unknown. Default: never."),
+        "Time after which a client gives up on an operation, including retries; the outcome is unknown. Default: never."),
     key("retries", "{ attempts = 3, patience = \"100ms\" }",
         "How clients retry failed attempts. Default: no retries.").table(RETRIES),
 ];
@@ -103,16 +103,16 @@ const CLIENTS: &[Key] = &[
 /// An entry needs exactly one operation key. The operation keys are `read` and all keys listed after it.
 const SENDS: &[Key] = &[
     key("at", "duration", "Time of the operation.").required(),
-    key("client", "whole number", "Which of these clients sends it, from 0. Default: 0."),
+    key("client", "whole number", "Index of the client that sends the operation, counted from 0. Default: 0."),
     key("to", "node", "Replica to contact first.").required(),
     key("read", "whole number", "Key to read."),
     key("update", "whole number", "Key to update."),
     key("remove", "whole number", "Key to remove, if the protocol supports it."),
-    key("cas", "whole number", "Key to write if it holds what the client last saw."),
-    key("transaction", "[{ read = 0 }, { update = 1 }]", "Accesses that take effect together.").tables(ACCESSES),
+    key("cas", "whole number", "Key to compare-and-set: written only if it holds the value that the client last saw."),
+    key("transaction", "[{ read = 0 }, { update = 1 }]", "Reads and updates that take effect atomically.").tables(ACCESSES),
     key("lock", "whole number", "Lock to acquire, or to release if the client holds it."),
-    key("join", "node", "Node to make a member."),
-    key("leave", "node", "Node to remove from the members."),
+    key("join", "node", "Node to add as a member."),
+    key("leave", "node", "Node to remove from the membership."),
     key("lead", "node", "Node to make the leader."),
 ];
 const ACCESSES: &[Key] =
@@ -122,18 +122,18 @@ const MIX: &[Key] = &[
     key("reads", "whole number", "Weight of reads. Default: 0."),
     key("updates", "whole number", "Weight of updates. Default: 0."),
     key("removes", "whole number", "Weight of removals, if the protocol supports them. Default: 0."),
-    key("cas", "whole number", "Weight of compare-and-set: write if the register holds what the client last saw. Default: 0."),
-    key("transactions", "whole number", "Weight of transactions, which contain reads and updates in proportion. Default: 0."),
+    key("cas", "whole number", "Weight of compare-and-set: write if the register holds the value that the client last saw. Default: 0."),
+    key("transactions", "whole number", "Weight of transactions. They mix reads and updates according to those weights. Default: 0."),
     key("locks", "whole number", "Weight of lock operations: a client acquires a lock and later releases it. Default: 0."),
     key("joins", "whole number", "Weight of commands that make a random node a member. Default: 0."),
-    key("leaves", "whole number", "Weight of commands that remove a random node from the members. Default: 0."),
+    key("leaves", "whole number", "Weight of commands that remove a random node from the membership. Default: 0."),
     key("transfers", "whole number", "Weight of commands that make a random node the leader. Default: 0."),
     key("length", "[2, 4]", "Minimum and maximum number of operations in a transaction. Default: [2, 2]."),
 ];
 
 const KEYS: &[Key] = &[
     key("count", "whole number", "Number of registers.").required(),
-    key("zipf", "number", "Skew s above 0: the k-th register is used in proportion to 1/k^s. Default: all equally."),
+    key("zipf", "number", "Skew s above 0: the k-th register is used in proportion to 1/k^s. Default: uniform."),
 ];
 
 const RETRIES: &[Key] = &[
@@ -142,13 +142,13 @@ const RETRIES: &[Key] = &[
     key("backoff", "duration or { first = \"10ms\", most = \"1s\" }",
         "Time to wait before a retry. Default: \"0s\".").value_or_table(BACKOFF),
     key("elsewhere", "true or false", "Whether to retry at the next replica instead of the same one. Default: false."),
-    key("refusals", "true or false", "Whether to retry after a refusal, too. Default: false."),
-    key("budget", "probability", "Maximum ratio of retries to first attempts, with a reserve of ten. Default: unlimited."),
+    key("refusals", "true or false", "Whether to retry refused operations as well. Default: false."),
+    key("budget", "probability", "Maximum ratio of retries to first attempts, plus a reserve of ten retries. Default: unlimited."),
 ];
 
 const BACKOFF: &[Key] = &[
     key("first", "duration", "Time to wait before the second attempt.").required(),
     key("factor", "number from 1", "Factor by which the wait grows with each attempt. Default: 2."),
-    key("most", "duration", "Longest wait. Default: unlimited."),
+    key("most", "duration", "Maximum wait. Default: unlimited."),
     key("jitter", "true or false", "Whether to wait a random time between 0 and the computed wait. Default: true."),
 ];

@@ -44,7 +44,7 @@ enum Condition {
 const IS_MEMBER: Condition = NotIn(State::Absent, "is not a member");
 
 const JOIN_HELP: &str =
-    "a node can join after it left, or if \"join\" is its first fault: then it is absent at the start of the run";
+    "a node can join after it has left, or if \"join\" is its first fault, in which case it is absent at the start";
 
 /// Returns the preconditions that every node affected by the fault must satisfy.
 fn required_conditions(fault: &Fault) -> &'static [Condition] {
@@ -56,12 +56,12 @@ fn required_conditions(fault: &Fault) -> &'static [Condition] {
         Fault::Join(_) => &[In(State::Absent, "is already a member")],
         Fault::Slow(..) => &[
             IS_MEMBER,
-            In(State::HasServiceTime, "has a host without a processing time, which cannot be slow,"),
+            In(State::HasServiceTime, "has no processing time, so it cannot be slowed down"),
             NotIn(State::Slow, "is already slow"),
         ],
         Fault::SlowDisk(..) => &[
             IS_MEMBER,
-            In(State::HasSyncTime, "has a disk without a write time, which cannot be slow,"),
+            In(State::HasSyncTime, "has no write latency, so its disk cannot be slowed down"),
             NotIn(State::SlowDisk, "already has a slow disk"),
         ],
         Fault::FullDisk(_) => &[IS_MEMBER, NotIn(State::FullDisk, "already has a full disk")],
@@ -366,7 +366,7 @@ impl<'a> TimelineValidator<'a> {
             classes.insert(class_of(boundary));
             if classes.len() > CLASSES_MAX || self.partitions.len() > CLASSES_MAX {
                 return Err(parsed.action_value.problem(format!(
-                    "the active partitions at {} split nodes and clients into more than {CLASSES_MAX} classes; heal some earlier",
+                    "the active partitions at {} split nodes and clients into more than {CLASSES_MAX} classes; heal some of them earlier",
                     parsed.entry.at
                 )));
             }

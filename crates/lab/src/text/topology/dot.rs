@@ -38,7 +38,7 @@ fn assign_node_numbers(names: &[Token<'_>]) -> Result<Vec<u32>, EdgeListError> {
     let is_number = |name: &&Token<'_>| parse_number(name.text).is_some();
     match (names.iter().find(is_number), names.iter().find(|name| !is_number(name))) {
         (Some(numbered), Some(named)) => Err(named.error(format!(
-            "node {} has a name, but node {} has a number; write numbers for all nodes, or names for all",
+            "node {} has a name, but node {} has a number; use either numbers or names for all nodes",
             quoted(named.text),
             numbered.text
         ))),
@@ -256,7 +256,7 @@ fn read_token(text: &str, mut position: usize) -> Result<Token<'_>, EdgeListErro
     let token_at = |kind, span: Range<usize>| Token { kind, text: &text[span.clone()], span };
     let unclosed_error = |start: usize, opening: &str, closing: &str| {
         let opening = token_at(TokenKind::Symbol, start..start + opening.len());
-        opening.error(format!("missing end; close this with {closing}"))
+        opening.error(format!("this is never closed; add {closing}"))
     };
     loop {
         let rest = &text[position..];
@@ -283,10 +283,10 @@ fn read_token(text: &str, mut position: usize) -> Result<Token<'_>, EdgeListErro
                 return Ok(token_at(TokenKind::Symbol, position..position + 2));
             }
             _ => {
-                let is_word = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
+                let is_word_char = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
                 let after_first = &rest[first_char.len_utf8()..];
-                let (kind, length) = if is_word(first_char) || first_char == '-' {
-                    (TokenKind::Word, after_first.find(|c| !is_word(c)).unwrap_or(after_first.len()))
+                let (kind, length) = if is_word_char(first_char) || first_char == '-' {
+                    (TokenKind::Word, after_first.find(|c| !is_word_char(c)).unwrap_or(after_first.len()))
                 } else {
                     (TokenKind::Symbol, 0)
                 };
@@ -345,7 +345,7 @@ mod tests {
             ("graph {\n  0 -- hub\n}", 2, 8, "node \"hub\" has a name, but node 0 has a number"),
             ("graph {\n  0 -- 1\n", 3, 1, "expected a node or }, but the file ends"),
             ("graph {\n  0 -- ;\n}", 2, 8, "expected a node or }, found \";\""),
-            ("graph { 0 -- 1 [label=\"x] }", 1, 23, "missing end; close this with \""),
+            ("graph { 0 -- 1 [label=\"x] }", 1, 23, "this is never closed; add \""),
             ("graph { 0 -- 1 [x }", 1, 20, "expected ], but the file ends"),
             ("graph { 0 -- 1 }\ngraph { }", 2, 1, "a file can have only one graph"),
             ("graph { 0 -- 1 -- 1 }", 1, 9, "node 1 is linked to itself"),

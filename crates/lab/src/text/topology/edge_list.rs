@@ -1,4 +1,4 @@
-//! Parses edge lists: each line has the numbers of two nodes, separated by white space, a comma or a semicolon. The caller checks
+//! Parses edge lists: each line has two node numbers, separated by whitespace, a comma or a semicolon. The caller checks
 //! that the nodes exist.
 
 use super::dot;
@@ -90,7 +90,7 @@ fn parse_rows(text: &str) -> Result<Vec<Vec<Cell<'_>>>, EdgeListError> {
         }
     }
     let is_word = |cell: &Cell<'_>| cell.text.starts_with(char::is_alphabetic);
-    if rows.first().is_some_and(|heading| heading.len() >= 2 && heading.iter().all(is_word)) {
+    if rows.first().is_some_and(|header| header.len() >= 2 && header.iter().all(is_word)) {
         rows.remove(0);
     }
     Ok(rows)
@@ -144,8 +144,8 @@ mod tests {
     #[test]
     fn edge_position_finds_edges_by_index() {
         let text = "# two\n0 1\n\n  1,2 # the second";
-        let shown = |index| edge_position(text, index).map(|span| &text[span]);
-        assert_eq!((shown(0), shown(1), shown(2)), (Some("0 1"), Some("1,2"), None));
+        let text_of_edge = |index| edge_position(text, index).map(|span| &text[span]);
+        assert_eq!((text_of_edge(0), text_of_edge(1), text_of_edge(2)), (Some("0 1"), Some("1,2"), None));
     }
 
     #[test]
