@@ -151,11 +151,11 @@ fn every_format_has_the_cells_with_any_number_of_threads() {
 #[test]
 fn mistakes_are_reported_in_the_words_of_the_file() {
     for (from, to, message) in [
-        ("\"Raft\"]", "\"Rafft\"]", "there is no mechanism \"Rafft\"; did you mean \"Raft\"?"),
+        ("\"Raft\"]", "\"Rafft\"]", "unknown mechanism \"Rafft\"; did you mean \"Raft\"?"),
         ("\"messages\"", "\"mesages\"", "did you mean \"messages\"?"),
-        ("\"five-regions\"", "\"moon\"", "there is no network \"moon\""),
+        ("\"five-regions\"", "\"moon\"", "unknown network \"moon\""),
         ("about = \"sent\"", "about = \"send\"", "there is no quantity \"send\""),
-        ("\"2 * (n - 1)\"", "\"2ms\"", "\"2ms\" for \"sent\": this is a"),
+        ("\"2 * (n - 1)\"", "\"2ms\"", "\"2ms\" for \"sent\": the value is a"),
         ("\"guarantees\"", "\"costs\"", "name a comparison that has no \"from\" itself"),
         ("\"guarantees\"", "\"none.toml\"", "cannot read"),
         ("\"guarantee\" }", "\"beaten-by\" }", "name the columns in which mechanisms compete"),
@@ -166,7 +166,7 @@ fn mistakes_are_reported_in_the_words_of_the_file() {
         let text = output.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(output.status == 2 && text.contains(message) && text.contains("small.toml:"), "{to}: {}", output.stderr);
     }
-    for (flag, message) in [("nodes=2", "from 3 to"), ("protocol.gossip.fanout=2", "no mechanism of this table")] {
+    for (flag, message) in [("nodes=2", "from 3 to"), ("protocol.gossip.fanout=2", "no mechanism in this table")] {
         let output = run(&["table", "costs", "--set", flag]);
         assert!(output.status == 2 && output.stderr.contains(message), "{flag}: {}", output.stderr);
     }

@@ -106,7 +106,7 @@ fn the_page_of_a_sweep_shows_its_points_and_first_failure() {
     let failed_page = write_page(&folder, 0, &["failed"]);
     assert_contains(
         &failed_page,
-        &["<strong>failed</strong>: 12 of 12 runs failed", "share of", "<canvas", "never fails:", "the first that failed"],
+        &["<strong>failed</strong>: 12 of 12 runs failed", "fraction of", "<canvas", "never fails:", "the first that failed"],
     );
 }
 

@@ -130,5 +130,5 @@ fn the_headline_names_a_planted_variant_that_no_check_caught() {
     let plan = load_plan("raft/leader-crash.toml", "commit-earlier-term");
     let text = run_seed(&plan, 1, Verify::IfExpected).unwrap().to_text(Style::Plain, "replay");
     let headline = text.split_whitespace().take(20).collect::<Vec<_>>().join(" ");
-    assert!(headline.starts_with("HELD") && headline.contains("the planted variant commit-earlier-term ran"), "{headline}");
+    assert!(headline.starts_with("HELD") && headline.contains("the planted mistake commit-earlier-term"), "{headline}");
 }

@@ -74,7 +74,7 @@ fn disks_appear_in_the_plan_the_metrics_and_the_report() {
 fn reports_without_disks_do_not_mention_them() {
     let plan = parse_valid(SCENARIO.split("[[disks]]").next().unwrap());
     let text = run_seed(&plan, 1, Verify::IfExpected).unwrap().to_text(Style::Plain, "");
-    assert!(!text.contains("waits at a disk") && !text.contains("disk.records"), "{text}");
+    assert!(!text.contains("queueing time at a disk") && !text.contains("disk.records"), "{text}");
 }
 
 #[test]

@@ -99,5 +99,5 @@ fn reads_and_writes_are_measured_separately() {
     assert_eq!(count("reads", "ok") + count("writes", "ok"), json["operations"]["ok"].as_u64().unwrap());
     assert!(count("writes", "unknown") > 10 && count("reads", "unknown") == 0, "{}", json["operations"]);
     let text = report.to_text(Style::Plain, "");
-    assert!(text.contains(&format!("\n  writes: {} asked: {} ok", count("writes", "total"), count("writes", "ok"))), "{text}");
+    assert!(text.contains(&format!("\n  writes: {} in total: {} ok", count("writes", "total"), count("writes", "ok"))), "{text}");
 }

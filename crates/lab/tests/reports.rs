@@ -41,7 +41,7 @@ fn faults_without_effect_are_listed_with_the_reason() {
     let faults = json["faults"].as_array().unwrap().iter();
     let listed =
         faults.map(|fault| (fault["fault"].as_str().unwrap(), fault["times"].as_u64().unwrap(), fault["never_because"].as_str()));
-    let not_triggered = Some("its trigger did not occur");
+    let not_triggered = Some("its trigger did not fire");
     let no_target = Some("no node had stated \"wrote\"");
     let expected = [
         ("crash", 0, not_triggered),
@@ -50,15 +50,15 @@ fn faults_without_effect_are_listed_with_the_reason() {
         ("resume", 0, no_target),
         ("crash", 1, None),
         ("restart", 1, None),
-        ("restart", 1, Some("no node was in a state to which it applies")),
+        ("restart", 1, Some("it changed no node's state")),
     ];
     assert_eq!(listed.collect::<Vec<_>>(), expected);
     assert_eq!(section(&text, "Faults injected"), "2s  crash 3: 1 node affected 4s  restart 3: 1 node affected");
     let without_effect = section(&text, "Faults without effect");
     for line in [
-        "0s  crash the triggering node when \"pull\" is sent, occurrence 3: its trigger did not occur",
-        "500ms  pause the last to state \"wrote\": no node had stated \"wrote\"",
-        "6s  restart 0-4 when \"wrote\" is stated: no node was in a state to which it applies",
+        "0s  crash the triggering node when \"pull\" is sent, occurrence 3: its trigger did not fire",
+        "500ms  pause the last node to state \"wrote\": no node had stated \"wrote\"",
+        "6s  restart 0-4 when \"wrote\" is stated: it changed no node's state",
     ] {
         assert!(without_effect.contains(line), "{line} is not in {without_effect}");
     }
@@ -85,9 +85,9 @@ fn a_dynamic_target_is_shown_with_the_node_that_it_resolved_to() {
     let ineffective: Vec<usize> = (0..5).filter(|&index| faults[index]["never_because"] == reason).collect();
     let [writer] = ineffective[..] else { panic!("{ineffective:?}") };
     let (injected, without_effect) = (section(&text, "Faults injected"), section(&text, "Faults without effect"));
-    assert_eq!(without_effect, format!("5.5s  partition the last to state \"wrote\" | {writer}: {reason}"));
+    assert_eq!(without_effect, format!("5.5s  partition the last node to state \"wrote\" | {writer}: {reason}"));
     for node in (0..5).filter(|other| *other != writer) {
-        let line = format!("partition {writer} | {node} (the last to state \"wrote\": {writer}): 2 nodes affected");
+        let line = format!("partition {writer} | {node} (the last node to state \"wrote\": {writer}): 2 nodes affected");
         assert!(injected.contains(&line), "{line} is not in {injected}");
     }
     assert_eq!(injected.matches("heal").count(), 1, "all end at the same time: {injected}");
@@ -156,7 +156,7 @@ fn availability_is_counted_by_side_for_all_kinds_of_faults() {
         let sum = |key: &str| over_time[key].as_array().unwrap().iter().map(|count| count.as_u64().unwrap()).sum::<u64>();
         assert_eq!((sum("asked"), sum("ok") + sum("refused") + sum("unknown")), (total, total));
         assert_eq!((sum("ok"), over_time["slice"].as_f64()), (json["operations"]["ok"].as_u64().unwrap(), Some(1.0)));
-        assert!(text.contains("over time, by when they were asked: a column is 1s, and @ is 5 operations"), "{text}");
+        assert!(text.contains("operations by start time (one column is 1s; @ is 5 operations)"), "{text}");
     }
 }
 

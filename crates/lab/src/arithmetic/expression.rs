@@ -69,7 +69,7 @@ fn divide(left: &Operand, right: &Operand, span: Range<usize>, names: &dyn NameR
         return Err(ExpressionError::new(message, span));
     };
     if divisor.value.is_zero() {
-        return Err(ExpressionError::new(format!("the divisor is 0, so there is no {}", names.result_noun()), span));
+        return Err(ExpressionError::new(format!("division by zero; the {} is undefined", names.result_noun()), span));
     }
     operand_or_overflow(dividend.value.checked_div(divisor.value), dimension, span)
 }
@@ -147,7 +147,7 @@ fn evaluate_function(cursor: &mut Cursor<'_, '_>, names: &dyn NameResolver) -> R
             "min" => result,
             "max" if is_greater(&result, &next)? => result,
             "max" => next,
-            _ => return Err(comma.error(format!("{} takes one value; remove the others", name.text))),
+            _ => return Err(comma.error(format!("{} takes one argument; remove the others", name.text))),
         };
     }
     let closing = cursor.expect(")")?;

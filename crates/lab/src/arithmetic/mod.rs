@@ -51,7 +51,7 @@ pub(crate) trait NameResolver {
     /// Builds the error for a name that [`NameResolver::value`] could not resolve.
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError;
 
-    /// The word that error messages use for the result: "bound" or "value".
+    /// The word that error messages use for the result, such as "bound" or "value".
     fn result_noun(&self) -> &'static str;
 
     /// Describes the valid operands in error messages, such as "a number or a parameter".
@@ -61,10 +61,8 @@ pub(crate) trait NameResolver {
 /// Evaluates `text`, which must consist of exactly one expression.
 pub(crate) fn evaluate(text: &str, names: &dyn NameResolver) -> Result<Quantity, ExpressionError> {
     if text.len() > LENGTH_MAX {
-        return Err(ExpressionError::new(
-            format!("the expression has {} characters; write at most {LENGTH_MAX}", text.len()),
-            0..text.len(),
-        ));
+        let message = format!("the expression has {} characters; write at most {LENGTH_MAX}", text.len());
+        return Err(ExpressionError::new(message, 0..text.len()));
     }
     let tokens = tokenize(text, &|name| names.is_known(name))?;
     let mut cursor = Cursor::new(&tokens);
@@ -155,7 +153,7 @@ mod tests {
             ("ceil(10/3s)", "4/s"),
             ("50% * f", "1"),
             ("rtt + f", r#""rtt + f": cannot add or subtract a time and a plain number"#),
-            ("f/(f-2)", r#""f/(f-2)": the divisor is 0, so there is no value"#),
+            ("f/(f-2)", r#""f/(f-2)": division by zero; the value is undefined"#),
             ("f/rtt/rtt", r#""f/rtt/rtt": cannot divide a rate by a time"#),
             ("2f", r#""2f": missing operator in "2f"; write 2*f"#),
             ("max()", r#"")": expected a number or a parameter, found ")""#),

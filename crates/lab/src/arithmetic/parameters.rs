@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 #[derive(Clone, Default, Debug)]
 pub struct Parameters {
     parameters: Vec<Parameter>,
-    /// Maps each name to its index in `parameters`.
     index_by_name: BTreeMap<String, usize>,
 }
 
@@ -20,7 +19,7 @@ pub struct Parameters {
 struct Parameter {
     name: String,
     value: Quantity,
-    used: Cell<bool>,
+    is_used: Cell<bool>,
 }
 
 impl Parameters {
@@ -28,13 +27,13 @@ impl Parameters {
     pub(crate) fn add(&mut self, name: &str, value: Quantity) {
         let previous_index = self.index_by_name.insert(name.to_string(), self.parameters.len());
         assert!(previous_index.is_none(), "the parameter {name} was added twice");
-        self.parameters.push(Parameter { name: name.to_string(), value, used: Cell::new(false) });
+        self.parameters.push(Parameter { name: name.to_string(), value, is_used: Cell::new(false) });
     }
 
     /// Returns the value of a parameter and marks it as used.
     pub(crate) fn get(&self, name: &str) -> Option<Quantity> {
         let parameter = &self.parameters[*self.index_by_name.get(name)?];
-        parameter.used.set(true);
+        parameter.is_used.set(true);
         Some(parameter.value)
     }
 
@@ -43,7 +42,7 @@ impl Parameters {
     }
 
     pub(crate) fn is_used(&self, name: &str) -> bool {
-        self.index_by_name.get(name).is_some_and(|&index| self.parameters[index].used.get())
+        self.index_by_name.get(name).is_some_and(|&index| self.parameters[index].is_used.get())
     }
 
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
@@ -70,7 +69,7 @@ impl NameResolver for Parameters {
         let error = token.error(format!("unknown parameter {}{suggestion}", token.describe()));
         let names: Vec<&str> = self.names().collect();
         match (names.is_empty(), names.len() > NAMES_LISTED_MAX) {
-            (true, _) => error.with_help(format!("add it: [parameters] {} = …", token.text)),
+            (true, _) => error.with_help(format!("define it: [parameters] {} = …", token.text)),
             (false, true) => error.with_help(format!("there are {} parameters", names.len())),
             (false, false) => error.with_help(format!("parameters: {}", names.join(", "))),
         }

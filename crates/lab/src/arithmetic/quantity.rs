@@ -117,7 +117,7 @@ impl Quantity {
     }
 }
 
-/// The time units of rate literals, each with its length in seconds.
+/// The time units allowed in a rate such as `2/min`, each with its length in seconds.
 const RATE_PERIODS: [(&str, i128); 3] = [("s", 1), ("min", 60), ("h", 3_600)];
 
 /// A number that needs more decimal places than this is written as a quotient.

@@ -133,7 +133,7 @@ impl fmt::Display for Rational {
     }
 }
 
-/// Uses Euclid's algorithm. At least one argument must be non-zero.
+/// Uses Euclid's algorithm. At least one argument must be nonzero.
 fn greatest_common_divisor(a: i128, b: i128) -> i128 {
     let (mut a, mut b) = (a.unsigned_abs(), b.unsigned_abs());
     while b != 0 {

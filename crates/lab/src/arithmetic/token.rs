@@ -4,7 +4,6 @@ use super::ExpressionError;
 use crate::units::{self, quoted};
 use std::ops::Range;
 
-/// A token and its byte range in the source text.
 #[derive(Clone, Debug)]
 pub(crate) struct Token<'a> {
     pub(crate) kind: TokenKind,
@@ -20,7 +19,6 @@ pub(crate) enum TokenKind {
     Number,
     /// An operator, a bracket or a comma.
     Symbol,
-    /// The end of the text.
     End,
 }
 
@@ -84,14 +82,12 @@ fn unexpected_character_error(character: char, position: usize) -> ExpressionErr
     let hint = match character {
         '≤' => "; write <=",
         '≥' => "; write >=",
-        '^' => "; write powers as products",
+        '^' => "; write a power as a product, such as n*n",
         '!' | '&' | '|' => "; write each comparison as its own expectation",
         _ => "",
     };
-    ExpressionError::new(
-        format!("unexpected {}{hint}", quoted(&character.to_string())),
-        position..position + character.len_utf8(),
-    )
+    let message = format!("unexpected {}{hint}", quoted(&character.to_string()));
+    ExpressionError::new(message, position..position + character.len_utf8())
 }
 
 /// Returns the length of the name at the start of `rest`. A hyphen continues the name only if a letter follows.

@@ -1,4 +1,4 @@
-//! Parses the right side of a comparison: an expression over `nodes`, parameters and options, in the unit of the metric.
+//! Parses the bound of an expectation such as `messages.total <= 2*nodes`: an expression over `nodes`, parameters and options.
 
 use super::{ExpressionError, Scope};
 use crate::arithmetic::{self, Cursor, Dimension, NameResolver, Quantity, Rational, Token};
@@ -7,6 +7,7 @@ use crate::text::did_you_mean;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::Value;
 
+/// Evaluates a bound and converts it to `unit`, the unit of `metric`.
 pub(super) fn parse_bound(
     cursor: &mut Cursor<'_, '_>,
     metric: &str,
@@ -23,10 +24,10 @@ pub(super) fn parse_bound(
             Unit::Count => "400",
         };
         let (expected, found) = (expected.describe(), found.describe());
-        let message = format!("{metric} is {expected}, and the bound is {found}; write for instance \"{example}\"");
+        let message = format!("{metric} is {expected}, but the bound is {found}; write a value such as \"{example}\"");
         return Err(ExpressionError::new(message, bound.span));
     }
-    in_unit(bound.quantity, unit).ok_or_else(|| ExpressionError::new("is longer than any time that can be measured", bound.span))
+    in_unit(bound.quantity, unit).ok_or_else(|| ExpressionError::new("this duration is too large to represent", bound.span))
 }
 
 pub(crate) fn dimension_of(unit: Unit) -> Dimension {
@@ -77,8 +78,8 @@ impl NameResolver for Scope<'_> {
 
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError {
         if token.text == RTT {
-            let error = token.error("the latencies between replicas are not all equal, so there is no rtt");
-            return error.with_help("give it a value: [parameters] rtt = …");
+            let error = token.error("rtt is undefined, because the latencies between replicas vary");
+            return error.with_help("define it: [parameters] rtt = …");
         }
         let is_numeric = |value: &Value| matches!(value, Value::Integer(_) | Value::Duration(_));
         let options = self.options.iter().filter(|(_, value)| is_numeric(value)).map(|(name, _)| name);
@@ -86,7 +87,7 @@ impl NameResolver for Scope<'_> {
         let built_in = ["nodes", QUORUM].into_iter().chain(self.rtt.map(|_| RTT)).filter(|name| !self.parameters.has(name));
         let names: Vec<&str> = built_in.chain(options).chain(self.parameters.names()).collect();
         let suggestion = did_you_mean(token.text, names.iter().copied());
-        let error = token.error(format!("{} is not a number{suggestion}", token.describe()));
+        let error = token.error(format!("{} is not a numeric value{suggestion}", token.describe()));
         error.with_help(format!("a bound can use: {}", names.join(", ")))
     }
 

@@ -1,11 +1,11 @@
-//! Estimates statistics, rates and pooled quantiles from several runs, and compares each estimate with its bound.
+//! Judges an expectation over several runs: estimates its statistic, rate or pooled quantile, and compares that with the bound.
 
 use super::format::{describe_interval, format_number, format_value};
 use super::judge::NO_ANSWERED_OPERATION;
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Comparator, Comparison, MetricRef, Statistic, Subject};
 use crate::metrics::{self, Unit};
-use crate::report::text::numbers::format_count;
+use crate::report::text::numbers::count_with_noun;
 use crate::statistics::{
     ConfidenceSequence, Interval, Latencies, Moments, PooledLatencies, Quantile, mean, quantile_interval,
     sequential_quantile_interval, share_interval, sorted, standard_deviation,
@@ -31,7 +31,8 @@ impl Comparison {
                 let mut verdict = self.judge_statistic(*statistic, metric, &values, rule);
                 let missing_count = runs.iter().filter(|run| run.metric(&metric.name).is_none()).count();
                 if missing_count > 0 {
-                    verdict.add_remark(format!("{missing_count} runs have no {} and count against it", metric.name));
+                    let missing_runs = count_with_noun(missing_count as u64, "run");
+                    verdict.add_remark(format!("{missing_runs} without {} counted as the worst case", metric.name));
                 }
                 verdict
             }
@@ -95,7 +96,7 @@ impl Comparison {
         let Some(value) = pooled.all().quantile(quantile) else {
             return self.compare_with_bound(self.worst_value(), None, NO_ANSWERED_OPERATION.to_string(), Unit::Seconds);
         };
-        let operations = format!("{} operations of {} runs", format_count(pooled.all().count()), runs.len());
+        let operations = format!("{} from {} runs", count_with_noun(pooled.all().count(), "operation"), runs.len());
         let observed = format!("{quantile} is {} over {operations}", format_value(value, Unit::Seconds));
         self.compare_with_bound(value, Some(pooled.interval(quantile, self.level())), observed, Unit::Seconds)
     }
@@ -103,17 +104,17 @@ impl Comparison {
     /// Compares the share of runs that satisfy the condition with the bound.
     fn judge_rate(&self, runs: u64, rule: StoppingRule, per_run: ExpectationVerdict) -> ExpectationVerdict {
         // Undecided runs count against the rate.
-        let failed_runs = per_run.failed + per_run.undecided;
-        let matching_runs = if self.comparator.is_upper_bound() { failed_runs } else { runs - failed_runs };
+        let unfavourable_runs = per_run.failed + per_run.undecided;
+        let matching_runs = if self.comparator.is_upper_bound() { unfavourable_runs } else { runs - unfavourable_runs };
         let (share, level) = (matching_runs as f64 / runs as f64, self.level());
         let interval = match rule {
             StoppingRule::FixedSample => share_interval(matching_runs, runs, level),
             StoppingRule::Sequential { .. } => ConfidenceSequence::tuned_for(self.bound).interval(matching_runs, runs, level),
         };
-        let observed = format!("{matching_runs} of {runs} runs, {}", format_number(share));
+        let observed = format!("{matching_runs} of {runs} runs, a rate of {}", format_number(share));
         let mut verdict = self.compare_with_bound(share, Some(interval), observed, Unit::Ratio);
         if per_run.undecided > 0 {
-            verdict.add_remark(format!("{} runs are undecided and count against it", per_run.undecided));
+            verdict.add_remark(format!("{} counted against the rate", count_with_noun(per_run.undecided, "undecided run")));
         }
         if verdict.standing == VerdictStatus::Undecided
             && let Some(remark) = self.runs_needed_for_share(share, rule)
@@ -131,12 +132,12 @@ impl Comparison {
     /// Decides by the interval if the expectation states a confidence level, and by the point estimate otherwise. Appends the
     /// interval to `observed`, which describes the estimate.
     fn compare_with_bound(&self, value: f64, interval: Option<Interval>, observed: String, unit: Unit) -> ExpectationVerdict {
-        let standing = match (self.confidence, interval) {
+        let status = match (self.confidence, interval) {
             (Some(_), Some(interval)) => self.judge_interval(interval),
             _ => VerdictStatus::from_bool(self.accepts(value)),
         };
         let observed = observed + &describe_interval(interval, self.level(), unit);
-        ExpectationVerdict { standing, value: Some(value), interval, observed, ..ExpectationVerdict::default() }
+        ExpectationVerdict { standing: status, value: Some(value), interval, observed, ..ExpectationVerdict::default() }
     }
 
     /// Holds if every value in the interval satisfies the bound, and fails if none does.

@@ -1,7 +1,7 @@
-//! Judges expectations over one run or several.
+//! Judges expectations (the checks and bounds in a scenario's `[expect]` table) over one run or several.
 //!
-//! A check, or a comparison without a statistic, must hold in every run. A statistic is judged by its point estimate, and its 95
-//! % confidence interval is only reported. If the expectation states a confidence level, the interval decides instead, and the
+//! A check, or a comparison without a statistic, must hold in every run. A statistic is judged by its point estimate; its
+//! confidence interval is only reported. If the expectation states a confidence level, the interval decides instead, and the
 //! expectation is undecided as long as the interval contains the bound. The statistic of a single run is that run's value.
 //!
 //! A run that lacks the metric counts as infinitely bad; for example, a run that never converges has no `convergence.time`.
@@ -86,11 +86,8 @@ impl Claim {
         }
         verdict.worst = verdict.first_failed;
         let describe = |status_name: &str, run_count: u64, first_index: usize| {
-            format!(
-                "{status_name} in {run_count} of {} runs; in the first: {}",
-                runs.len(),
-                self.describe_run(&runs[first_index])
-            )
+            let first_run = self.describe_run(&runs[first_index]);
+            format!("{status_name} in {run_count} of {} runs; in the first: {first_run}", runs.len())
         };
         (verdict.standing, verdict.observed) = match (verdict.first_failed, first_undecided) {
             (Some(first_index), _) => (VerdictStatus::Failed, describe("failed", verdict.failed, first_index)),
@@ -142,7 +139,7 @@ impl Comparison {
         value.unwrap_or(self.worst_value())
     }
 
-    /// Returns the infinity, positive or negative, that violates any bound of this comparison.
+    /// Returns positive or negative infinity, whichever violates any bound of this comparison.
     pub(super) fn worst_value(&self) -> f64 {
         match self.comparator {
             Comparator::Less | Comparator::AtMost | Comparator::Equal => f64::INFINITY,
@@ -165,6 +162,6 @@ fn judge_check(name: &str, run: &impl RunResults) -> (VerdictStatus, String) {
         Some(Verdict::Unknown(reason)) => (VerdictStatus::Undecided, reason.clone()),
         // A skipped check normally counts as held, but must not satisfy an expectation that explicitly asks for it.
         Some(Verdict::NotJudged(reason)) => (VerdictStatus::Undecided, format!("not judged: {reason}")),
-        None => (VerdictStatus::Undecided, format!("{name} did not judge this run")),
+        None => (VerdictStatus::Undecided, format!("{name} was not evaluated in this run")),
     }
 }

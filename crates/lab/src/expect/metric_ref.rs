@@ -10,12 +10,13 @@ pub struct MetricRef {
     /// The metric's name. A filtered message count uses its canonical spelling, such as `messages(kind = append, per_op)`.
     pub name: Arc<str>,
     pub unit: Unit,
+    /// Where the value comes from.
     pub of: MetricSource,
 }
 
-/// Where the value of a metric comes from.
 #[derive(Clone, PartialEq, Debug)]
 pub enum MetricSource {
+    /// A metric from the registry, by name.
     Metric(&'static str),
     /// Counts the messages between replicas that match a filter.
     Messages(MessageFilter),
@@ -25,6 +26,7 @@ pub enum MetricSource {
 #[derive(Clone, PartialEq, Debug)]
 pub struct MessageFilter {
     pub kind: Option<&'static str>,
+    /// The purpose of the messages, such as heartbeat or retry.
     pub role: Option<MessagePurpose>,
     /// Count bytes instead of messages.
     pub bytes: bool,

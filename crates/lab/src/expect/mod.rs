@@ -122,12 +122,12 @@ impl Expectation {
         Ok(Expectation { name: name.to_string(), text: text.to_string(), claim })
     }
 
-    /// Returns the metric that the expectation refers to, or `None` for a check.
+    /// Returns the metric that the expectation refers to, or `None` for a check. The same as [`Claim::metric`].
     pub fn reading(&self) -> Option<&MetricRef> {
         self.claim.metric()
     }
 
-    /// Returns a warning if no run can fail this expectation.
+    /// Returns a warning if no run can possibly fail this expectation.
     pub fn never_fails(&self) -> Option<String> {
         match &self.claim {
             Claim::Check(_) => None,

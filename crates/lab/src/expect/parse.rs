@@ -1,4 +1,4 @@
-//! The grammar of expectations:
+//! Parses an *expectation*, an entry of a scenario's `[expect]` table:
 //!
 //! ```text
 //! claim      = CHECK | comparison
@@ -33,7 +33,7 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
     if name.is_empty() {
         return Err(whole_text_error("the expectation is empty; write the name of a check, or a comparison".to_string()));
     }
-    if let Some(check) = checks(scope).find(|check| *check == name) {
+    if let Some(check) = check_names(scope).find(|check| *check == name) {
         return Ok(Claim::Check(check));
     }
     let tokens = arithmetic::tokenize(text, &|name| is_known(name, scope))?;
@@ -43,7 +43,7 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
     parse_comparison(&mut Cursor::new(&tokens), scope).map(Claim::Compare)
 }
 
-fn checks(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
+fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
     scope.protocol.checks.iter().map(|check| check.name)
 }
 
@@ -53,15 +53,16 @@ fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static MetricInfo> {
 
 fn is_known(name: &str, scope: &Scope<'_>) -> bool {
     let is_message_kind = || scope.protocol.kinds.iter().any(|kind| kind.name == name);
-    scope.is_known(name) || find_metric(name, scope).is_some() || checks(scope).any(|check| check == name) || is_message_kind()
+    let is_check = || check_names(scope).any(|check| check == name);
+    scope.is_known(name) || find_metric(name, scope).is_some() || is_check() || is_message_kind()
 }
 
 /// Builds the error for an expectation that consists of one word, which is not the name of a check.
 fn single_word_error(token: &Token<'_>, scope: &Scope<'_>) -> ExpressionError {
     if find_metric(token.text, scope).is_some() {
-        return token.error(format!("{0} is a metric; compare it with something: {0} <= …", token.text));
+        return token.error(format!("{0} is a metric; compare it with a bound: {0} <= …", token.text));
     }
-    let checks: Vec<&str> = checks(scope).collect();
+    let checks: Vec<&str> = check_names(scope).collect();
     let suggestion = did_you_mean(token.text, checks.iter().copied());
     let error = token.error(format!("{} is neither a check nor a comparison{suggestion}", token.describe()));
     error.with_help(format!("checks are: {}; a comparison looks like messages.total <= 1000", checks.join(", ")))
@@ -109,7 +110,7 @@ fn parse_comparator_and_bound(
     let (first_token, start) = (cursor.peek(), cursor.position());
     let bound = bound::parse_bound(cursor, subject.name(), subject.unit(), scope)?;
     if matches!(subject, Subject::Rate(_)) && !(0.0..=1.0).contains(&bound) {
-        return Err(first_token.error("a rate lies between 0 and 1; write for instance \"99%\""));
+        return Err(first_token.error("a rate lies between 0 and 1; write a value such as \"99%\""));
     }
     let bound_tokens = cursor.taken_since(start);
     let span = first_token.span.start..bound_tokens.last().unwrap_or(first_token).span.end;
@@ -133,17 +134,17 @@ pub(crate) fn parse_over_operations(
     match statistic {
         _ if *metric.name != *LATENCY => {
             Err(over_token
-                .error(format!("operations have no {}; write for instance p99({LATENCY}, over = operations)", metric.name)))
+                .error(format!("{} is not measured per operation; write p99({LATENCY}, over = operations)", metric.name)))
         }
         Statistic::Quantile(quantile) => Ok(quantile),
-        Statistic::Max => Err(over_token.error("the longest of all operations is max(op.latency_max)")),
-        other => Err(over_token.error(format!("{other} is not taken over operations; a quantile is, such as p99"))),
+        Statistic::Max => Err(over_token.error("for the slowest operation, write max(op.latency_max)")),
+        other => Err(over_token.error(format!("{other} cannot be taken over operations; write a quantile such as p99"))),
     }
 }
 
 fn parse_run_condition(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result<Claim, ExpressionError> {
     let first_token = cursor.take();
-    if let Some(check) = checks(scope).find(|check| *check == first_token.text) {
+    if let Some(check) = check_names(scope).find(|check| *check == first_token.text) {
         return Ok(Claim::Check(check));
     }
     let is_metric = find_metric(first_token.text, scope).is_some() || FILTERABLE.contains(&first_token.text);
@@ -151,8 +152,8 @@ fn parse_run_condition(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Result
         if !is_metric {
             return Err(single_word_error(first_token, scope));
         }
-        let example = format!("write a condition on a run: rate({} > 0)", first_token.text);
-        return Err(first_token.error(format!("a rate is the share of the runs in which a condition holds; {example}")));
+        let example = format!("write a condition, such as rate({} > 0)", first_token.text);
+        return Err(first_token.error(format!("a rate is the fraction of runs in which a condition holds; {example}")));
     }
     let subject = Subject::EachRun(parse_metric(first_token, cursor, scope)?);
     let (comparator, bound) = parse_comparator_and_bound(&subject, cursor, scope)?;
@@ -165,7 +166,7 @@ const RATE: &str = "rate";
 const AVAILABILITY: &str = "availability";
 const LONGEST_GAP: &str = "availability.longest_gap";
 const RECOVERY: &str = "availability.recovery";
-/// Side filters apply only to [`AVAILABILITY`]; access filters apply to all three availability metrics.
+/// The sides of a partition filter only [`AVAILABILITY`]; reads and writes filter all three availability metrics.
 const SIDES: [&str; 2] = ["majority", "minority"];
 const ACCESSES: [&str; 2] = ["reads", "writes"];
 /// Counts that accept a [`MessageFilter`].
@@ -251,7 +252,7 @@ fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Resul
             }
             _ => {
                 let suggestion = did_you_mean(key.text, ["kind", "role", "per_op"]);
-                let error = key.error(format!("{} is not a filter for messages{suggestion}", key.describe()));
+                let error = key.error(format!("{} is not a message filter{suggestion}", key.describe()));
                 return Err(error.with_help("messages and bytes can be filtered by kind = NAME, role = NAME and per_op"));
             }
         };
@@ -288,9 +289,7 @@ fn parse_filter_value(key: &str, cursor: &mut Cursor<'_, '_>, names: &[&'static 
             [] => "there are none, because replicas send no messages".to_string(),
             names => names.join(", "),
         };
-        token
-            .error(format!("{} is not a {key} of messages{suggestion}", token.describe()))
-            .with_help(format!("{key}s are: {listed}"))
+        token.error(format!("{} is not a message {key}{suggestion}", token.describe())).with_help(format!("{key}s are: {listed}"))
     })
 }
 
@@ -309,9 +308,9 @@ pub(crate) fn parse_statistic(token: &Token<'_>) -> Result<Statistic, Expression
 fn parse_comparator(token: &Token<'_>) -> Result<Comparator, ExpressionError> {
     let comparator = Comparator::ALL.into_iter().find(|comparator| comparator.symbol() == token.text);
     comparator.ok_or_else(|| {
-        token.single_equals_error().unwrap_or_else(|| {
-            token.error(format!("a comparison is expected here, not {}; one of <= < >= > ==", token.describe()))
-        })
+        token
+            .single_equals_error()
+            .unwrap_or_else(|| token.error(format!("expected one of <= < >= > ==, found {}", token.describe())))
     })
 }
 
@@ -322,7 +321,7 @@ fn parse_confidence(cursor: &mut Cursor<'_, '_>, subject: &Subject) -> Result<Op
     let percent = level.text.strip_suffix('%').and_then(|digits| digits.parse::<f64>().ok());
     let Some(percent) = percent.filter(|percent| (50.0..100.0).contains(percent)) else {
         return Err(
-            level.error(format!("{} is not a confidence level; write for instance with 99% confidence", quoted(level.text)))
+            level.error(format!("{} is not a confidence level; write, for example, \"with 99% confidence\"", quoted(level.text)))
         );
     };
     cursor.expect("confidence")?;
@@ -330,8 +329,7 @@ fn parse_confidence(cursor: &mut Cursor<'_, '_>, subject: &Subject) -> Result<Op
         Subject::Rate(_) | Subject::Operations(_) | Subject::Statistic(Statistic::Mean | Statistic::Quantile(_), _) => {
             Ok(Some(percent / 100.0))
         }
-        _ => Err(with_token.error(
-            "confidence needs a value with an interval: the mean or a quantile, such as p99(metric), or a rate, such as rate(check)",
-        )),
+        _ => Err(with_token
+            .error("a confidence level applies only to a mean, a quantile or a rate, such as p99(METRIC) or rate(CHECK)")),
     }
 }

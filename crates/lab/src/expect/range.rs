@@ -1,4 +1,4 @@
-//! Detects bounds that are almost certainly mistakes.
+//! Detects bounds in expectations that are almost certainly mistakes.
 //!
 //! A bound outside the metric's range, such as 80 for a ratio between 0 and 1, probably uses the wrong unit and is an error. A
 //! bound at the edge of the range that every run satisfies, such as `messages.total >= 0`, only causes a warning.
@@ -24,7 +24,7 @@ fn value_range(subject: &Subject) -> (f64, f64) {
 }
 
 /// Rejects a bound that lies outside the subject's range or that no value satisfies. A bound computed from parameters is exempt,
-/// because it may be meaningful at other points of a sweep.
+/// because it may be meaningful for other parameter values.
 pub(super) fn check_bound(
     subject: &Subject,
     comparator: Comparator,
@@ -63,7 +63,6 @@ fn always_holds(comparator: Comparator, bound: f64, low: f64, high: f64) -> bool
     comparator != Comparator::Equal && comparator.holds(low, bound) && comparator.holds(high, bound)
 }
 
-/// Rounds away the floating-point noise of a division by 100.
 fn round_off_noise(value: f64) -> f64 {
     libm::round(value * 1e12) / 1e12
 }
@@ -73,15 +72,15 @@ impl Comparison {
     /// that every run has.
     pub fn never_fails(&self) -> Option<String> {
         let (low, high) = value_range(&self.subject);
-        let in_every_run = match &self.subject {
+        let is_in_every_run = match &self.subject {
             Subject::Rate(_) => true,
             Subject::EachRun(metric) | Subject::Statistic(_, metric) => metrics::is_in_every_run(&metric.name),
             Subject::Operations(_) => false,
         };
         let name = self.subject.name();
-        (in_every_run && always_holds(self.comparator, self.bound, low, high)).then(|| {
-            let end = if self.comparator.is_upper_bound() { "above 1" } else { "below 0" };
-            format!("{name} is never {end}, so this expectation cannot fail; write a stricter bound, or remove it")
+        (is_in_every_run && always_holds(self.comparator, self.bound, low, high)).then(|| {
+            let impossible_range = if self.comparator.is_upper_bound() { "above 1" } else { "below 0" };
+            format!("{name} is never {impossible_range}, so this expectation cannot fail; write a stricter bound, or remove it")
         })
     }
 }
@@ -98,7 +97,7 @@ mod tests {
         for (text, expected) in cases {
             match parse(text) {
                 Err(error) => assert!(error.starts_with(expected), "{text}: {error}"),
-                Ok(_) => panic!("{text} is accepted"),
+                Ok(_) => panic!("{text} was accepted"),
             }
         }
     }
@@ -150,7 +149,7 @@ mod tests {
             // A run that never converges fails this.
             ("convergence.time >= 0s", false),
             ("availability <= 1", false),
-            // A computed bound may be meaningful at the next point of a sweep.
+            // A computed bound may be meaningful for other parameter values.
             ("messages.total >= nodes - 11", true),
             ("messages.total >= none", true),
             ("messages.relayed >= 0", true),
@@ -167,10 +166,10 @@ mod tests {
         check_rejected(&[
             (
                 "p99(messages.total, over = operations) <= 4",
-                "over: operations have no messages.total; write for instance p99(op.latency",
+                "over: messages.total is not measured per operation; write p99(op.latency",
             ),
-            ("max(op.latency, over = operations) <= 4s", "over: the longest of all operations is max(op.latency_max)"),
-            ("mean(op.latency, over = operations) <= 4s", "over: mean is not taken over operations"),
+            ("max(op.latency, over = operations) <= 4s", "over: for the slowest operation, write max(op.latency_max)"),
+            ("mean(op.latency, over = operations) <= 4s", "over: mean cannot be taken over operations"),
             ("p99(op.latency, over = runs) <= 4s", "runs: a statistic cannot be taken over \"runs\""),
             ("p99(op.latency, operations) <= 4s", "operations: expected \"over\", found \"operations\""),
         ]);

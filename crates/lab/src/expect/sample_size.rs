@@ -8,7 +8,7 @@ use crate::report::text::numbers::format_count;
 use crate::statistics::{Moments, Quantile, Support, runs_to_bound, sequential_runs_to_bound, share_interval};
 
 /// Below this number of runs, a sample of identical values gets a warning that other seeds may differ.
-const EQUAL_RUNS_MIN: u64 = 100;
+const IDENTICAL_RUNS_MIN: u64 = 100;
 
 impl Comparison {
     pub(super) fn sample_size_remark(
@@ -17,15 +17,15 @@ impl Comparison {
         metric: &MetricRef,
         moments: &Moments,
         rule: StoppingRule,
-        standing: VerdictStatus,
+        status: VerdictStatus,
     ) -> Option<String> {
         let support = metrics::support(&metric.name, metric.unit);
         match statistic {
             Statistic::Mean if self.confidence.is_some() => {
-                (standing == VerdictStatus::Undecided).then(|| self.why_mean_is_undecided(moments, support, metric)).flatten()
+                (status == VerdictStatus::Undecided).then(|| self.why_mean_is_undecided(moments, support, metric)).flatten()
             }
             Statistic::Mean | Statistic::StandardDeviation => self.why_unreliable(moments, support, statistic),
-            Statistic::Quantile(quantile) => self.runs_needed_for_quantile(quantile, moments.count, rule, standing),
+            Statistic::Quantile(quantile) => self.runs_needed_for_quantile(quantile, moments.count, rule, status),
             Statistic::Min | Statistic::Max => None,
         }
     }
@@ -43,7 +43,7 @@ impl Comparison {
         }
         moments.all_equal().then(|| {
             let rate = format!("rate({} {} {}) >= 99%", metric.name, self.comparator, format_value(self.bound, metric.unit));
-            format!("undecided: all runs are equal, which does not bound the mean of others; write {rate} instead")
+            format!("undecided: all runs have the same value, which does not bound the true mean; write {rate} instead")
         })
     }
 
@@ -58,7 +58,7 @@ impl Comparison {
         let can_decide = self.comparator != Comparator::Equal && 0.0 < required_share && required_share < 1.0;
         (share == best_share && can_decide).then(|| {
             let runs = format_count(runs_needed(required_share, self.level()));
-            format!("undecided: needs {runs} runs without an exception")
+            format!("undecided: needs {runs} runs without a counterexample")
         })
     }
 
@@ -68,20 +68,20 @@ impl Comparison {
         quantile: Quantile,
         runs: u64,
         rule: StoppingRule,
-        standing: VerdictStatus,
+        status: VerdictStatus,
     ) -> Option<String> {
         let level = self.level();
         // The more extreme the quantile, the more runs are needed to bound its interval on the side of the tail.
-        let larger_share = quantile.to_f64().max(1.0 - quantile.to_f64());
+        let extreme_share = quantile.to_f64().max(1.0 - quantile.to_f64());
         let (planned_runs, needed_runs) = match rule {
-            StoppingRule::FixedSample => (runs, runs_to_bound(larger_share, level)),
-            StoppingRule::Sequential { budget } => (budget, sequential_runs_to_bound(larger_share, level)),
+            StoppingRule::FixedSample => (runs, runs_to_bound(extreme_share, level)),
+            StoppingRule::Sequential { budget } => (budget, sequential_runs_to_bound(extreme_share, level)),
         };
         let advice = format!("a bounded {} % interval needs {} seeds", percent(level), format_count(needed_runs));
         let extreme = match quantile.rank(planned_runs) {
             rank if rank == planned_runs => "maximum",
             1 => "minimum",
-            _ if self.confidence.is_some() && standing == VerdictStatus::Undecided && planned_runs < needed_runs => {
+            _ if self.confidence.is_some() && status == VerdictStatus::Undecided && planned_runs < needed_runs => {
                 return Some(format!("undecided: {advice}"));
             }
             _ => return None,
@@ -92,9 +92,9 @@ impl Comparison {
     /// Returns a remark if the values are all equal, or too skewed for a reliable interval.
     fn why_unreliable(&self, moments: &Moments, support: Support, statistic: Statistic) -> Option<String> {
         let runs = moments.count;
-        if moments.all_equal() && moments.mean.is_finite() && (2..EQUAL_RUNS_MIN).contains(&runs) {
+        if moments.all_equal() && moments.mean.is_finite() && (2..IDENTICAL_RUNS_MIN).contains(&runs) {
             let percent_max = libm::ceil(share_interval(0, runs, self.level()).high * 100.0);
-            return Some(format!("all runs are equal, but up to {percent_max} % of other runs may differ"));
+            return Some(format!("all runs have the same value, but up to {percent_max} % of other runs may differ"));
         }
         let needed = moments.values_needed().filter(|_| support != Support::Share && statistic == Statistic::Mean)?;
         Some(format!("the values are so skewed that the interval of the mean is unreliable below {needed} runs"))

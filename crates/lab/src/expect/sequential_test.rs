@@ -1,10 +1,10 @@
 //! Sequential testing: decides after each run whether an expectation needs more runs, so that a command can stop early. There are
 //! two independent reasons to stop:
 //!
-//! - **The verdict is final.** A run failed a condition that must hold in every run, or so many runs are on one side of a bound
-//!   that the remaining ones cannot change the quantile, the extreme or the rate enough. The verdict equals that of all runs.
-//! - **The confidence is reached.** For an expectation with a confidence, a [`ConfidenceSequence`] decides. It allows a test
-//!   after every run and still keeps the error probability.
+//! - **The verdict is final.** A run failed a condition that must hold in every run, or so many runs are on one side of the bound
+//!   that the remaining runs cannot move the quantile, minimum, maximum or rate across it. All runs would give the same verdict.
+//! - **The confidence level is reached.** If the expectation states a level, a [`ConfidenceSequence`] decides. Its error
+//!   probability remains valid even though it is tested after every run.
 //!
 //! Means, standard deviations and pooled quantiles can change until the last run, so they are tested only once, at the end.
 
@@ -12,23 +12,21 @@ use super::verdict::{RunResults, VerdictStatus};
 use super::{Claim, Comparator, Expectation, Statistic, Subject};
 use crate::statistics::ConfidenceSequence;
 
-/// The state of the sequential test of one expectation.
 #[derive(Clone, Debug)]
 pub struct SequentialTest<'p> {
     claim: &'p Claim,
     budget: u64,
     runs: u64,
-    /// Number of runs that held when judged individually. For a rate, this is the number of runs that do not count against the
-    /// rate.
-    held: u64,
-    failed: u64,
+    /// The number of runs that held when judged individually. For a rate, the runs that do not count against it.
+    held_runs: u64,
+    failed_runs: u64,
     is_decided: bool,
 }
 
 impl<'p> SequentialTest<'p> {
     /// Starts the test. `budget` is the maximum number of runs.
     pub fn new(expectation: &'p Expectation, budget: u64) -> SequentialTest<'p> {
-        SequentialTest { claim: &expectation.claim, budget, runs: 0, held: 0, failed: 0, is_decided: false }
+        SequentialTest { claim: &expectation.claim, budget, runs: 0, held_runs: 0, failed_runs: 0, is_decided: false }
     }
 
     pub fn is_decided(&self) -> bool {
@@ -37,29 +35,29 @@ impl<'p> SequentialTest<'p> {
 
     /// Adds the next run in seed order. Once decided, the test stays decided.
     pub fn add_run(&mut self, run: &impl RunResults) {
-        let standing = self.claim.judge_run(run);
+        let status = self.claim.judge_run(run);
         self.runs += 1;
-        self.held += u64::from(standing == VerdictStatus::Held);
-        self.failed += u64::from(standing == VerdictStatus::Failed);
+        self.held_runs += u64::from(status == VerdictStatus::Held);
+        self.failed_runs += u64::from(status == VerdictStatus::Failed);
         self.is_decided = self.is_decided || self.runs >= self.budget || self.can_stop();
     }
 
-    /// Whether further runs cannot change the verdict, or the confidence is reached.
+    /// Whether further runs cannot change the verdict, or the confidence level is reached.
     fn can_stop(&self) -> bool {
-        let Claim::Compare(comparison) = self.claim else { return self.failed > 0 };
+        let Claim::Compare(comparison) = self.claim else { return self.failed_runs > 0 };
         let is_upper_bound = comparison.comparator.is_upper_bound();
         let remaining_runs = self.budget - self.runs;
         // `matching_runs` is the numerator of a rate. An undecided run is counted in whichever way is worse for the expectation.
-        let matching_runs = if is_upper_bound { self.runs - self.held } else { self.held };
+        let matching_runs = if is_upper_bound { self.runs - self.held_runs } else { self.held_runs };
         match (&comparison.subject, comparison.confidence) {
-            (Subject::EachRun(_), _) => self.failed > 0,
+            (Subject::EachRun(_), _) => self.failed_runs > 0,
             (_, _) if comparison.comparator == Comparator::Equal => false,
             (Subject::Statistic(Statistic::Mean | Statistic::StandardDeviation, _) | Subject::Operations(_), _) => false,
             (Subject::Statistic(Statistic::Quantile(quantile), _), Some(level)) => {
                 // The fraction of runs that must satisfy the bound: q for an upper bound on the q-quantile, 1 - q for a lower
                 // bound.
                 let share = if is_upper_bound { quantile.to_f64() } else { 1.0 - quantile.to_f64() };
-                ConfidenceSequence::tuned_for(share).rules_out(share, self.held, self.runs, level)
+                ConfidenceSequence::tuned_for(share).rules_out(share, self.held_runs, self.runs, level)
             }
             (Subject::Statistic(..), Some(_)) => false,
             (Subject::Statistic(statistic, _), None) => {
@@ -69,11 +67,10 @@ impl<'p> SequentialTest<'p> {
                     _ => self.budget,
                 };
                 let required_runs = if is_upper_bound { rank } else { self.budget - rank + 1 };
-                self.held >= required_runs || self.held + remaining_runs < required_runs
+                self.held_runs >= required_runs || self.held_runs + remaining_runs < required_runs
             }
             (Subject::Rate(_), Some(level)) => {
-                // If the bound is 0 or 1, the reported interval may still contain it after the confidence sequence has ruled it
-                // out.
+                // This also stops for a bound of 0 or 1, although the reported interval may then still contain the bound.
                 let share = comparison.bound;
                 (0.0..=1.0).contains(&share)
                     && ConfidenceSequence::tuned_for(share).rules_out(share, matching_runs, self.runs, level)
@@ -94,7 +91,7 @@ mod tests {
     use quorate_check::Verdict;
     use quorate_engine::random::{Draw, Purpose, RandomStreams};
 
-    /// A run that converges after `time` seconds. Its check fails from 9 s upwards.
+    /// Creates a run that converges after `time` seconds. Its check fails if `time` is 9 or more.
     fn run(time: f64) -> Run {
         let verdict = if time < 9.0 { Verdict::Ok } else { Verdict::Violation("late".to_string()) };
         Run { time: Some(time), verdict: Some(verdict) }
@@ -126,7 +123,7 @@ mod tests {
             ("max(convergence.time) >= 5s", (5, "held")),
             ("min(convergence.time) <= 2s", (1, "held")),
             ("min(convergence.time) >= 1s", (10, "failed")),
-            // Half of the runs take at most 4 s, and the last run decides. 6 of 10 take longer than 3 s.
+            // Exactly half of the runs take at most 4 s, so only the last run decides. 6 in 10 take longer than 3 s.
             ("p50(convergence.time) <= 4s", (100, "held")),
             ("p50(convergence.time) <= 3s", (86, "failed")),
             ("p90(convergence.time) >= 9s", (100, "failed")),
@@ -166,8 +163,8 @@ mod tests {
             ] {
                 let full_verdict = expectation(text).judge_many(&runs, StoppingRule::FixedSample).standing;
                 // A rate over a single run is undecided.
-                let (count, standing) = runs_until_decided(text, &times);
-                assert!(standing == full_verdict.name() || count < 2, "{text} over {times:?}: {standing} after {count}");
+                let (count, status) = runs_until_decided(text, &times);
+                assert!(status == full_verdict.name() || count < 2, "{text} over {times:?}: {status} after {count}");
             }
         }
     }
@@ -176,7 +173,7 @@ mod tests {
     fn confidence_sequences_stop_early_and_agree_with_the_interval() {
         let times =
             |late_every: u64| -> Vec<f64> { (1..=2_000).map(|index| if index % late_every == 0 { 9.0 } else { 1.0 }).collect() };
-        for (text, late_every, standing, runs_max) in [
+        for (text, late_every, status, runs_max) in [
             ("p90(convergence.time) <= 2s with 99% confidence", 100, "held", 200),
             ("p90(convergence.time) <= 2s with 99% confidence", 5, "failed", 200),
             ("p90(convergence.time) <= 2s with 99% confidence", 10, "undecided", 2_000),
@@ -187,7 +184,7 @@ mod tests {
             ("rate(converges) >= 100% with 99% confidence", 500, "failed", 500),
         ] {
             let (count, found) = runs_until_decided(text, &times(late_every));
-            assert!(found == standing && count <= runs_max, "{text}, every {late_every}: {found} after {count}");
+            assert!(found == status && count <= runs_max, "{text}, every {late_every}: {found} after {count}");
         }
     }
 }

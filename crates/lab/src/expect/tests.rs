@@ -105,14 +105,14 @@ fn failed_runs_are_those_that_count_against_a_rate() {
     }
     let some_missing = runs_with_times((1..=100).map(|number| if number % 10 == 0 { -1.0 } else { 1.0 }));
     let remarks = judge("p90(convergence.time) <= 2s", &some_missing).remarks;
-    assert_eq!(remarks, ["10 runs have no convergence.time and count against it"]);
+    assert_eq!(remarks, ["10 runs without convergence.time counted as the worst case"]);
 }
 
 #[test]
 fn equal_runs_bound_the_mean_only_by_the_range_of_the_metric() {
     let few_runs = |value: f64| runs_with_times([value; 10]);
     let many_runs = |value: f64| runs_with_times([value; 200]);
-    let others_may_differ = "all runs are equal, but up to 31 % of other runs may differ";
+    let others_may_differ = "all runs have the same value, but up to 31 % of other runs may differ";
     for (text, runs, standing, remark) in [
         ("mean(convergence.time) <= 2s", few_runs(1.0), "held", others_may_differ),
         ("stddev(convergence.time) <= 2s", few_runs(1.0), "held", others_may_differ),
@@ -121,7 +121,7 @@ fn equal_runs_bound_the_mean_only_by_the_range_of_the_metric() {
             "mean(convergence.time) <= 2s with 99% confidence",
             many_runs(1.0),
             "undecided",
-            "undecided: all runs are equal, which does not bound the mean of others; write rate(convergence.time <= 2s) >= 99% instead",
+            "undecided: all runs have the same value, which does not bound the true mean; write rate(convergence.time <= 2s) >= 99% instead",
         ),
         ("mean(convergence.time) >= 900ms with 99% confidence", many_runs(1.0), "held", ""),
         ("mean(convergence.time) <= 900ms with 99% confidence", many_runs(1.0), "failed", ""),
@@ -134,7 +134,7 @@ fn equal_runs_bound_the_mean_only_by_the_range_of_the_metric() {
         ("rate(convergence.time <= 2s) >= 99% with 99% confidence", many_runs(1.0), "undecided", "needs 528 runs"),
     ] {
         let remark =
-            if remark.starts_with("needs") { format!("undecided: {remark} without an exception") } else { remark.to_string() };
+            if remark.starts_with("needs") { format!("undecided: {remark} without a counterexample") } else { remark.into() };
         let verdict = judge(text, &runs);
         let actual = (verdict.standing.name(), verdict.remarks.join("; "));
         assert_eq!(actual, (standing, remark), "{text}, {} runs: {}", runs.len(), verdict.observed);
@@ -191,13 +191,13 @@ fn quantiles_over_operations_weigh_operations_and_not_runs() {
     let run = |index: u64| if index.is_multiple_of(10) { vec![1_000_000_000] } else { vec![5_000_000; 99] };
     let runs: Vec<LatencyRun> = (0..500).map(|index| LatencyRun(Latencies::of(run(index)))).collect();
     for (text, standing, observed) in [
-        ("p99(op.latency, over = operations) <= 10ms", "held", "p99 is 5ms over 44,600 operations of 500 runs, 95 %"),
+        ("p99(op.latency, over = operations) <= 10ms", "held", "p99 is 5ms over 44,600 operations from 500 runs, 95 %"),
         (
             "p99(op.latency, over = operations) <= 10ms with 99% confidence",
             "held",
-            "p99 is 5ms over 44,600 operations of 500 runs, 99 %",
+            "p99 is 5ms over 44,600 operations from 500 runs, 99 %",
         ),
-        ("median(op.latency, over = operations) > 5ms", "failed", "p50 is 5ms over 44,600 operations of 500 runs, 95 %"),
+        ("median(op.latency, over = operations) > 5ms", "failed", "p50 is 5ms over 44,600 operations from 500 runs, 95 %"),
     ] {
         check(text, &runs, standing, &format!("{observed} interval 5ms to 5ms"));
     }
@@ -223,7 +223,7 @@ fn a_run_without_the_metric_counts_against_every_bound() {
     ] {
         assert_eq!(judge(text, &runs).standing.name(), expected, "{text}");
     }
-    let observed = "max is infinity over 4 runs; 1 runs have no convergence.time and count against it";
+    let observed = "max is infinity over 4 runs; 1 run without convergence.time counted as the worst case";
     check("max(convergence.time) <= 1h", &runs, "failed", observed);
 }
 
@@ -239,7 +239,7 @@ fn a_check_must_hold_in_every_run() {
             "failed in 1 of 3 runs; in the first: node 3 lacks n0#1",
         ),
         (vec![Some(undecided()), Some(Verdict::Ok)], "undecided", "undecided in 1 of 2 runs; in the first: no updates"),
-        (vec![None], "undecided", "converges did not judge this run"),
+        (vec![None], "undecided", "converges was not evaluated in this run"),
         (vec![], "undecided", "no runs"),
     ] {
         let runs: Vec<Run> = verdicts.into_iter().map(|verdict| Run { time: None, verdict }).collect();

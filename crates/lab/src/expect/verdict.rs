@@ -1,4 +1,5 @@
-//! Defines the input of expectations ([`RunResults`]) and their output ([`ExpectationVerdict`]).
+//! Defines the input ([`RunResults`]) and the output ([`ExpectationVerdict`]) of judging an expectation: a check or a bound that
+//! a scenario requires of its runs.
 
 use crate::statistics::{Interval, Latencies};
 use quorate_check::Verdict;
@@ -65,6 +66,7 @@ pub enum StoppingRule {
 /// The verdict on an expectation, with its evidence. Runs are identified by their index.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct ExpectationVerdict {
+    /// Whether the expectation held, failed or is undecided.
     pub standing: VerdictStatus,
     /// A human-readable description of the measurement.
     pub observed: String,

@@ -1,6 +1,6 @@
-//! Plots availability over time, with the faults below. Availability in a time slice is the fraction of pending operations that
-//! succeed in it. An operation is pending until its response arrives, so an outage is visible even if every retry eventually
-//! succeeds.
+//! Plots availability over time, with the fault periods below. Availability in a time slice is the fraction of pending operations
+//! that succeed in that slice. An operation is pending until its response arrives, so an outage is visible even if every retry
+//! eventually succeeds.
 
 use super::run_data::{RunData, RunGroup};
 use super::{Figure, band_of_runs, figure, format_seed_count, line_name};
@@ -11,14 +11,14 @@ use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};
 use std::collections::BTreeMap;
 
-/// Draws a line for each group, with the faults below if they are the same in all runs.
+/// Draws a line for each group of runs, with the fault periods below if they are the same in all runs.
 pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     let all_runs = || groups.iter().flat_map(|(_, runs)| runs);
-    let Some(slice) = all_runs().map(|run| run.availability.slice).filter(|slice| *slice > 0).max() else {
-        return Err("clients sent no operations, so there is no availability; try --kind convergence".to_string());
+    let Some(slice_length) = all_runs().map(|run| run.availability.slice_length).filter(|length| *length > 0).max() else {
+        return Err("clients sent no operations, so availability is undefined; try --kind convergence".to_string());
     };
     let series_for_group = |((name, runs), style): (&RunGroup, usize)| {
-        let points = success_shares(runs, slice);
+        let points = availability_points(runs, slice_length);
         Series { name: line_name(name), in_legend: true, style, mark: Mark::Steps, points }
     };
     let series = groups.iter().zip(0..).map(series_for_group).collect();
@@ -31,11 +31,11 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     let lanes = if are_faults_equal { faults.iter().map(lane).collect() } else { Vec::new() };
     let end = all_runs().map(|run| run.ended.seconds()).fold(0.0, f64::max);
     let x = Axis::new("time since the start", Unit::Seconds, Scale::Linear).with_tight_ends().including([0.0, end]);
-    let y = Axis::new("waiting operations that are answered", Unit::Share, Scale::Linear).including([0.0, 1.0]);
+    let y = Axis::new("pending operations that succeed", Unit::Share, Scale::Linear).including([0.0, 1.0]);
     let runs_per_group = all_runs().count() / groups.len();
     let mut note = format!("Scenario {}, {}.", plan.name, format_seed_count(runs_per_group as u64));
     if !are_faults_equal {
-        note += " Faults are not shown: they differ from seed to seed.";
+        note += " Faults are not shown: they differ between seeds.";
     }
     if runs_per_group > 1 {
         note += " Band: 90 % of the runs.";
@@ -52,26 +52,26 @@ const SLICE_COUNTS: [u64; 4] = [25, 50, 100, 200];
 /// The operation counts of one run, in time slices of equal length.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub(super) struct Availability {
-    /// The length of a slice; 0 if there were no operations.
-    slice: Nanos,
+    /// 0 if there were no operations.
+    slice_length: Nanos,
     slices: Vec<SliceCounts>,
 }
 
 /// How many operations were pending during a slice, and how many succeeded in it.
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
 struct SliceCounts {
-    waiting: u64,
+    pending: u64,
     succeeded: u64,
 }
 
 impl SliceCounts {
     fn sum(slices: &[SliceCounts]) -> SliceCounts {
         let sum = |count: fn(&SliceCounts) -> u64| slices.iter().map(count).sum();
-        SliceCounts { waiting: sum(|slice| slice.waiting), succeeded: sum(|slice| slice.succeeded) }
+        SliceCounts { pending: sum(|slice| slice.pending), succeeded: sum(|slice| slice.succeeded) }
     }
 
     fn success_share(&self) -> f64 {
-        self.succeeded as f64 / self.waiting as f64
+        self.succeeded as f64 / self.pending as f64
     }
 }
 
@@ -83,57 +83,57 @@ impl Availability {
         }
         let has_enough = |slice_count: &u64| request_count >= slice_count * OPERATIONS_PER_SLICE_MIN;
         let slice_count = SLICE_COUNTS.into_iter().rev().find(has_enough).unwrap_or(SLICE_COUNTS[0]);
-        let slice = (duration / slice_count).max(1);
-        let mut slices = vec![SliceCounts::default(); (outcome.ended.0 / slice + 1) as usize];
+        let slice_length = (duration / slice_count).max(1);
+        let mut slices = vec![SliceCounts::default(); (outcome.ended.0 / slice_length + 1) as usize];
         let last = slices.len() - 1;
-        let slice_at = |at: Time| ((at.0 / slice) as usize).min(last);
-        // An operation without a response counts as waiting until its client sends the next one.
+        let slice_at = |at: Time| ((at.0 / slice_length) as usize).min(last);
+        // An operation without a response counts as pending until its client sends the next one.
         let mut next_invocation_by_client: BTreeMap<u32, Time> = BTreeMap::new();
         for operation in outcome.operations.iter().rev() {
             let Some(invoked) = operation.invoked() else { continue };
             // The loop runs backwards, so the previous entry is the client's next operation.
             let gave_up_at = next_invocation_by_client.insert(operation.client, invoked).filter(|later| *later > invoked);
             let (mut from, to) = (slice_at(invoked), slice_at(operation.completed().or(gave_up_at).unwrap_or(invoked)));
-            // If an operation began in the second half of a slice, do not count it as waiting in that slice: its response may
+            // If an operation began in the second half of a slice, do not count it as pending in that slice: its response may
             // simply be in flight.
-            if from < to && (from as u64 + 1) * slice - invoked.0 <= slice / 2 {
+            if from < to && (from as u64 + 1) * slice_length - invoked.0 <= slice_length / 2 {
                 from += 1;
             }
-            slices[from..=to].iter_mut().for_each(|slice| slice.waiting += 1);
+            slices[from..=to].iter_mut().for_each(|slice| slice.pending += 1);
             slices[to].succeeded += u64::from(operation.status == OperationStatus::Ok);
         }
         // The instant at which the run ends does not count as a slice of its own.
-        if outcome.ended.0.is_multiple_of(slice) && last > 0 {
+        if outcome.ended.0.is_multiple_of(slice_length) && last > 0 {
             let last_two = slices.split_off(last - 1);
             slices.push(SliceCounts::sum(&last_two));
         }
-        Availability { slice, slices }
+        Availability { slice_length, slices }
     }
 
-    /// Merges adjacent slices into slices of length `slice`.
-    fn merged_slices(&self, slice: Nanos) -> Vec<SliceCounts> {
-        self.slices.chunks((slice / self.slice).max(1) as usize).map(SliceCounts::sum).collect()
+    /// Merges adjacent slices into slices of the given length.
+    fn merged_slices(&self, slice_length: Nanos) -> Vec<SliceCounts> {
+        self.slices.chunks((slice_length / self.slice_length).max(1) as usize).map(SliceCounts::sum).collect()
     }
 }
 
 /// Returns the success fraction of each nonempty slice, pooled over the runs, with a band that shows the variation between runs.
-fn success_shares(runs: &[RunData], slice: Nanos) -> Vec<Point> {
-    let runs_with_operations = runs.iter().map(|run| &run.availability).filter(|availability| availability.slice > 0);
-    let slices_by_run: Vec<_> = runs_with_operations.map(|availability| availability.merged_slices(slice)).collect();
+fn availability_points(runs: &[RunData], slice_length: Nanos) -> Vec<Point> {
+    let runs_with_operations = runs.iter().map(|run| &run.availability).filter(|availability| availability.slice_length > 0);
+    let slices_by_run: Vec<_> = runs_with_operations.map(|availability| availability.merged_slices(slice_length)).collect();
     let slice_count = slices_by_run.iter().map(Vec::len).max().unwrap_or(0);
     let mut points: Vec<Point> = Vec::new();
     for index in 0..slice_count {
         let counts = slices_by_run.iter().filter_map(|slices| slices.get(index).copied());
-        let counts: Vec<SliceCounts> = counts.filter(|counts| counts.waiting > 0).collect();
+        let counts: Vec<SliceCounts> = counts.filter(|counts| counts.pending > 0).collect();
         if counts.is_empty() {
             continue;
         }
         let shares = sorted(&counts.iter().map(SliceCounts::success_share).collect::<Vec<_>>());
         let interval = (runs.len() > 1).then(|| band_of_runs(&shares));
-        points.push(Point { x: seconds(slice * index as u64), y: SliceCounts::sum(&counts).success_share(), interval });
+        points.push(Point { x: seconds(slice_length * index as u64), y: SliceCounts::sum(&counts).success_share(), interval });
     }
     // A step curve needs one more point to close the last slice.
-    points.extend(points.last().map(|last| Point { x: last.x + seconds(slice), ..*last }));
+    points.extend(points.last().map(|last| Point { x: last.x + seconds(slice_length), ..*last }));
     points
 }
 
@@ -153,7 +153,7 @@ mod tests {
         let plan = parse(&Source { name: "x.toml".to_string(), bytes: text.as_bytes() }, &[], &Files::default()).unwrap();
         let run = RunData::of(&run_seed(&plan, 1, Verify::IfExpected).unwrap());
         assert_eq!(run.faults, [("crash", vec![(Time(4_000_000_000), Time(7_000_000_000))])]);
-        let points = success_shares(std::slice::from_ref(&run), run.availability.slice);
+        let points = availability_points(std::slice::from_ref(&run), run.availability.slice_length);
         let share = |at: f64| points.iter().rfind(|point| point.x <= at).unwrap().y;
         assert_eq!((share(3.0), share(5.5), share(9.5)), (1.0, 0.0, 1.0), "{points:?}");
     }

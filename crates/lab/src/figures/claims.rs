@@ -14,16 +14,16 @@ type CellValue = fn(&Cell) -> Option<(f64, Option<(f64, f64)>)>;
 /// Draws the rows whose names contain `name_filter`.
 ///
 /// # Errors
-/// No row matches, or too many for one figure.
+/// Fails if no row matches, or if more rows match than fit in one figure.
 pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, String> {
     let source_label = report.source_kind.name();
     let unit_of = |cells: &[Cell]| cells.iter().find(|cell| cell.measured.is_some()).and_then(|cell| cell.unit);
     let rows: Vec<_> = report.rows.iter().filter(|row| row.name.contains(name_filter) && unit_of(&row.cells).is_some()).collect();
     if rows.is_empty() {
-        return Err(format!("{} has no measured row with \"{name_filter}\" in its name", report.name));
+        return Err(format!("{} has no measured row whose name contains \"{name_filter}\"", report.name));
     }
     if rows.len() > ROWS_MAX {
-        return Err(format!("{} rows are too many for one figure; choose some by a part of their names with --y", rows.len()));
+        return Err(format!("{} rows are too many for one figure; filter them by name with --y TEXT", rows.len()));
     }
     let has_several_columns = report.columns.len() > 1;
     let cells = || rows.iter().flat_map(|row| &row.cells);
@@ -60,8 +60,8 @@ pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, 
         let scale = scale_for(&series, |point| point.x, 20.0);
         let label = match unit {
             Unit::Seconds => "time",
-            Unit::Ratio => "share",
-            Unit::Count => "number",
+            Unit::Ratio => "fraction",
+            Unit::Count => "count",
             Unit::Bytes => "size",
         };
         let mut x = Axis::new(label, unit.into(), scale);

@@ -1,8 +1,9 @@
-//! Draws a comparison: a panel for each numeric column, or the Pareto front if a column names one.
+//! Plots a *comparison*, a table of mechanisms (protocols with options) against quantities, with one panel per numeric column. If
+//! the table has `beaten-by` and `guarantee` columns, each panel plots a cost by guarantee and marks the Pareto front.
 
 use super::{Figure, figure, labels};
 use crate::metrics::Unit;
-use crate::table::{ComparisonReport, NOT_BEATEN, QuantityKind, RowReport, TableReport};
+use crate::table::{ComparisonReport, NOT_DOMINATED, QuantityKind, RowReport, TableReport};
 use quorate_figure::{Axis, Mark, NEUTRAL, Panel, Point, Scale, Series};
 
 const LOG_SUFFIX: &str = ", log scale";
@@ -10,22 +11,22 @@ const LOG_SUFFIX: &str = ", log scale";
 /// Draws the numeric columns whose names contain `name_filter`.
 ///
 /// # Errors
-/// No such column has a value.
+/// Fails if no matching column has a value.
 pub fn comparison_figure(report: &TableReport, comparison: &ComparisonReport, name_filter: &str) -> Result<Figure, String> {
     let is_drawn = |column: &usize| {
         report.columns[*column].contains(name_filter) && report.rows.iter().any(|row| row.cells[*column].measured.is_some())
     };
     let column_of = |kind: QuantityKind| comparison.quantities.iter().position(|quantity| quantity.kind == kind);
-    let front = column_of(QuantityKind::BeatenBy).zip(column_of(QuantityKind::Guarantee));
-    let panels: Vec<Panel> = match front {
-        Some((beaten_by, guarantee)) => {
-            let criteria = comparison.quantities[beaten_by].criteria.iter().copied();
-            criteria.filter(is_drawn).map(|column| front_panel(report, comparison, column, beaten_by, guarantee)).collect()
+    let pareto_columns = column_of(QuantityKind::DominatedBy).zip(column_of(QuantityKind::Guarantee));
+    let panels: Vec<Panel> = match pareto_columns {
+        Some((dominance, guarantee)) => {
+            let criteria = comparison.quantities[dominance].criteria.iter().copied();
+            criteria.filter(is_drawn).map(|column| front_panel(report, comparison, column, dominance, guarantee)).collect()
         }
         None => (0..report.columns.len()).filter(is_drawn).map(|column| column_panel(report, comparison, column)).collect(),
     };
     if panels.is_empty() {
-        return Err(format!("{} has no matching column with numbers, so there is nothing to draw", report.name));
+        return Err(format!("{} has no matching numeric column, so there is nothing to draw", report.name));
     }
     let size = comparison.nodes.map(|nodes| format!(", n = {nodes}")).unwrap_or_default();
     let has_zero =
@@ -36,7 +37,7 @@ pub fn comparison_figure(report: &TableReport, comparison: &ComparisonReport, na
     Ok(figure(title, format!("Table {}{size}.{zeros}", report.name), panels))
 }
 
-/// The mechanisms below each other, with their measured and claimed values.
+/// Builds a panel with one row per mechanism, showing its measured and claimed values.
 fn column_panel(report: &TableReport, comparison: &ComparisonReport, column: usize) -> Panel {
     let points = |value: &dyn Fn(&RowReport) -> Option<f64>| -> Vec<Point> {
         let point = |(row, index): (&RowReport, u32)| Some(Point { x: value(row)?, y: f64::from(index), interval: None });
@@ -53,8 +54,9 @@ fn column_panel(report: &TableReport, comparison: &ComparisonReport, column: usi
     panel(report, comparison, column, report.rows.iter().map(|row| row.name.clone()).collect(), series)
 }
 
-/// The guarantees below each other, the strongest first, with a mark for each mechanism. The legend names those on the front.
-fn front_panel(report: &TableReport, comparison: &ComparisonReport, column: usize, beaten_by: usize, guarantee: usize) -> Panel {
+/// Builds a panel with one row per guarantee, strongest first, and a mark for each mechanism. The legend names the mechanisms on
+/// the Pareto front.
+fn front_panel(report: &TableReport, comparison: &ComparisonReport, column: usize, dominance: usize, guarantee: usize) -> Panel {
     let has_guarantee = |row: &RowReport, name: &String| row.cells[guarantee].word.as_ref() == Some(name);
     let mut names = comparison.guarantees.clone();
     names.retain(|name| report.rows.iter().any(|row| has_guarantee(row, name)));
@@ -62,20 +64,15 @@ fn front_panel(report: &TableReport, comparison: &ComparisonReport, column: usiz
         let y = names.iter().position(|name| has_guarantee(row, name))? as f64;
         Some(Point { x: row.cells[column].measured?, y, interval: None })
     };
-    let (front, beaten): (Vec<&RowReport>, Vec<&RowReport>) =
-        report.rows.iter().partition(|row| row.cells[beaten_by].word.as_deref() == Some(NOT_BEATEN));
+    let (front, dominated): (Vec<&RowReport>, Vec<&RowReport>) =
+        report.rows.iter().partition(|row| row.cells[dominance].word.as_deref() == Some(NOT_DOMINATED));
     let is_numeric = |column: &&usize| comparison.quantities[**column].kind.unit().is_some();
-    let in_legend = comparison.quantities[beaten_by].criteria.iter().find(is_numeric) == Some(&column);
-    let points = beaten.into_iter().filter_map(point).collect();
-    let mut series = vec![Series { name: "beaten".to_string(), in_legend, style: NEUTRAL, mark: Mark::Rings, points }];
+    let in_legend = comparison.quantities[dominance].criteria.iter().find(is_numeric) == Some(&column);
+    let points = dominated.into_iter().filter_map(point).collect();
+    let mut series = vec![Series { name: "dominated".to_string(), in_legend, style: NEUTRAL, mark: Mark::Rings, points }];
     for (row, style) in front.into_iter().zip(0..) {
-        series.push(Series {
-            name: row.name.clone(),
-            in_legend,
-            style,
-            mark: Mark::Dots,
-            points: point(row).into_iter().collect(),
-        });
+        let points = point(row).into_iter().collect();
+        series.push(Series { name: row.name.clone(), in_legend, style, mark: Mark::Dots, points });
     }
     panel(report, comparison, column, names, series)
 }

@@ -16,14 +16,14 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     let all_runs = || groups.iter().flat_map(|(_, runs)| runs);
     if !all_runs().any(|run| run.has_replicated_state && (run.spread.is_some() || run.convergence_time.is_some())) {
         return Err(
-            "the replicas publish no state, or there were no updates, so nothing converges; try --kind latency".to_string()
+            "there is no convergence to plot: the runs have no replicated state or no updates; try --kind latency".to_string()
         );
     }
     let last_change = |run: &RunData| Some(run.spread.as_ref()?.holders.last()?.0);
     let end = all_runs().flat_map(|run| [last_change(run), run.convergence_time]).flatten().max().unwrap_or(0).max(1);
     // Leave a margin of 5 % after the last change.
     let end = end + end / 20 + 1;
-    let has_spread_curve = all_runs().any(RunData::spreads);
+    let has_spread_curve = all_runs().any(RunData::has_gradual_spread);
     let has_several_runs = all_runs().count() > groups.len();
     let mut series = Vec::new();
     for ((group_name, runs), style) in groups.iter().zip(0..) {
@@ -37,13 +37,13 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
             add_line(&format!("replicas that hold the update{band}"), style, spread_points(runs, plan.nodes, end));
         }
         if !has_spread_curve || has_several_runs && groups.len() == 1 {
-            add_line("runs in which all agree", style + usize::from(has_spread_curve), converged_points(runs, end));
+            add_line("runs that have converged", style + usize::from(has_spread_curve), converged_points(runs, end));
         }
     }
     let label = if !has_spread_curve {
         "runs in which all replicas agree"
     } else if series.len() > groups.len() {
-        "share of the replicas, or of the runs"
+        "fraction of replicas or of runs"
     } else {
         "replicas that hold the update"
     };

@@ -1,4 +1,4 @@
-//! Plots costs against the number of nodes, with a fitted scaling law and the closed form.
+//! Plots a table's costs against the number of nodes, with a fitted scaling law and the closed form (the predicted cost).
 
 use super::scaling_law::ScalingLaw;
 use super::{Figure, error_bar, figure, labels, legend_entry};
@@ -22,7 +22,7 @@ impl CostRow<'_> {
         let (mut measured, mut closed_form): (Vec<Point>, Vec<Point>) = (Vec::new(), Vec::new());
         for (column, cell) in row.cells.iter().enumerate() {
             let (Some(nodes), Some(value)) = (plan.nodes(row_index, column), cell.measured) else { continue };
-            // Omit unbounded intervals, which few seeds produce: their error bars would cover the other marks.
+            // Omit unbounded intervals, which occur with few seeds: their error bars would cover the other marks.
             let interval = cell.interval.and_then(error_bar).filter(|(low, high)| low.is_finite() && high.is_finite());
             let point = Point { x: f64::from(nodes), y: value, interval };
             measured.push(point);
@@ -50,14 +50,14 @@ pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -
     rows.retain(|cost| cost.row.cells.iter().flat_map(|cell| cell.unit).all(|row_unit| row_unit == unit));
     if rows.is_empty() {
         return Err(format!(
-            "{} has no matching row that counts messages or bytes for at least three numbers of nodes; try --kind claims",
+            "{} has no matching row that measures a count or size at three or more node counts; try --kind claims",
             report.name
         ));
     }
     if rows.len() > ROWS_MAX {
         let first = rows[0].row.name.split(':').next().unwrap_or_default();
         return Err(format!(
-            "{} rows are too many for one figure of costs; choose some of them by a part of their names, such as --y \"{first}\"",
+            "{} rows are too many for one cost figure; filter them by name, for example with --y \"{first}\"",
             rows.len()
         ));
     }
@@ -93,11 +93,11 @@ pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -
     let label = match &quantity {
         Some(quantity) => quantity,
         None if unit == Unit::Bytes => "size",
-        None => "number (see the legend)",
+        None => "count (see legend)",
     };
     let y = Axis::new(label, unit.into(), Scale::Log);
     let title = match &quantity {
-        Some(quantity) => format!("{}, by the number of nodes", labels::capitalise(quantity)),
+        Some(quantity) => format!("{} by number of nodes", labels::capitalise(quantity)),
         None => labels::capitalise(report.summary.trim_end_matches('.')),
     };
     let note = format!("Table {}; {}.", report.name, report.source.trim_end_matches('.'));

@@ -15,10 +15,10 @@ pub(super) fn metric_label(name: &str) -> String {
         "bytes.total" => "bytes between replicas",
         "bytes.per_op" => "bytes per operation",
         "disk.forced_writes" => "forced writes",
-        "op.latency" => "latency of operations",
-        "op.latency_p50" => "median latency of a run's operations",
-        "op.latency_p99" => "99th percentile of a run's latencies",
-        "op.latency_max" => "longest latency of a run",
+        "op.latency" => "operation latency",
+        "op.latency_p50" => "median latency per run",
+        "op.latency_p99" => "99th percentile latency per run",
+        "op.latency_max" => "maximum latency per run",
         "op.delays" => "message delays per operation",
         "ops.throughput" => "operations per second",
         "availability" => "operations answered",
@@ -41,7 +41,7 @@ pub(super) fn metric_label(name: &str) -> String {
 pub(super) fn key_label(key: &str) -> String {
     match key {
         "nodes" => "number of nodes".to_string(),
-        "network.loss" => "share of messages lost".to_string(),
+        "network.loss" => "message loss rate".to_string(),
         _ => short_label(key),
     }
 }

@@ -3,17 +3,17 @@
 use super::run_data::RunGroup;
 use super::{Figure, error_bar, figure, format_seed_count, line_name, scale_for};
 use crate::plan::Plan;
-use crate::report::text::numbers::format_count;
+use crate::report::text::numbers::count_with_noun;
 use crate::statistics::{PooledLatencies, Quantile};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
 
 /// The maximum number of points in a cumulative distribution. Additional points would not be visible.
 const POINTS_MAX: usize = 400;
-/// The percentiles to draw if there are enough operations, spelled as in `p995`: "995" means 99.5 %.
+/// The percentiles to draw if there are enough operations, without their decimal point: "995" means 99.5 %.
 const PERCENTILES: [&str; 16] =
     ["10", "25", "50", "75", "90", "95", "98", "99", "995", "998", "999", "9995", "9999", "99995", "99999", "999999"];
 
-/// Draws the share of operations that were answered within each time.
+/// Draws the cumulative distribution function of the latencies.
 pub(super) fn draw_distribution(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     let series = series_by_group(groups, Mark::Steps, |pooled| {
         let (steps, count) = (pooled.all().cumulative_counts(), pooled.all().count() as f64);
@@ -42,7 +42,7 @@ pub(super) fn draw_percentiles(plan: &Plan, groups: &[RunGroup]) -> Result<Figur
         };
         quantiles.filter_map(point).collect()
     });
-    let x = Axis::new("percentile of the operations", Unit::Share, Scale::Nines);
+    let x = Axis::new("percentile", Unit::Share, Scale::Nines);
     let y = Axis::new("latency", Unit::Seconds, scale_for(&series, |point| point.y, 8.0));
     let mut figure = latency_figure(plan, groups, Panel { x, y, series, lanes: Vec::new() })?;
     if groups.iter().any(|(_, runs)| runs.len() > 1) {
@@ -66,6 +66,6 @@ fn latency_figure(plan: &Plan, groups: &[RunGroup], panel: Panel) -> Result<Figu
         return Err("no operation was answered, so there are no latencies; try --kind convergence".to_string());
     }
     let seeds = format_seed_count(groups.first().map_or(0, |(_, runs)| runs.len()) as u64);
-    let note = format!("Scenario {}, {seeds}: {} operations together.", plan.name, format_count(operations));
+    let note = format!("Scenario {}, {seeds}: {} in total.", plan.name, count_with_noun(operations, "operation"));
     Ok(figure("How long clients wait for answers", note, vec![panel]))
 }

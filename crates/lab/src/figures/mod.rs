@@ -19,7 +19,7 @@ pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
 pub use sweep::{SweepFigure, SweepFigureOptions, default_measure, describe_point};
 
 use crate::metrics;
-use crate::report::text::numbers::format_count;
+use crate::report::text::numbers::count_with_noun;
 use crate::statistics::{Interval, Quantile};
 use quorate_engine::outcome::Digest;
 use quorate_figure::{Mark, NEUTRAL, Panel, Point, Scale, Series};
@@ -73,5 +73,5 @@ fn line_name(group: &str) -> String {
 }
 
 fn format_seed_count(count: u64) -> String {
-    if count == 1 { "1 seed".to_string() } else { format!("{} seeds", format_count(count)) }
+    count_with_noun(count, "seed")
 }

@@ -18,7 +18,7 @@ pub struct RunData {
     pub digest: Digest,
     pub(super) ended: Time,
     pub(super) spread: Option<Spread>,
-    /// Whether the replicas publish a state that can be compared.
+    /// Whether the replicas expose their state to the simulator, so that it can detect convergence.
     pub(super) has_replicated_state: bool,
     /// The time from the last update until all replicas agreed and stayed in agreement.
     pub(super) convergence_time: Option<Nanos>,
@@ -41,12 +41,11 @@ pub(super) struct Spread {
     pub(super) holders: Vec<(Nanos, u32)>,
 }
 
-/// The quantity that a figure shows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FigureKind {
     /// The number of replicas that hold the last update, and of runs that have converged, over time.
     Convergence,
-    /// The distribution function of the latencies of all operations.
+    /// The cumulative distribution of the latencies of all operations.
     Latency,
     /// The latency of operations by percentile.
     Percentiles,
@@ -77,8 +76,8 @@ impl RunData {
         }
     }
 
-    /// Whether the update spread over several rounds, so that there is a curve to draw.
-    pub(super) fn spreads(&self) -> bool {
+    /// Whether the update took several rounds to spread, so that there is a curve to draw.
+    pub(super) fn has_gradual_spread(&self) -> bool {
         self.spread.as_ref().is_some_and(|spread| spread.holders.len() > 2)
     }
 }
@@ -86,7 +85,7 @@ impl RunData {
 /// Draws a figure with one line per group. The runs of a group are in seed order, and there is at least one.
 ///
 /// # Errors
-/// Explains why the runs have no data of this kind.
+/// Fails if the runs have no data for this kind of figure.
 pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     match kind {
         FigureKind::Convergence => convergence::draw(plan, groups),
@@ -100,21 +99,20 @@ pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Figure
 /// convergence if an update spread over several rounds and the run had few operations or no faults; otherwise shows availability.
 pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
     let answered_max = runs.iter().map(|run| run.latencies.count()).max().unwrap_or(0);
-    let spreads = runs.iter().any(RunData::spreads);
+    let has_gradual_spread = runs.iter().any(RunData::has_gradual_spread);
     if let [run] = runs {
-        let shows_convergence = spreads && (answered_max < 20 || run.faults.is_empty());
+        let shows_convergence = has_gradual_spread && (answered_max < 20 || run.faults.is_empty());
         return if shows_convergence { FigureKind::Convergence } else { FigureKind::Availability };
     }
     let metrics = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric());
     let expected_kind = metrics.map(|metric| &*metric.name).find_map(|name| match name {
-        _ if name.starts_with("convergence.") && spreads => Some(FigureKind::Convergence),
+        _ if name.starts_with("convergence.") && has_gradual_spread => Some(FigureKind::Convergence),
         _ if name.starts_with("op.latency") && answered_max > 0 => Some(FigureKind::Latency),
         _ => None,
     });
-    expected_kind.unwrap_or(if spreads || answered_max == 0 { FigureKind::Convergence } else { FigureKind::Latency })
+    expected_kind.unwrap_or(if has_gradual_spread || answered_max == 0 { FigureKind::Convergence } else { FigureKind::Latency })
 }
 
-/// The currently active faults of one kind.
 struct ActiveFaults {
     kind: &'static str,
     since: Time,

@@ -16,14 +16,14 @@ enum Formula {
     Typical(usize),
     /// n raised to this exponent.
     Power(f64),
-    /// The order that the table itself has fitted.
+    /// The order of growth that the table's report has already fitted.
     Order(GrowthOrder),
 }
 
 /// A formula as text and as a function of n.
 type TypicalFormula = (&'static str, fn(f64) -> f64);
 
-/// Common complexity classes of protocols. The first is the constant.
+/// Common complexity classes of protocols. The first entry is the constant function.
 const TYPICAL_FORMULAS: [TypicalFormula; 8] = [
     ("", |_| 1.0),
     ("log2 n", libm::log2),
@@ -48,14 +48,14 @@ impl Formula {
 }
 
 impl ScalingLaw {
-    /// Fits only the factor, to points with positive values.
+    /// Fits only the constant factor of a given order. The points must have positive values.
     pub(super) fn of_order(order: GrowthOrder, points: &[Point]) -> ScalingLaw {
         let log_ratios: Vec<f64> = points.iter().map(|point| libm::log(point.y / order.value_at(point.x))).collect();
         ScalingLaw { factor: libm::exp(crate::statistics::mean(&log_ratios)), formula: Formula::Order(order) }
     }
 
-    /// Fits the best typical formula, or otherwise a power of n. `None` for fewer than three points or values that are not
-    /// positive.
+    /// Fits the best typical formula, or a power of n if none fits well. Returns `None` for fewer than three points, or if a
+    /// coordinate is not positive.
     pub(super) fn fit(points: &[Point]) -> Option<ScalingLaw> {
         if points.len() < 3 || points.iter().any(|point| point.x <= 0.0 || point.y <= 0.0) {
             return None;
@@ -93,7 +93,7 @@ impl ScalingLaw {
         if factor == "1" { formula } else { format!("{factor} {formula}") }
     }
 
-    /// Points on the law, from the smallest to the largest number of nodes.
+    /// Samples the law from the smallest to the largest number of nodes in `points`.
     pub(super) fn curve(self, points: &[Point]) -> Vec<Point> {
         let (Some(first), Some(last)) = (points.first(), points.last()) else { return Vec::new() };
         // Space the points evenly on a logarithmic axis.

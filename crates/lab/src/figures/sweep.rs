@@ -1,4 +1,5 @@
-//! Plots one metric of a sweep against one varied key, with a line for each combination of the other keys.
+//! Plots one metric of a *sweep* (runs over a grid of values for some scenario keys) against one of the varied keys, with a line
+//! for each combination of the other keys.
 
 use super::scaling_law::ScalingLaw;
 use super::{Figure, error_bar, figure, format_seed_count, labels, legend_entry};
@@ -13,7 +14,7 @@ use crate::units::parse_duration;
 use quorate_engine::time::seconds;
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, format_value};
 
-/// The maximum number of lines that can be distinguished.
+/// More lines than this are hard to tell apart.
 const LINES_MAX: u64 = 8;
 /// A pseudo-metric for `--y`: the fraction of runs that failed.
 const FAILED: &str = "failed";
@@ -34,15 +35,14 @@ pub struct SweepFigureOptions {
 /// The layout of a sweep figure. The caller summarises the listed points and passes the summaries to [`SweepFigure::figure`].
 #[derive(Clone, PartialEq, Debug)]
 pub struct SweepFigure {
-    /// The manifest of the sweep, reduced to the column that is drawn, if any.
+    /// The description of the sweep, with its metric columns reduced to the one that is drawn, if any.
     pub manifest: Manifest,
-    /// The index of that column in the sweep.
+    /// The original index of that column. `None` if the figure shows the fraction of failed runs.
     pub column: Option<usize>,
     /// The numbers of the grid points that the caller must summarise, in order.
     pub points: Vec<u64>,
     statistic: Statistic,
-    /// The index of the key on the horizontal axis.
-    x: usize,
+    x_axis_index: usize,
     /// The name of each line. `points` lists the points line by line, with one point per value of the horizontal axis.
     lines: Vec<String>,
 }
@@ -55,7 +55,7 @@ impl SweepFigure {
     pub fn new(manifest: &Manifest, options: &SweepFigureOptions) -> Result<SweepFigure, String> {
         let axes = &manifest.axes;
         if axes.is_empty() {
-            return Err("this sweep varies no key that could be the horizontal axis; run it with --vary KEY=A,B,C".to_string());
+            return Err("this sweep varies no key, so there is no horizontal axis; run it with --vary KEY=A,B,C".to_string());
         }
         // `fixed_indices[axis]` is the index of the value that the axis is fixed to, or `None` if the axis varies in the figure.
         let mut fixed_indices: Vec<Option<usize>> = axes.iter().map(|axis| (axis.values.len() == 1).then_some(0)).collect();
@@ -81,9 +81,7 @@ impl SweepFigure {
             (false, None) => by_axes,
             (false, Some(other)) => {
                 let (key, value) = (&axes[*other].key, &axes[*other].values[0]);
-                return Err(format!(
-                    "{key} varies too: add --by {key} for a line of each value, or --at {key}={value} for one of them"
-                ));
+                return Err(format!("{key} also varies: add --by {key} for one line per value, or --at {key}={value} to fix it"));
             }
         };
         let line_axes: Vec<sweep::Axis> = line_axis_indices.iter().map(|key| axes[*key].clone()).collect();
@@ -91,7 +89,7 @@ impl SweepFigure {
         if line_count > LINES_MAX {
             let (key, value) = (&line_axes[0].key, &line_axes[0].values[0]);
             return Err(format!(
-                "this needs {line_count} lines, but only {LINES_MAX} can be told apart; select one value with --at {key}={value}"
+                "the figure would have {line_count} lines, but the limit is {LINES_MAX}; select one value with --at {key}={value}"
             ));
         }
         let (column, statistic) = parse_measure(manifest, options.y.as_deref())?;
@@ -108,7 +106,7 @@ impl SweepFigure {
         }
         let lines = (0..line_count).map(|line| describe_point(&line_axes, line)).collect();
         let columns = column.map(|index| manifest.columns[index].clone()).into_iter().collect();
-        Ok(SweepFigure { manifest: Manifest { columns, ..manifest.clone() }, column, points, statistic, x, lines })
+        Ok(SweepFigure { manifest: Manifest { columns, ..manifest.clone() }, column, points, statistic, x_axis_index: x, lines })
     }
 
     pub fn summariser(&self) -> PointSummariser {
@@ -121,14 +119,14 @@ impl SweepFigure {
 
     /// Draws the figure from the summaries of [`SweepFigure::points`].
     pub fn figure(&self, summaries: &[PointSummary]) -> Figure {
-        let x_axis = &self.manifest.axes[self.x];
+        let x_axis = &self.manifest.axes[self.x_axis_index];
         let (metric, unit) = match self.manifest.columns.first() {
             Some(Column { name, unit }) => (name.as_str(), *unit),
             None => (FAILED, Unit::Ratio),
         };
         let (statistic, metric_label) = (describe_statistic(self.statistic), labels::metric_label(metric));
         let (full_name, label) = match self.statistic {
-            _ if metric == FAILED => ("the share of failed runs".to_string(), metric_label.clone()),
+            _ if metric == FAILED => ("the fraction of failed runs".to_string(), metric_label.clone()),
             Statistic::Mean | Statistic::Quantile(Quantile::P50) => {
                 (format!("{statistic} of {metric}"), format!("{statistic} {metric_label}"))
             }
@@ -172,14 +170,14 @@ impl SweepFigure {
         }
         series.extend(laws);
         let seeds = format_seed_count(self.manifest.seeds);
-        let mut note = format!("Scenario {}: {full_name}, {seeds} a point; bars: 95 % intervals.", self.manifest.scenario);
+        let mut note = format!("Scenario {}: {full_name}, {seeds} per point; bars: 95 % intervals.", self.manifest.scenario);
         let runs: u64 = summaries.iter().map(|summary| summary.runs).sum();
         let runs_with_value: u64 =
             summaries.iter().flat_map(|summary| &summary.metrics).flatten().map(|metric| metric.values).sum();
         if self.column.is_some() && runs_with_value < runs {
             note += &format!(" {} of {} runs have no value.", format_count(runs - runs_with_value), format_count(runs));
         }
-        let title = format!("{}, by {}", labels::capitalise(&metric_label), x.label);
+        let title = format!("{} by {}", labels::capitalise(&metric_label), x.label);
         figure(title, note, vec![Panel { x, y, series, lanes: Vec::new() }])
     }
 
@@ -219,7 +217,7 @@ fn describe_statistic(statistic: Statistic) -> String {
     }
 }
 
-/// Parses `--y` into a column and a statistic. The column is `None` for the share of failed runs.
+/// Parses `--y` into a column and a statistic. The column is `None` for the fraction of failed runs.
 fn parse_measure(manifest: &Manifest, measure: Option<&str>) -> Result<(Option<usize>, Statistic), String> {
     let text = measure.unwrap_or("mean(messages.total)").trim();
     let without_spaces = |text: &str| text.chars().filter(|c| !c.is_whitespace()).collect::<String>();
@@ -229,7 +227,7 @@ fn parse_measure(manifest: &Manifest, measure: Option<&str>) -> Result<(Option<u
         // Some metrics contain parentheses themselves, such as `messages(kind = append)`.
         Some((function, argument)) if find(text).is_none() => {
             let statistic = Statistic::from_name(function).ok_or(match function {
-                "rate" => "the only rate that a sweep keeps is the share of failed runs; write --y failed",
+                "rate" => "a sweep records only one rate, the fraction of failed runs; write --y failed",
                 _ => "unknown statistic; write mean, median, min, max, stddev or a quantile such as p99, as in p99(op.latency)",
             });
             (statistic.map_err(|reason| format!("--y {text}: {reason}"))?, argument)
@@ -292,7 +290,7 @@ fn horizontal_axis(sweep::Axis { key, values }: &sweep::Axis) -> (Axis, Vec<f64>
         if first > 0.0 && last >= 8.0 * first {
             Some(Scale::Log)
         } else {
-            // On a linear axis, no two values may be closer than a fourteenth of its length.
+            // Use a linear axis only if no two values are closer than 1/14 of its length.
             (smallest_gap * 14.0 >= last - first).then_some(Scale::Linear)
         }
     });
@@ -307,7 +305,7 @@ fn horizontal_axis(sweep::Axis { key, values }: &sweep::Axis) -> (Axis, Vec<f64>
     (axis, quantities.into_iter().map(|(value, _)| value).collect())
 }
 
-/// Returns the default for `--y`, which is the first metric that an expectation of the scenario bounds.
+/// Returns the default for `--y`: the first metric for which the scenario has an expectation.
 pub fn default_measure(plan: &Plan) -> Option<String> {
     plan.expectations.iter().find_map(|expectation| match &expectation.claim {
         Claim::Compare(Comparison { subject: Subject::Statistic(statistic, metric), .. }) => {

@@ -1,4 +1,4 @@
-//! Counts reads and writes separately, because a service may serve one kind while the other fails.
+//! Counts a run's operations by outcome, and separates reads from writes, because a service may serve one while the other fails.
 
 use crate::plan::Plan;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
@@ -12,7 +12,6 @@ pub fn operations<'a>(plan: &'a Plan, outcome: &'a Outcome, access: Access) -> i
     with_kind.filter(move |(kind, _)| *kind == access).map(|(_, operation)| operation)
 }
 
-/// Number of operations by outcome.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct OperationCounts {
     pub total: u64,

@@ -9,9 +9,11 @@ use crate::statistics::Interval;
 /// An expectation or a check, with its verdict.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Case {
+    /// The expectation as written in the scenario, or the name of the check.
     pub text: String,
     /// Name of the expectation, or `None` for a check that no expectation refers to.
     pub expectation: Option<String>,
+    /// Whether the case held, failed or is undecided.
     pub standing: VerdictStatus,
     /// The measured value with its interval, such as `2.31s [2.2s, 2.5s]`, or the evidence of a check.
     pub observed: String,
@@ -72,7 +74,8 @@ fn describe_check(check: &CheckSummary, run_count: u64) -> String {
     let judged_runs = run_count - check.not_judged;
     match check.failures_below {
         Some(failure_rate_max) => {
-            format!("0 failures in {}: p < {} at 95 %", count_with_noun(judged_runs, "run"), format_number(failure_rate_max))
+            let runs = count_with_noun(judged_runs, "run");
+            format!("0 failures in {runs}: probability < {} (95 % confidence)", format_number(failure_rate_max))
         }
         None if check.failed > 0 => format!("failed in {} of {judged_runs} runs; in the first: {}", check.failed, check.evidence),
         None => format!("undecided in {} of {judged_runs} runs; in the first: {}", check.undecided, check.evidence),

@@ -1,5 +1,5 @@
 //! Describes faults for text reports. Node ranges are inclusive. A node that was selected during the run is described by its
-//! role, such as "the leader".
+//! role, such as "the leader". A *repair* is an event that ends a fault, such as a restart.
 
 use super::fault_totals::ends_another_fault;
 use crate::units::format_signed_duration;
@@ -9,7 +9,8 @@ use quorate_engine::id::NodeSet;
 use quorate_engine::outcome::FaultRecord;
 use std::collections::BTreeSet;
 
-/// Describes an injected fault and the nodes that it hit. `facts` lists the kinds of fact that the protocol declares.
+/// Describes an injected fault and the nodes that it hit. `facts` lists the statements that the protocol's nodes can make about
+/// themselves, such as "elected"; a fault can select its target by such a statement.
 pub fn describe_injected(record: &FaultRecord, facts: &[FactKind]) -> String {
     // `fault` holds the most recently selected nodes; `template` is the fault as written in the scenario.
     let ScheduledFault { target, fault, .. } = &record.planned;
@@ -55,7 +56,7 @@ fn describe_fixed_set(_: usize, set: &NodeSet) -> String {
 fn describe_selector(selector: TargetSelector, facts: &[FactKind]) -> String {
     match selector {
         TargetSelector::LastToState(name) if facts.iter().any(|fact| fact.leads && fact.name == name) => "the leader".to_string(),
-        TargetSelector::LastToState(name) => format!("the last to state \"{name}\""),
+        TargetSelector::LastToState(name) => format!("the last node to state \"{name}\""),
         TargetSelector::TriggeringNode => "the triggering node".to_string(),
     }
 }
@@ -100,7 +101,7 @@ fn describe(fault: &Fault, describe_set: impl Fn(usize, &NodeSet) -> String) -> 
         Fault::Resume(_) => format!("resume {affected}"),
         Fault::Leave(_) => format!("leave {affected}"),
         Fault::Join(_) => format!("join {affected}"),
-        Fault::Slow(_, 1_000) => format!("hosts {affected} at their usual speed"),
+        Fault::Slow(_, 1_000) => format!("hosts {affected} back to normal speed"),
         Fault::Slow(_, thousandths) => format!("hosts {affected} slower by a factor of {}", to_factor(*thousandths)),
         Fault::Degrade(_, degradation) => {
             let arrow = if degradation.both_ways { "<->" } else { "->" };
@@ -108,7 +109,7 @@ fn describe(fault: &Fault, describe_set: impl Fn(usize, &NodeSet) -> String) -> 
             format!("degrade {from} {arrow} {to}{}", degradation.effects())
         }
         Fault::Mend(_) => "mend".to_string(),
-        Fault::SlowDisk(_, 1_000) => format!("disks {affected} at their usual speed"),
+        Fault::SlowDisk(_, 1_000) => format!("disks {affected} back to normal speed"),
         Fault::SlowDisk(_, thousandths) => format!("disks {affected} slower by a factor of {}", to_factor(*thousandths)),
         Fault::FullDisk(_) => format!("disks {affected} full"),
         Fault::RoomOnDisk(_) => format!("disks {affected} no longer full"),
@@ -119,8 +120,8 @@ fn describe(fault: &Fault, describe_set: impl Fn(usize, &NodeSet) -> String) -> 
             format!("wall clocks {affected} jump by {}", format_signed_duration(*by_ns))
         }
         Fault::Drift(_, ppb) => format!("clocks {affected} drift at {ppb} ppb"),
-        Fault::UsualDrift(_) => format!("clocks {affected} drift as usual"),
+        Fault::UsualDrift(_) => format!("clocks {affected} back to normal drift"),
         Fault::Byzantine(_, behaviour) => format!("byzantine {affected} ({behaviour})"),
-        Fault::Honest(_) => format!("honest again {affected}"),
+        Fault::Honest(_) => format!("{affected} no longer byzantine"),
     }
 }

@@ -13,8 +13,8 @@ pub enum FaultResult {
     TooLate,
     /// The fault's trigger did not fire, or not often enough, before the run ended.
     NotTriggered,
-    /// The fault had no target: either no node had stated the fact that selects the target, or the fault is the repair of one
-    /// that never started.
+    /// The fault had no target. Either no node had stated the fact (such as "elected") that selects the target, or the fault
+    /// would have ended an earlier fault that never started.
     NoTarget,
     /// The fault was injected, but changed the state of no node.
     NoEffect,
@@ -38,7 +38,7 @@ impl FaultResult {
         Some(match self {
             FaultResult::Effective => return None,
             FaultResult::TooLate => "the run had already ended".to_string(),
-            FaultResult::NotTriggered => "its trigger did not occur".to_string(),
+            FaultResult::NotTriggered => "its trigger did not fire".to_string(),
             FaultResult::NoTarget => match scheduled.target.as_ref().map(|target| target.selector) {
                 Some(TargetSelector::LastToState(fact)) => format!("no node had stated \"{fact}\""),
                 _ => "there was no such node".to_string(),
@@ -47,7 +47,7 @@ impl FaultResult {
                 Fault::Heal(_) => "no partition was active".to_string(),
                 Fault::Mend(_) => "no degradation was active".to_string(),
                 Fault::Partition(..) | Fault::Degrade(..) => "no node was on the other side".to_string(),
-                _ => "no node was in a state to which it applies".to_string(),
+                _ => "it changed no node's state".to_string(),
             },
         })
     }
@@ -69,7 +69,6 @@ pub fn ends_another_fault(fault: &Fault) -> bool {
     }
 }
 
-/// The combined effects of several faults.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct FaultTotals {
     pub planned: u64,
@@ -78,7 +77,8 @@ pub struct FaultTotals {
     /// Times of the first injection and of the last recorded injection.
     pub first: Option<Time>,
     pub last: Option<Time>,
-    /// The number of nodes changed, summed over all injections. For a heal or a mend, this counts the faults that it ended.
+    /// The number of nodes changed, summed over all injections. For the end of a partition or link degradation, the number of
+    /// faults ended.
     pub changed_count: u64,
     pub changed_nodes: NodeSetUnion,
     pub messages_lost: u64,

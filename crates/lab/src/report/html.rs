@@ -14,7 +14,7 @@ pub fn preformatted(text: &str) -> String {
     format!("<pre tabindex=\"0\" role=\"region\" aria-label=\"Text\">{}</pre>\n", lines.join("\n"))
 }
 
-/// Renders the overall verdict and a table of cases, failures first. `seeds` describes the seeds that ran.
+/// Renders the overall verdict and a table of expectations and checks, failures first. `seeds` describes the seeds that ran.
 pub fn verdicts(verdict: VerdictStatus, seeds: &str, cases: &[Case]) -> String {
     let render_row = |case: &Case| {
         let (status_name, text, observed) = (case.standing.name(), escape_markup(&case.text), escape_markup(&case.observed));
@@ -123,8 +123,8 @@ impl Source {
             escape_latex(subject),
         );
         format!(
-            "<section class=\"wide\"><h2>Run it again</h2>\n<table>{commands}{facts}</table></section>\n\
-             <section><h2>Cite it</h2>\n<p>{}</p>\n{}</section>\n\
+            "<section class=\"wide\"><h2>Reproduce this result</h2>\n<table>{commands}{facts}</table></section>\n\
+             <section><h2>Cite this result</h2>\n<p>{}</p>\n{}</section>\n\
              <section class=\"wide\"><details open><summary>{}</summary>{}</details></section>\n",
             escape_markup(&citation),
             preformatted(&bibtex_entry),

@@ -1,10 +1,11 @@
-//! The answer of a table: a sentence in which `{ROW | COLUMN}` stands for the measured value of that cell.
+//! Fills in the answer that a table gives to its question. The answer is a template in which `{ROW | COLUMN}` stands for the
+//! measured value of that cell.
 
 use super::{Cell, TableReport};
 use crate::metrics::Unit;
 use crate::report::text::numbers::{format_number, format_value};
 
-/// A sentence whose numbers are references to cells.
+/// A parsed answer: literal text and references to cells.
 #[derive(Clone, Debug)]
 pub struct Answer {
     pub(crate) parts: Vec<AnswerPart>,
@@ -17,8 +18,7 @@ pub(crate) enum AnswerPart {
 }
 
 impl Answer {
-    /// Writes the sentence with the cells that `find_cell` returns for the names of a row and a column. Returns `None` if one of
-    /// them is missing or has no value.
+    /// Replaces each reference with the value of `find_cell(row, column)`. Returns `None` if a cell is missing or has no value.
     pub fn fill(&self, find_cell: impl Fn(&str, &str) -> Option<Cell>) -> Option<String> {
         let fill_part = |part: &AnswerPart| match part {
             AnswerPart::Text(text) => Some(text.clone()),
@@ -31,19 +31,18 @@ impl Answer {
 fn format_cell(cell: &Cell) -> Option<String> {
     let value = cell.measured?;
     Some(match cell.unit? {
-        Unit::Ratio => format!("{} %", format_number(three_digits(value * 100.0))),
+        Unit::Ratio => format!("{} %", format_number(round_to_three_digits(value * 100.0))),
         // Exact counts keep all their digits.
         unit @ (Unit::Count | Unit::Bytes) if value == libm::trunc(value) => format_value(value, unit),
-        unit => format_value(three_digits(value), unit),
+        unit => format_value(round_to_three_digits(value), unit),
     })
 }
 
-fn three_digits(value: f64) -> f64 {
+fn round_to_three_digits(value: f64) -> f64 {
     format!("{value:.2e}").parse().unwrap_or(value)
 }
 
 impl TableReport {
-    /// The cell with these names of its row and column.
     pub fn cell(&self, row: &str, column: &str) -> Option<&Cell> {
         let row = self.rows.iter().find(|candidate| candidate.name == row)?;
         self.named_cells(row).find(|(name, _)| *name == column).map(|(_, cell)| cell)

@@ -1,57 +1,59 @@
-//! Evaluates closed forms: formulas over `nodes`, the options and parameters of a cell's scenario, and the table's `[where]`
-//! definitions. Definitions are evaluated lazily, because one may refer to an option that only some cells' protocols have.
+//! Evaluates closed forms: formulas that predict the value of a table cell, such as `2*(nodes-1)`. A formula may use `nodes`, the
+//! options and parameters of the cell's scenario, and the definitions in the table's `[where]` section. Definitions are evaluated
+//! lazily, because a definition may use an option that the protocols of some cells lack.
 
 use super::Table;
 use crate::arithmetic::{self, ExpressionError, NameResolver, Quantity, Token};
 use crate::expect::Scope;
 use crate::text::did_you_mean;
 
-/// Evaluates a closed form for a cell.
-///
-/// # Errors
-/// The first error, with its position.
+/// Evaluates a closed form in the scope of one cell. Stops at the first error.
 pub(super) fn evaluate(text: &str, table: &Table, scope: &Scope<'_>) -> Result<Quantity, ExpressionError> {
-    arithmetic::evaluate(text, &ClosedFormNames { table, scope, visible_count: table.names.len() })
+    arithmetic::evaluate(text, &ClosedFormNames { table, scope, visible_count: table.definitions.len() })
 }
 
-/// The names that a closed form may use.
+/// Resolves the table's `[where]` definitions, and delegates all other names to the [`Scope`].
 struct ClosedFormNames<'a> {
     table: &'a Table,
     scope: &'a Scope<'a>,
-    /// How many entries of `table.names` are in scope. A definition sees only earlier definitions, which rules out cycles.
+    /// The number of definitions in scope. A definition sees only earlier definitions, which rules out cycles.
     visible_count: usize,
 }
 
 impl ClosedFormNames<'_> {
-    fn evaluate_name(&self, name: &str) -> Option<Result<Quantity, ExpressionError>> {
-        let index = self.table.names[..self.visible_count].iter().position(|(defined, _)| defined == name)?;
+    fn evaluate_definition(&self, name: &str) -> Option<Result<Quantity, ExpressionError>> {
+        let index = self.table.definitions[..self.visible_count].iter().position(|(defined, _)| defined == name)?;
         let names = ClosedFormNames { visible_count: index, ..*self };
-        Some(arithmetic::evaluate(self.table.names[index].1.text(), &names))
+        Some(arithmetic::evaluate(self.table.definitions[index].1.text(), &names))
     }
 }
 
 impl NameResolver for ClosedFormNames<'_> {
     fn value(&self, name: &str) -> Option<Quantity> {
-        match self.evaluate_name(name) {
+        match self.evaluate_definition(name) {
             Some(result) => result.ok(),
             None => self.scope.value(name),
         }
     }
 
     fn is_known(&self, name: &str) -> bool {
-        self.table.names.iter().any(|(defined, _)| defined == name) || self.scope.is_known(name)
+        self.table.definitions.iter().any(|(defined, _)| defined == name) || self.scope.is_known(name)
     }
 
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError {
-        if let Some(Err(error)) = self.evaluate_name(token.text) {
+        if let Some(Err(error)) = self.evaluate_definition(token.text) {
             let message = format!("{}, defined under [where], cannot be evaluated here: {}", token.describe(), error.message);
             return ExpressionError { help: error.help, ..token.error(message) };
         }
         let error = self.scope.unknown_name_error(token);
-        let defined_names: Vec<&str> = self.table.names[..self.visible_count].iter().map(|(name, _)| name.as_str()).collect();
+        let defined_names: Vec<&str> =
+            self.table.definitions[..self.visible_count].iter().map(|(name, _)| name.as_str()).collect();
         let suggestion = did_you_mean(token.text, defined_names.iter().copied());
-        let message =
-            if suggestion.is_empty() { error.message } else { format!("{} is not a number{suggestion}", token.describe()) };
+        let message = if suggestion.is_empty() {
+            error.message
+        } else {
+            format!("{} is not a numeric value{suggestion}", token.describe())
+        };
         let more_names = defined_names.iter().map(|name| format!(", {name}")).collect::<String>();
         let help = error.help.map(|help| help.replace("a bound can use", "a closed form can use") + &more_names);
         ExpressionError { message, help, span: error.span }

@@ -1,13 +1,14 @@
-//! Compares a claimed order of growth, such as O(n log n), with the exponent that fits the cells of a row.
+//! Fits a power law to a table row whose columns vary the number of nodes n, and compares the fitted exponent with a claimed
+//! order of growth, such as O(n log n).
 
 use super::{Cell, CellVerdict};
 use crate::metrics::Unit;
 use crate::statistics::{Interval, fit_exponent};
 
-/// The name under which a row's fitted exponent follows its cells.
+/// The name of the extra column that holds a row's fitted exponent.
 pub(crate) const EXPONENT_COLUMN: &str = "exponent";
 
-/// An interval wider than this cannot tell n from n^1.5, so it confirms no claim.
+/// A wider confidence interval cannot distinguish n from n^1.5, so it confirms no claim.
 const INTERVAL_WIDTH_MAX: f64 = 0.5;
 
 /// `n^exponent`, times `log n` if `has_logarithm`.
@@ -17,11 +18,11 @@ pub struct GrowthOrder {
     pub has_logarithm: bool,
 }
 
-/// A claimed order beside the fit.
+/// A claimed order of growth and the result of the fit.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GrowthFit {
     pub claimed: GrowthOrder,
-    /// The fitted exponent of n, after the measurements were divided by the claimed logarithm.
+    /// The fitted exponent of n. If the claim has a factor log n, the measurements are divided by it first.
     pub cell: Cell,
 }
 
@@ -39,7 +40,7 @@ impl GrowthOrder {
         Some(GrowthOrder { exponent, has_logarithm: before_logarithm.is_some() })
     }
 
-    /// The order as a table file writes it.
+    /// Formats the order in the syntax of [`GrowthOrder::parse`].
     pub fn text(self) -> String {
         let power = match self.exponent {
             0.0 if self.has_logarithm => return "log n".to_string(),
@@ -51,10 +52,10 @@ impl GrowthOrder {
     }
 
     pub(crate) fn value_at(self, n: f64) -> f64 {
-        libm::pow(n, self.exponent) * self.logarithm(n)
+        libm::pow(n, self.exponent) * self.log_factor(n)
     }
 
-    fn logarithm(self, n: f64) -> f64 {
+    fn log_factor(self, n: f64) -> f64 {
         if self.has_logarithm { libm::log2(n) } else { 1.0 }
     }
 
@@ -75,9 +76,9 @@ impl GrowthOrder {
         if measurements.windows(2).any(|pair| pair[0].0 >= pair[1].0) {
             return Err("the number of nodes must increase from column to column");
         }
-        // A cost that is always 0 has no logarithm, but it is a constant like any other.
-        let is_free = measurements.iter().all(|(_, value)| *value == 0.0);
-        let divide = |&(n, value): &(f64, f64)| (n, if is_free { 1.0 } else { value } / self.logarithm(n));
+        // A log-log fit is undefined at 0. A cost that is always 0 is constant, so fit the constant 1 instead.
+        let is_always_zero = measurements.iter().all(|(_, value)| *value == 0.0);
+        let divide = |&(n, value): &(f64, f64)| (n, if is_always_zero { 1.0 } else { value } / self.log_factor(n));
         let points: Vec<(f64, f64)> = measurements.iter().map(divide).collect();
         if points.iter().any(|(_, value)| !value.is_finite() || *value <= 0.0) {
             return Err("the values must be finite and positive, or all 0");

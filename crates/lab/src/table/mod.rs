@@ -1,12 +1,12 @@
-//! A table compares published claims with closed-form formulas and with measurements, cell by cell.
+//! A table compares published values with *closed forms* (formulas that predict a value) and with measurements, cell by cell.
+//! Each row has a *measure*, the statistic to compute from the runs, such as `p99(op.latency)`.
 //!
 //! [`parse`] parses a table file. [`Table::scenarios`] lists the scenarios that its cells need; cells share them where possible.
 //! The caller loads the scenarios, and [`TableScenarios::plan`] parses every measure and closed form for the scenario of its
-//! cell. The runs are jobs that can be done in any order ([`TablePlan::jobs`]), and [`TablePlan::report`] combines their results.
-//! Measured values always come from runs; closed forms are only shown beside them.
+//! cell. The runs ([`TablePlan::jobs`]) may execute in any order, and [`TablePlan::report`] combines their results.
 //!
-//! A *museum* is a table file that lists published bugs instead of columns and rows. Its report has fixed columns and one row per
-//! bug.
+//! There are two special kinds of table. A *museum* has one row per published bug and fixed columns. A [`Comparison`] has one row
+//! per protocol and runs the same experiments on each.
 
 mod answer;
 mod closed_form;
@@ -24,7 +24,7 @@ pub use answer::Answer;
 pub(crate) use answer::AnswerPart;
 pub(crate) use comparison::{Claim, ClaimTest, Guarantee, Mechanism, Network, QuantityColumn, QuantityKind, Tier};
 pub use comparison::{ClaimOutcome, ClaimVerdict, Comparison, ComparisonReport, Prices, QuantityReport};
-pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_BEATEN, QUANTITIES, TRAFFIC_CLASSES};
+pub(crate) use comparison::{NODES_MAX, NODES_MIN, NOT_DOMINATED, QUANTITIES, TRAFFIC_CLASSES};
 pub(crate) use growth::EXPONENT_COLUMN;
 pub use growth::{GrowthFit, GrowthOrder};
 pub use museum::BugFound;
@@ -37,14 +37,14 @@ pub use scenarios::{TableScenario, TableScenarios};
 use crate::arithmetic::Quantity;
 use crate::text::{self, Errors, Override, Source, UnparsedValue};
 
-/// A parsed table file. Its expressions are only parsed once the scenarios of the cells are known.
+/// A parsed table file. Its expressions stay unparsed until the scenarios of the cells are known.
 #[derive(Clone, Debug)]
 pub struct Table {
     /// The file's name for error messages.
     pub file: String,
     /// The table's name, which may contain only a-z, 0-9 and `-`.
     pub name: String,
-    /// One sentence on what the table compares.
+    /// One sentence that says what the table compares.
     pub summary: String,
     pub question: Option<String>,
     pub answer: Option<Answer>,
@@ -53,20 +53,20 @@ pub struct Table {
     /// Whether reports call the source's numbers "claimed" or "published".
     pub source_kind: SourceKind,
     pub note: Option<String>,
-    /// The columns; at least one, unless the file is a museum.
+    /// Empty only for a museum or a comparison.
     pub columns: Vec<Column>,
-    /// The rows; at least one, unless the file is a museum.
+    /// Empty only for a museum or a comparison.
     pub rows: Vec<Row>,
     /// The bugs of a museum; empty for other tables.
     pub bugs: Vec<Bug>,
-    /// The mechanisms and quantities of a comparison, which has no `columns` and `rows`.
+    /// Set only for a comparison.
     pub comparison: Option<Comparison>,
     pub(crate) settings: RunSettings,
     pub(crate) quick: Quick,
-    /// No cell runs more seeds than this, unless `--seeds` says so.
+    /// The limit on seeds per cell, which `--quick` lowers and `--seeds` overrides.
     pub(crate) seeds_max: u32,
-    /// Names for closed forms with their expressions, as defined under `[where]`.
-    pub(crate) names: Vec<(String, UnparsedValue)>,
+    /// The `[where]` section: named expressions for use in closed forms.
+    pub(crate) definitions: Vec<(String, UnparsedValue)>,
 }
 
 /// How reports refer to the numbers of the source.
@@ -76,7 +76,7 @@ pub enum SourceKind {
     Published,
 }
 
-/// A column: a variation of the scenarios.
+/// A column, which varies the scenario of every row, for example in the number of nodes.
 #[derive(Clone, Debug)]
 pub struct Column {
     /// The heading, 1 to 40 characters.
@@ -91,13 +91,13 @@ pub struct Row {
     pub name: String,
     pub note: Option<String>,
     pub(crate) measure: UnparsedValue,
-    /// `claimed`, `closed` (the closed forms) and `tolerance` each have one entry per column.
+    /// `claimed`, `closed_forms` and `tolerance` each have one entry per column.
     pub(crate) claimed: Vec<Option<ClaimedValue>>,
-    pub(crate) closed: Vec<Option<UnparsedValue>>,
+    pub(crate) closed_forms: Vec<Option<UnparsedValue>>,
     pub(crate) tolerance: Vec<Option<Tolerance>>,
     /// The claimed order of growth with the number of nodes.
     pub growth: Option<GrowthOrder>,
-    /// The names of the columns in which the row runs nothing.
+    /// The names of the columns that this row skips.
     pub(crate) without: Vec<String>,
     pub(crate) settings: RunSettings,
 }
@@ -108,9 +108,9 @@ pub struct Bug {
     pub name: String,
     /// Where the bug was published.
     pub source: String,
-    /// Number of faults in the smallest known schedule that shows the bug.
+    /// The number of faults in the smallest known run that triggers the bug.
     pub(crate) minimal_faults: u32,
-    /// The scenario with the bug.
+    /// The scenario, with the overrides that enable the bug.
     pub(crate) planted: RunSettings,
 }
 
@@ -118,7 +118,7 @@ pub struct Bug {
 #[derive(Clone, Debug)]
 pub(crate) struct ClaimedValue {
     pub(crate) quantity: Quantity,
-    /// The value as written.
+    /// The value as written in the file.
     pub(crate) shown: String,
     pub(crate) location: UnparsedValue,
 }
@@ -135,7 +135,7 @@ pub(crate) enum Tolerance {
     Sigmas(f64, UnparsedValue),
 }
 
-/// How to run the scenario, as set by the table, a column or a row.
+/// The scenario, seed count and overrides that the table, a column or a row sets.
 #[derive(Clone, Debug)]
 pub(crate) struct RunSettings {
     pub(crate) scenario: Option<UnparsedValue>,
@@ -143,18 +143,18 @@ pub(crate) struct RunSettings {
     pub(crate) changes: Vec<ScenarioChange>,
 }
 
-/// A changed key of the scenario.
+/// An override of one scenario key.
 #[derive(Clone, Debug)]
 pub(crate) struct ScenarioChange {
     pub(crate) change: Override,
     /// Where the table file sets the key.
-    pub(crate) at: UnparsedValue,
+    pub(crate) location: UnparsedValue,
 }
 
 /// Parses a table file.
 ///
 /// # Errors
-/// All mistakes in syntax, keys and values that do not depend on the scenarios.
+/// Reports every error in syntax, keys and values that can be detected without loading the scenarios.
 pub fn parse(source: &Source<'_>) -> Result<Table, Errors> {
     text::parse_table_file(source)
 }
@@ -187,8 +187,8 @@ impl Row {
 }
 
 impl Table {
-    /// The position of a cell, for error messages.
-    fn cell_name(&self, row: usize, column: usize) -> String {
+    /// Returns a suffix for error messages that names the cell's row and column.
+    fn cell_suffix(&self, row: usize, column: usize) -> String {
         format!(" (row \"{}\", column \"{}\")", self.rows[row].name, self.columns[column].name)
     }
 }

@@ -1,8 +1,8 @@
-//! Computes the rows of a museum, a table of published bugs. Each bug's scenario runs twice on the same seeds: with the bug, to
-//! count the seeds needed to find it, and without the bug, to count false alarms.
+//! Computes the rows of a *museum*, a table of published bugs. Each bug's scenario runs twice on the same seeds: with the bug
+//! planted (enabled), to count the seeds needed to find it, and without the bug, to count false alarms.
 
 use super::plan::{Job, TablePlan};
-use super::report::{Cell, RowReport, TableReport, runs_cell};
+use super::report::{Cell, RowReport, TableReport, provenance_cell};
 use super::scenarios::{CellRuns, TableScenario};
 use super::{Bug, RunSettings, Table};
 use crate::expect::VerdictStatus;
@@ -15,20 +15,19 @@ use crate::text::Override;
 /// The columns of a museum, as `(JSON name, heading)`.
 pub(crate) const COLUMNS: [(&str, &str); 5] = [
     ("found_in_seeds", "seeds"),
-    // Always empty, because the exhaustive search does not support a swarm's random clients.
+    // Always empty, because exhaustive search does not support the random clients that these scenarios use.
     ("found_in_states", "states"),
     ("shrunk_faults", "faults"),
     ("minimal_faults", "minimum"),
     ("false_alarms", "false alarms"),
 ];
 
-/// The budget for shrinking one bug, in runs per seed of the table. Scaling with the seeds keeps small tables fast.
+/// The budget for shrinking one failing run, in runs per seed of the table. A table with few seeds therefore stays fast.
 const SHRINKING_RUNS_PER_SEED: u64 = 2;
 
 /// The first run that found a bug.
 #[derive(Clone, Copy, Debug)]
 pub struct BugFound {
-    /// The row of the bug.
     row: usize,
     /// The index of the scenario with the bug.
     scenario: usize,
@@ -60,8 +59,8 @@ impl BugRuns {
 }
 
 impl TablePlan {
-    /// Reduces a result to what a museum needs. In a run with a planted bug, only the scenario's expectations count: they
-    /// describe the published symptom, whereas other checks may fail sooner.
+    /// Drops the latencies, which a museum does not need. If the run has a planted bug, also recomputes the verdict from the
+    /// scenario's expectations alone: they describe the published symptom, whereas other checks may fail sooner.
     pub(super) fn reduce_to_verdict(&self, job: Job, result: &mut SeedResult) {
         if self.bugs.iter().any(|bug| bug.planted.scenario == job.scenario) {
             let expectations = &self.scenarios[job.scenario].plan.expectations;
@@ -81,7 +80,7 @@ impl TablePlan {
         self.bugs.iter().enumerate().filter_map(first_found).collect()
     }
 
-    /// Shrinks a run that found a bug. Returns the number of faults that are left.
+    /// Shrinks a run that found a bug to a small failing scenario, and returns the number of faults in that scenario.
     ///
     /// # Errors
     /// Like [`run_seed`].
@@ -95,12 +94,12 @@ impl TablePlan {
         Ok(shrink(plan, found.seed, Some(&expectation.name), runs_max)?.faults())
     }
 
-    /// The row of a bug. `runs_by_scenario` are the results of all scenarios of the table.
+    /// Builds a bug's row, with one cell for each of the [`COLUMNS`].
     pub(super) fn bug_row(&self, bug: &Bug, runs: &BugRuns, runs_by_scenario: &[&[SeedResult]]) -> RowReport {
         let cell = |runs: &CellRuns, count: fn(&[SeedResult]) -> Option<usize>| {
             let results = &runs_by_scenario[runs.scenario][..runs.seeds as usize];
             let measured = count(results).map(|count| count as f64);
-            Cell { measured, unit: Some(Unit::Count), ..runs_cell(&self.scenarios[runs.scenario], results) }
+            Cell { measured, unit: Some(Unit::Count), ..provenance_cell(&self.scenarios[runs.scenario], results) }
         };
         let minimum = Some((f64::from(bug.minimal_faults), bug.minimal_faults.to_string()));
         let cells = vec![
@@ -115,9 +114,9 @@ impl TablePlan {
 }
 
 impl TableReport {
-    /// Adds the number of faults that shrinking left.
+    /// Fills in the result of [`TablePlan::shrink`].
     pub fn add_shrunk_faults(&mut self, found: BugFound, faults: usize) {
-        let column = COLUMNS.iter().position(|(name, _)| *name == "shrunk_faults").expect("the column exists");
+        let column = COLUMNS.iter().position(|(name, _)| *name == "shrunk_faults").expect("COLUMNS has shrunk_faults");
         self.rows[found.row].cells[column] = Cell { measured: Some(faults as f64), unit: Some(Unit::Count), ..Cell::default() };
     }
 }
@@ -129,20 +128,20 @@ fn has_failed(run: &SeedResult) -> bool {
 /// The median number of seeds needed to hit a failure, over every possible starting seed. The seed range wraps around.
 fn seeds_until_failure(runs: &[SeedResult]) -> Option<usize> {
     let failures = runs.iter().enumerate().filter(|(_, run)| has_failed(run)).map(|(index, _)| index);
-    median_wait(&failures.collect::<Vec<_>>(), runs.len())
+    median_distance_to_failure(&failures.collect::<Vec<_>>(), runs.len())
 }
 
 /// For each start in `0..count`, counts the steps up to and including the next index in `failures` (ascending, wrapping around),
 /// and returns the median.
-fn median_wait(failures: &[usize], count: usize) -> Option<usize> {
+fn median_distance_to_failure(failures: &[usize], count: usize) -> Option<usize> {
     let first_failure_wrapped = failures.first()? + count;
-    let wait = |start| {
+    let distance = |start| {
         let next = failures.get(failures.partition_point(|failure| *failure < start));
         next.copied().unwrap_or(first_failure_wrapped) - start + 1
     };
-    let mut waits: Vec<usize> = (0..count).map(wait).collect();
-    waits.sort_unstable();
-    waits.get(count / 2).copied()
+    let mut distances: Vec<usize> = (0..count).map(distance).collect();
+    distances.sort_unstable();
+    distances.get(count / 2).copied()
 }
 
 #[cfg(test)]
@@ -150,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_wait_for_a_failure_is_counted_from_every_seed() {
+    fn the_distance_to_a_failure_is_counted_from_every_seed() {
         for (failures, count, expected) in [
             (&[][..], 9, None),
             (&[0], 1, Some(1)),
@@ -158,10 +157,10 @@ mod tests {
             (&[0], 9, Some(5)),
             (&[8], 9, Some(5)),
             (&[1, 4], 6, Some(2)),
-            // From 3 on: 3, 2, 1. From 0 on: 3, 2, 1.
+            // The distances from the starts 0 to 5 are 3, 2, 1, 3, 2, 1.
             (&[2, 5], 6, Some(2)),
         ] {
-            assert_eq!(median_wait(failures, count), expected, "{failures:?} of {count}");
+            assert_eq!(median_distance_to_failure(failures, count), expected, "{failures:?} of {count}");
         }
     }
 }

@@ -1,8 +1,9 @@
-//! Combines a table with the plans of its scenarios: parses every cell for its scenario and lists the runs as jobs.
+//! Combines a table with its parsed scenarios ([`Plan`]s), and lists the runs as jobs. Parses each cell's *measure* (the
+//! statistic to compute) and *closed form* (the formula that predicts it) against the cell's scenario.
 
 use super::measure::{self, Measure};
 use super::museum::BugRuns;
-use super::scenarios::{CellRuns, NoRuns};
+use super::scenarios::{CellRuns, SkipReason};
 use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use crate::arithmetic::{Parameters, Quantity};
 use crate::expect::{Scope, Statistic, dimension_of, in_unit};
@@ -19,7 +20,7 @@ pub struct TablePlan {
     pub(super) scenarios: Vec<PlannedScenario>,
     /// Indexed by row, then by column.
     pub(super) cells: Vec<Vec<PlannedCell>>,
-    /// The runs of each bug of a museum.
+    /// If the table is a list of published bugs, the runs of each bug.
     pub(super) bugs: Vec<BugRuns>,
 }
 
@@ -33,7 +34,7 @@ pub(super) struct PlannedScenario {
 
 #[derive(Clone, Debug)]
 pub(super) enum PlannedCell {
-    NoRuns(NoRuns),
+    Skipped(SkipReason),
     Measured(Box<MeasuredCell>),
 }
 
@@ -46,7 +47,6 @@ pub(super) struct MeasuredCell {
     pub(super) claimed: Option<f64>,
     pub(super) closed_form: Option<f64>,
     pub(super) margin: Margin,
-    /// The tolerance as text for reports.
     pub(super) tolerance: String,
 }
 
@@ -62,7 +62,7 @@ pub(super) enum Margin {
 /// A run that a table needs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Job {
-    /// The index of its scenario.
+    /// The index into the table's scenarios.
     pub scenario: usize,
     pub seed: u64,
 }
@@ -79,7 +79,7 @@ impl TableScenarios {
         let mut planned_scenarios = Vec::new();
         for (source, plan) in scenarios.into_iter().zip(plans) {
             if plan.seed.checked_add(u64::from(source.seeds) - 1).is_none() {
-                let reason = "the number of seeds, starting from the scenario's seed, exceeds the last possible seed";
+                let reason = "the seeds would exceed the largest possible seed; lower the scenario's seed or run fewer";
                 problems.extend(source.unreadable_error(reason).problems);
             }
             planned_scenarios.push(PlannedScenario { source, plan, metrics: BTreeSet::new() });
@@ -91,7 +91,7 @@ impl TableScenarios {
                 let runs = match runs {
                     Ok(runs) => runs,
                     Err(reason) => {
-                        planned.push(PlannedCell::NoRuns(reason));
+                        planned.push(PlannedCell::Skipped(reason));
                         continue;
                     }
                 };
@@ -123,25 +123,25 @@ impl TableScenarios {
 
 /// Parses a cell's measure, claim, closed form and tolerance against the plan of its scenario.
 fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Plan) -> Result<MeasuredCell, Box<Problem>> {
-    let cell_name = table.cell_name(row, column);
+    let cell_suffix = table.cell_suffix(row, column);
     let row = &table.rows[row];
     let cell_scope = CellScope::of(plan);
     let scope = cell_scope.scope();
     let measure =
-        measure::parse(row.measure.text(), &scope).map_err(|error| row.measure.expression_problem(&cell_name, error))?;
+        measure::parse(row.measure.text(), &scope).map_err(|error| row.measure.expression_problem(&cell_suffix, error))?;
     let convert = |quantity: Quantity, noun: &str| {
         let (expected, found) = (dimension_of(measure.unit), quantity.dimension);
         if found != expected {
-            return Err(format!("the measure is {}, but {noun} is {}{cell_name}", expected.describe(), found.describe()));
+            return Err(format!("the measure is {}, but {noun} is {}{cell_suffix}", expected.describe(), found.describe()));
         }
-        in_unit(quantity, measure.unit).ok_or_else(|| format!("is longer than any time that can be measured{cell_name}"))
+        in_unit(quantity, measure.unit).ok_or_else(|| format!("this duration is too large to represent{cell_suffix}"))
     };
     let claimed = row.claimed[column]
         .as_ref()
-        .map(|claim| convert(claim.quantity, "this").map_err(|message| claim.location.problem(message)));
-    let closed_form = row.closed[column].as_ref().map(|expression| {
+        .map(|claim| convert(claim.quantity, "this value").map_err(|message| claim.location.problem(message)));
+    let closed_form = row.closed_forms[column].as_ref().map(|expression| {
         let value = closed_form::evaluate(expression.text(), table, &scope)
-            .map_err(|error| expression.expression_problem(&cell_name, error))?;
+            .map_err(|error| expression.expression_problem(&cell_suffix, error))?;
         convert(value, "this closed form").map_err(|message| expression.problem(message))
     });
     let tolerance = row.tolerance[column].as_ref().unwrap_or(&Tolerance::Exact);
@@ -149,13 +149,13 @@ fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Pl
         Tolerance::Exact => Margin::Absolute(0.0),
         Tolerance::Relative(fraction) => Margin::Relative(*fraction),
         Tolerance::Absolute(value, location) => {
-            Margin::Absolute(convert(*value, "this").map_err(|message| location.problem(message))?)
+            Margin::Absolute(convert(*value, "this tolerance").map_err(|message| location.problem(message))?)
         }
         Tolerance::Sigmas(sigmas, location) => match measure.statistic {
             Statistic::Mean => Margin::Sigmas(*sigmas),
             other => {
                 return Err(
-                    location.problem(format!("sigma is the standard error of a mean, and the measure is {other}{cell_name}"))
+                    location.problem(format!("a tolerance in sigma needs a mean, but the measure is {other}{cell_suffix}"))
                 );
             }
         },
@@ -164,7 +164,7 @@ fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Pl
     Ok(MeasuredCell { runs, measure, claimed, closed_form, margin, tolerance: tolerance.describe() })
 }
 
-/// The names that expressions of a cell can use.
+/// Owns the values that a cell's expressions can refer to.
 pub(super) struct CellScope<'a> {
     plan: &'a Plan,
     parameters: Parameters,
@@ -192,11 +192,11 @@ impl TablePlan {
         &self.table.name
     }
 
-    /// Number of nodes in the runs of a cell; `None` if nothing runs.
+    /// The number of nodes in the runs of a cell; `None` if the cell has no runs.
     pub fn nodes(&self, row: usize, column: usize) -> Option<u32> {
         match self.cells.get(row)?.get(column)? {
             PlannedCell::Measured(cell) => Some(self.scenarios[cell.runs.scenario].plan.nodes),
-            PlannedCell::NoRuns(_) => None,
+            PlannedCell::Skipped(_) => None,
         }
     }
 

@@ -3,10 +3,10 @@
 use super::Table;
 use crate::report::text::numbers::count_with_noun;
 
-/// The limit on seeds for a table whose file sets none.
+/// The seed limit under `--quick` if the table file sets none.
 pub(crate) const QUICK_SEEDS_DEFAULT: u32 = 20;
 
-/// What `--quick` changes in a table.
+/// The `[quick]` section of a table file.
 #[derive(Clone, Debug)]
 pub(crate) struct Quick {
     pub(crate) seeds_max: u32,
@@ -15,8 +15,8 @@ pub(crate) struct Quick {
 }
 
 impl Table {
-    /// The reduced table. Its note lists what was left out. Each cell still knows how many seeds the file asks for, so that a
-    /// difference that may be chance is reported as undecided.
+    /// Returns the reduced table, with a note that lists what was omitted. Each cell keeps its original seed count too, so that
+    /// a difference that may be sampling noise is reported as undecided.
     pub fn quick(mut self) -> Table {
         let Quick { seeds_max, without } = self.quick.clone();
         let kept_columns: Vec<bool> = self.columns.iter().map(|column| !without.contains(&column.name)).collect();
@@ -25,18 +25,18 @@ impl Table {
         self.bugs.retain(|bug| !without.contains(&bug.name));
         for row in &mut self.rows {
             retain_columns(&mut row.claimed, &kept_columns);
-            retain_columns(&mut row.closed, &kept_columns);
+            retain_columns(&mut row.closed_forms, &kept_columns);
             retain_columns(&mut row.tolerance, &kept_columns);
         }
         self.comparison.iter_mut().for_each(|comparison| comparison.leave_out(&without));
-        // An exponent that is fitted to fewer columns is not the one that the answer was written for.
+        // The table's prose answer may quote a fitted exponent, which changes when columns are dropped.
         if kept_columns.contains(&false) && self.rows.iter().any(|row| row.growth.is_some()) {
             self.answer = None;
         }
         self.seeds_max = seeds_max;
 
         let mut remarks: Vec<String> = self.note.take().into_iter().collect();
-        // Other tables print the number of seeds in each row.
+        // Only a table of bugs needs this remark: other tables print the number of seeds in each row.
         if !self.bugs.is_empty() {
             remarks.push(format!("--quick runs at most {}.", count_with_noun(seeds_max.into(), "seed")));
         }

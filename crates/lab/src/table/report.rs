@@ -1,9 +1,10 @@
-//! Turns the results of a table's runs into a report, with a verdict and notes for each cell.
+//! Turns the results of a table's runs into a report, with a verdict and notes for each cell. The verdict compares the measured
+//! value with the value that the table's source claims, or with a *closed form* (a formula that predicts the value).
 
 use super::measure::{Estimate, unit_of};
 use super::museum;
 use super::plan::{CellScope, Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
-use super::scenarios::NoRuns;
+use super::scenarios::SkipReason;
 use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
 use crate::expect::{VerdictStatus, in_unit};
 use crate::metrics::Unit;
@@ -18,21 +19,20 @@ pub struct TableReport {
     pub name: String,
     pub summary: String,
     pub question: Option<String>,
-    /// `None` if the file has no answer, or if flags changed or left out runs that it depends on.
+    /// The file's answer to `question`, with measured values filled in. `None` if there is none, or if flags changed the runs.
     pub answer: Option<String>,
     pub source: String,
     pub source_kind: SourceKind,
     pub note: Option<String>,
     pub columns: Vec<String>,
     pub rows: Vec<RowReport>,
-    /// Whether the rows are the bugs of a museum.
+    /// Whether the table is a *museum*, whose rows are published bugs.
     pub is_museum: bool,
     pub comparison: Option<ComparisonReport>,
     /// Total number of runs. A run shared by several cells counts once.
     pub runs: u64,
 }
 
-/// The results of a row.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RowReport {
     /// A description of the measured quantity.
@@ -53,7 +53,7 @@ pub struct Cell {
     pub closed_form: Option<f64>,
     /// The result of the runs; `None` if nothing ran or no run has a value.
     pub measured: Option<f64>,
-    /// The result of the runs if it is not a number, such as `works` or `linearizable`. Only comparisons have words.
+    /// A non-numeric result, such as `works` or `linearizable`. Only the cells of a comparison have one.
     pub word: Option<String>,
     /// The 95 % confidence interval of `measured`. An end may be infinite.
     pub interval: Option<Interval>,
@@ -61,10 +61,10 @@ pub struct Cell {
     pub unit: Option<Unit>,
     /// The allowed difference: `exact`, `3 %`, `10ms`, `3 sigma`.
     pub tolerance: Option<String>,
-    /// Remarks that the reader must see, one sentence each.
+    /// Warnings and caveats, one sentence each.
     pub notes: Vec<String>,
     pub failed_checks: Vec<FailedCheck>,
-    /// The runs behind the measured value; `None` if the protocol does not exist.
+    /// The runs that produced the measured value; `None` if nothing ran.
     pub provenance: Option<Provenance>,
 }
 
@@ -76,7 +76,7 @@ pub enum CellVerdict {
     Differs,
     /// The difference exceeds the tolerance, but could be sampling noise, because fewer seeds ran than the table asks for.
     Undecided,
-    /// The protocol does not exist, so nothing ran.
+    /// The cell's protocol is not in the registry, so nothing ran.
     NotBuilt,
 }
 
@@ -84,11 +84,12 @@ pub enum CellVerdict {
 #[derive(Clone, PartialEq, Debug)]
 pub struct FailedCheck {
     pub name: &'static str,
+    /// The number of runs in which the check failed.
     pub failed: u64,
     pub first_failed_seed: Option<u64>,
 }
 
-/// The runs behind a measured value, as needed to reproduce them.
+/// The information needed to reproduce the runs of a cell.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Provenance {
     /// The scenario's path as written in the table.
@@ -119,7 +120,6 @@ impl TableReport {
         self.rows.iter().flat_map(|row| self.named_cells(row)).filter(|(_, cell)| cell.verdict == Some(verdict)).count()
     }
 
-    /// Whether some row has a fitted exponent.
     pub fn has_growth(&self) -> bool {
         self.rows.iter().any(|row| row.growth.is_some())
     }
@@ -138,8 +138,8 @@ impl TablePlan {
         let runs_by_scenario = self.runs_by_scenario(results);
         let rows = table.rows.iter().zip(&self.cells).enumerate().map(|(row_index, (row, planned))| {
             let cells = planned.iter().zip(&row.claimed).map(|(cell, claim)| match cell {
-                PlannedCell::NoRuns(NoRuns::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
-                PlannedCell::NoRuns(NoRuns::LeftOut) => Cell::default(),
+                PlannedCell::Skipped(SkipReason::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
+                PlannedCell::Skipped(SkipReason::LeftOut) => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
                     measured_cell(self, cell, claim.as_ref(), runs)
@@ -190,7 +190,7 @@ impl TablePlan {
     }
 }
 
-/// A cell whose protocol does not exist: it shows only the claim.
+/// Builds a cell that shows only the claimed value, because its protocol is not in the registry.
 fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
     // The protocol's metrics are unknown, so the unit comes from the claim.
     let unit = claim.and_then(|claim| unit_of(claim.quantity.dimension));
@@ -202,13 +202,13 @@ fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
 fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedValue>, runs: &[SeedResult]) -> Cell {
     let scenario = &plan.scenarios[cell.runs.scenario];
     let estimate = cell.measure.estimate(runs, &CellScope::of(&scenario.plan).scope());
-    let base_cell = runs_cell(scenario, runs);
+    let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
     notes.extend(describe_missing_values(&estimate, runs.len()));
     let verdict = compare(cell, &estimate);
     if verdict == Some(CellVerdict::Undecided) {
-        let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_wanted.into()));
-        notes.push(format!("too few seeds to decide: {ran} of the {wanted} that the table asks for"));
+        let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_in_file.into()));
+        notes.push(format!("too few seeds to decide: ran {ran} of the table's {wanted}"));
     } else {
         notes.extend(describe_disagreement(cell, &estimate));
     }
@@ -226,7 +226,7 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedVa
 }
 
 /// Returns a cell with only its provenance and failed checks filled in.
-pub(super) fn runs_cell(scenario: &PlannedScenario, runs: &[SeedResult]) -> Cell {
+pub(super) fn provenance_cell(scenario: &PlannedScenario, runs: &[SeedResult]) -> Cell {
     let checks = summarise_checks(runs);
     let failed_checks = checks.iter().filter(|check| check.failed > 0).map(|check| {
         let CheckSummary { name, failed, first_failed_seed, .. } = *check;
@@ -249,10 +249,10 @@ pub(super) fn runs_cell(scenario: &PlannedScenario, runs: &[SeedResult]) -> Cell
 /// Compares with the claim, or with the closed form if there is no claim.
 fn compare(cell: &MeasuredCell, estimate: &Estimate) -> Option<CellVerdict> {
     let expected = cell.claimed.or(cell.closed_form)?;
-    let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.standard_error_if(expected));
+    let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.standard_error_under(expected));
     // With fewer seeds than the table asks for, a difference may be chance.
     let may_be_noise = || {
-        cell.runs.seeds < cell.runs.seeds_wanted
+        cell.runs.seeds < cell.runs.seeds_in_file
             && estimate.wide_interval.is_none_or(|wide_interval| is_accepted(wide_interval.nearest(expected)))
     };
     Some(match estimate.value {
@@ -262,10 +262,10 @@ fn compare(cell: &MeasuredCell, estimate: &Estimate) -> Option<CellVerdict> {
     })
 }
 
-/// Returns a note if the closed form disagrees with the claim or the measurement. The verdict compares only the latter two.
+/// Returns a note if the closed form disagrees with the claimed or the measured value. The verdict compares only those two.
 fn describe_disagreement(cell: &MeasuredCell, estimate: &Estimate) -> Option<String> {
     let (claimed, closed_form) = (cell.claimed?, cell.closed_form?);
-    let agree = |value: f64, expected: f64| cell.margin.accepts(value, expected, estimate.standard_error_if(expected));
+    let agree = |value: f64, expected: f64| cell.margin.accepts(value, expected, estimate.standard_error_under(expected));
     match (agree(closed_form, claimed), estimate.value.is_some_and(|value| agree(value, closed_form))) {
         (true, true) => None,
         (true, false) => Some("the measured value differs from the closed form".to_string()),
@@ -275,10 +275,10 @@ fn describe_disagreement(cell: &MeasuredCell, estimate: &Estimate) -> Option<Str
 }
 
 fn describe_missing_values(estimate: &Estimate, runs: usize) -> Option<String> {
-    match estimate.missing {
+    match estimate.missing_count {
         0 => None,
         all if all == runs => Some("no run has a value".to_string()),
-        some => Some(format!("{some} of {runs} runs have no value and are left out")),
+        some => Some(format!("no value in {some} of {runs} runs, which the statistic omits")),
     }
 }
 

@@ -1,5 +1,5 @@
-//! Finds the scenarios that the cells of a table need, with all changes applied. Cells with the same scenario and changes share
-//! their runs.
+//! Finds the scenarios that the cells of a table need, and collects the overrides for each. Cells with the same scenario and
+//! overrides share their runs.
 
 use super::museum::BugRuns;
 use super::{RunSettings, ScenarioChange, Table};
@@ -11,42 +11,43 @@ use quorate_harness::registry::Registry;
 pub struct TableScenarios {
     pub(super) table: Table,
     /// Indexed by row, then by column.
-    pub(super) cells: Vec<Vec<Result<CellRuns, NoRuns>>>,
+    pub(super) cells: Vec<Vec<Result<CellRuns, SkipReason>>>,
     pub(super) bugs: Vec<BugRuns>,
     pub(super) scenarios: Vec<TableScenario>,
 }
 
-/// Why a cell has no runs.
 #[derive(Clone, Debug)]
-pub(super) enum NoRuns {
+pub(super) enum SkipReason {
     /// The cell's protocol is not in the registry. Holds the explanation for the report.
     NotBuilt(String),
-    /// The row leaves out this column.
+    /// The row's `without` list names this column.
     LeftOut,
 }
 
-/// The runs behind a cell.
+/// Identifies the runs that a cell uses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct CellRuns {
     /// The index of the scenario.
     pub(super) scenario: usize,
-    /// Number of seeds to run, which `--seeds` may override.
+    /// The number of seeds to run, after applying `--seeds` and `--quick`.
     pub(super) seeds: u32,
-    /// Number of seeds that the table asks for.
-    pub(super) seeds_wanted: u32,
+    pub(super) seeds_in_file: u32,
 }
 
-/// A scenario with the changes that the table makes.
+/// A scenario file with the overrides that the table and the command line apply to it.
 #[derive(Clone, Debug)]
 pub struct TableScenario {
     /// The path as written in the table, relative to the table's folder.
     pub path: String,
-    /// The changes in order; each key appears once.
+    /// In the order in which they apply. Each key appears once.
     pub overrides: Vec<Override>,
     /// Number of seeds to run, starting at the scenario's seed. This is the maximum over the cells that share the scenario.
     pub seeds: u32,
-    scenario_source: UnparsedValue,
-    settings: Vec<ScenarioChange>,
+    /// The location of `path` in the table file.
+    path_location: UnparsedValue,
+    /// The overrides that come from the table file, with their locations.
+    table_changes: Vec<ScenarioChange>,
+    /// The name of the table file.
     file: String,
 }
 
@@ -65,22 +66,22 @@ impl Table {
             self.comparison = Some(comparison);
         }
         let mut problems = Vec::new();
-        let mut cells: Vec<Vec<Result<CellRuns, NoRuns>>> = Vec::new();
+        let mut cells: Vec<Vec<Result<CellRuns, SkipReason>>> = Vec::new();
         for row in &self.rows {
             let mut row_runs = Vec::new();
             for column in &self.columns {
                 if row.without.contains(&column.name) {
-                    row_runs.push(Err(NoRuns::LeftOut));
+                    row_runs.push(Err(SkipReason::LeftOut));
                     continue;
                 }
-                let levels = [&self.settings, &column.settings, &row.settings];
-                if let Some(missing) = unknown_protocol(registry, &overrides(&merge_changes(&levels, flags), flags)) {
-                    row_runs.push(Err(NoRuns::NotBuilt(missing)));
+                let layers = [&self.settings, &column.settings, &row.settings];
+                if let Some(missing) = unknown_protocol(registry, &overrides(&merge_changes(&layers, flags), flags)) {
+                    row_runs.push(Err(SkipReason::NotBuilt(missing)));
                     continue;
                 }
-                let Some(runs) = self.add_runs(&mut scenarios, &levels, flags, seeds) else {
+                let Some(runs) = self.add_runs(&mut scenarios, &layers, flags, seeds) else {
                     let message = format!(
-                        "there is no \"scenario\" for column \"{}\"; name one for the table, the column or the row",
+                        "column \"{}\" has no scenario; set \"scenario\" in the table, the column or the row",
                         column.name
                     );
                     problems.push(*row.measure.problem(message));
@@ -94,8 +95,8 @@ impl Table {
             return Err(Errors::new(&self.file, problems));
         }
         let bugs: Vec<BugRuns> = self.bugs.iter().map(|bug| BugRuns::add(&self, bug, &mut scenarios, flags, seeds)).collect();
-        // The wording of the answer was written for the file's own runs, and may be false for others.
-        let has_fewer_seeds = |runs: &CellRuns| runs.seeds < runs.seeds_wanted;
+        // The table's prose answer describes the runs that the file specifies, and may be false for other runs.
+        let has_fewer_seeds = |runs: &CellRuns| runs.seeds < runs.seeds_in_file;
         let mut all_runs = cells.iter().flatten().flatten().chain(bugs.iter().map(|bug| &bug.planted));
         if !flags.is_empty() || all_runs.any(has_fewer_seeds) {
             self.answer = None;
@@ -103,40 +104,40 @@ impl Table {
         Ok(TableScenarios { table: self, cells, bugs, scenarios })
     }
 
-    /// Registers a cell's runs in `scenarios`, reusing an identical scenario if there is one. `levels` are ordered from least to
-    /// most specific. Returns `None` if no level names a scenario.
+    /// Registers a cell's runs in `scenarios`, reusing an identical scenario if there is one. `layers` are ordered from least to
+    /// most specific. Returns `None` if no layer names a scenario.
     pub(super) fn add_runs(
         &self,
         scenarios: &mut Vec<TableScenario>,
-        levels: &[&RunSettings],
+        layers: &[&RunSettings],
         flags: &[Override],
         seeds: Option<u32>,
     ) -> Option<CellRuns> {
-        let scenario_source = most_specific(levels, |level| level.scenario.clone())?;
-        let seeds_wanted = most_specific(levels, |level| level.seeds).unwrap_or(1);
-        let seeds = seeds.unwrap_or(seeds_wanted.min(self.seeds_max));
-        let settings = merge_changes(levels, flags);
-        let overrides = overrides(&settings, flags);
-        let is_same = |existing: &TableScenario| existing.path == scenario_source.text() && existing.overrides == overrides;
+        let path_location = most_specific(layers, |layer| layer.scenario.clone())?;
+        let seeds_in_file = most_specific(layers, |layer| layer.seeds).unwrap_or(1);
+        let seeds = seeds.unwrap_or(seeds_in_file.min(self.seeds_max));
+        let table_changes = merge_changes(layers, flags);
+        let overrides = overrides(&table_changes, flags);
+        let is_same = |existing: &TableScenario| existing.path == path_location.text() && existing.overrides == overrides;
         let scenario = scenarios.iter().position(is_same).unwrap_or_else(|| {
-            let (path, file) = (scenario_source.text().trim().to_string(), self.file.clone());
-            scenarios.push(TableScenario { path, overrides, seeds: 0, scenario_source, settings, file });
+            let (path, file) = (path_location.text().trim().to_string(), self.file.clone());
+            scenarios.push(TableScenario { path, overrides, seeds: 0, path_location, table_changes, file });
             scenarios.len() - 1
         });
         scenarios[scenario].seeds = scenarios[scenario].seeds.max(seeds);
-        Some(CellRuns { scenario, seeds, seeds_wanted })
+        Some(CellRuns { scenario, seeds, seeds_in_file })
     }
 }
 
-/// The value from the most specific level that has one.
-fn most_specific<T>(levels: &[&RunSettings], setting: impl Fn(&RunSettings) -> Option<T>) -> Option<T> {
-    levels.iter().rev().find_map(|level| setting(level))
+/// Returns the value from the most specific layer that has one.
+fn most_specific<T>(layers: &[&RunSettings], setting: impl Fn(&RunSettings) -> Option<T>) -> Option<T> {
+    layers.iter().rev().find_map(|layer| setting(layer))
 }
 
-/// Merges the changes of all levels, with later levels taking precedence. Drops the keys that `flags` override.
-fn merge_changes(levels: &[&RunSettings], flags: &[Override]) -> Vec<ScenarioChange> {
+/// Merges the changes of all layers, with later layers taking precedence. Drops the keys that `flags` override.
+fn merge_changes(layers: &[&RunSettings], flags: &[Override]) -> Vec<ScenarioChange> {
     let mut changes: Vec<ScenarioChange> = Vec::new();
-    for setting in levels.iter().flat_map(|level| &level.changes) {
+    for setting in layers.iter().flat_map(|layer| &layer.changes) {
         match changes.iter_mut().find(|earlier| earlier.change.key == setting.change.key) {
             Some(earlier) => *earlier = setting.clone(),
             None => changes.push(setting.clone()),
@@ -151,7 +152,7 @@ fn overrides(settings: &[ScenarioChange], flags: &[Override]) -> Vec<Override> {
     settings.iter().map(|setting| setting.change.clone()).chain(flags.iter().cloned()).collect()
 }
 
-/// An error message if the protocol that is set does not exist.
+/// Returns an error message if the overrides select a protocol that is not in the registry.
 fn unknown_protocol(registry: &Registry, overrides: &[Override]) -> Option<String> {
     let protocol_override = overrides.iter().rev().find(|change| change.key.trim() == "protocol")?;
     let name = protocol_override.value.trim().trim_matches(['"', '\'']);
@@ -171,23 +172,23 @@ impl TableScenario {
             let Origin::Override(flag) = &problem.origin else { return None };
             let is_source_of_problem =
                 |setting: &&ScenarioChange| format!("{}={}", setting.change.key, setting.change.value) == *flag;
-            let setting = self.settings.iter().find(is_source_of_problem)?;
+            let setting = self.table_changes.iter().find(is_source_of_problem)?;
             let path = if problem.path == setting.change.key { String::new() } else { format!("{}: ", problem.path) };
-            let located = setting.at.problem(format!("{path}{}", problem.message));
+            let located = setting.location.problem(format!("{path}{}", problem.message));
             Some(Problem { help: problem.help.clone(), ..*located })
         });
         let problems: Vec<Problem> = problems.collect();
         (!problems.is_empty()).then(|| Errors::new(&self.file, problems))
     }
 
-    /// Builds the error for an unreadable scenario, located where the table names it.
+    /// Builds an error that points at the scenario's path in the table file.
     pub fn unreadable_error(&self, reason: &str) -> Errors {
-        Errors::new(&self.file, vec![*self.scenario_source.problem(reason)])
+        Errors::new(&self.file, vec![*self.path_location.problem(reason)])
     }
 
-    /// Whether the table itself, not a command-line flag, set a value that contains this path.
+    /// Whether one of the table file's own overrides, rather than a command-line flag, mentions this file path.
     pub fn sets_path(&self, path: &str) -> bool {
-        self.settings.iter().any(|setting| setting.change.value.contains(path))
+        self.table_changes.iter().any(|setting| setting.change.value.contains(path))
     }
 }
 

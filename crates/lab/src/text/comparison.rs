@@ -47,7 +47,7 @@ pub(super) fn parse_comparison(root: &SpannedValue<'_>, problems: &mut Problems)
         guarantees: parse_entries(root, "guarantees", problems, |value, problems| problems.record(parse_guarantee(value))),
         quantities,
         nodes: problems.optional(root, "nodes", |nodes| nodes.integer(NODES_MIN..=NODES_MAX)).unwrap_or(NODES_DEFAULT),
-        changes: problems.optional(root, "changes", |changes| changes.integer(1..=u64::MAX)).unwrap_or(CHANGES_DEFAULT),
+        changes_per_month: problems.optional(root, "changes", |changes| changes.integer(1..=u64::MAX)).unwrap_or(CHANGES_DEFAULT),
         price_file: problems.optional(root, "prices", UnparsedValue::from_text),
         prices: Default::default(),
         planned: Default::default(),
@@ -86,7 +86,7 @@ fn parse_mechanism(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<
     let options = value.get("options").into_iter().flat_map(|options| options.entries().collect::<Vec<_>>());
     let prefix = format!("protocol.{}", protocol_name.text().trim());
     let change = Override { key: "protocol".to_string(), value: format!("{{ {} = {{}} }}", quoted(protocol_name.text().trim())) };
-    let mut changes = vec![ScenarioChange { change, at: protocol_name.clone() }];
+    let mut changes = vec![ScenarioChange { change, location: protocol_name.clone() }];
     changes
         .extend(options.filter_map(|(key, option)| problems.record(parse_scenario_change(&format!("{prefix}.{key}"), &option))));
     settings.changes.splice(0..0, changes);
@@ -114,7 +114,7 @@ fn parse_mechanism(value: &SpannedValue<'_>, problems: &mut Problems) -> Option<
         replicas,
         nodes_before: nodes_before.unwrap_or(0),
         nodes_after: nodes_after.unwrap_or(0),
-        closed,
+        closed_forms: closed,
     })
 }
 
@@ -137,7 +137,7 @@ fn parse_quantity_column(value: &SpannedValue<'_>, problems: &mut Problems) -> O
     let column = parse_column(value, problems);
     let shows = problems.record(value.require("shows"))?;
     let kind = problems.record(shows.choice(QUANTITIES))?;
-    match (kind == QuantityKind::BeatenBy, value.get("in")) {
+    match (kind == QuantityKind::DominatedBy, value.get("in")) {
         (true, None) => problems.add(shows.problem("name the columns in which mechanisms compete: in = [\"NAME\", …]")),
         (false, Some(criteria)) => problems.add(criteria.problem("only shows = \"beaten-by\" compares columns; remove this")),
         _ => {}
@@ -158,13 +158,13 @@ fn parse_quantity_column(value: &SpannedValue<'_>, problems: &mut Problems) -> O
         shows_claimed: beside == Some(false),
         criteria: problems.optional(value, "in", texts).unwrap_or_default(),
         settings: column.settings,
-        at: UnparsedValue::from_value(&shows),
+        location: UnparsedValue::from_value(&shows),
     })
 }
 
 fn check_criterion(value: &SpannedValue<'_>, columns: &[QuantityColumn], column_names: &[&str]) -> ParseResult<()> {
     let name = known_name(value, value.text()?, "quantity", column_names)?;
-    let is_unordered = |column: &QuantityColumn| matches!(column.kind, QuantityKind::BeatenBy | QuantityKind::Copies);
+    let is_unordered = |column: &QuantityColumn| matches!(column.kind, QuantityKind::DominatedBy | QuantityKind::Copies);
     match columns.iter().any(|column| column.name == name && is_unordered(column)) {
         true => Err(value.problem(format!("{} does not say which mechanism is better; remove it", quoted(&name)))),
         false => Ok(()),
@@ -201,5 +201,5 @@ fn parse_claim(value: &SpannedValue<'_>, column_names: &[&str]) -> ParseResult<C
         (None, Some(list)) if list.items().len() > 1 => (names(&list)?, ClaimTest::Ascending { factor: factor.unwrap_or(1.0) }),
         _ => return Err(value.problem("write either values = { MECHANISM = VALUE }, or ascending with two or more mechanisms")),
     };
-    Ok(Claim { says: non_empty_text(&value.require("says")?)?, columns, mechanisms, test })
+    Ok(Claim { statement: non_empty_text(&value.require("says")?)?, columns, mechanisms, test })
 }

@@ -158,7 +158,7 @@ fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> 
         settings,
         quick,
         seeds_max: u32::MAX,
-        names,
+        definitions: names,
         columns,
         rows,
         bugs,
@@ -233,7 +233,7 @@ fn parse_row(value: &SpannedValue<'_>, columns: &[Column], problems: &mut Proble
     let growth = problems.optional(value, "growth", parse_growth);
     let column_names: Vec<&str> = columns.iter().map(|column| &*column.name).collect();
     let without = parse_names(value, "without", "column", &column_names, problems);
-    Some(Row { name: name?, measure: measure?, claimed, closed, tolerance, growth, without, note, settings })
+    Some(Row { name: name?, measure: measure?, claimed, closed_forms: closed, tolerance, growth, without, note, settings })
 }
 
 fn parse_growth(value: &SpannedValue<'_>) -> ParseResult<GrowthOrder> {
@@ -349,7 +349,7 @@ pub(super) fn parse_scenario_change(key: &str, value: &SpannedValue<'_>) -> Pars
         return Err(value.problem(format!("the path of a key needs quotes; write set = {{ \"{key}.{child}\" = … }}")));
     }
     let text = to_toml(value)?.to_string();
-    Ok(ScenarioChange { change: Override { key: key.to_string(), value: text }, at: UnparsedValue::from_value(value) })
+    Ok(ScenarioChange { change: Override { key: key.to_string(), value: text }, location: UnparsedValue::from_value(value) })
 }
 
 /// Converts a value back to TOML, because overrides take TOML text.

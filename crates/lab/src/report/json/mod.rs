@@ -40,9 +40,9 @@ impl MultiRunReport<'_> {
             }))
         };
         let metrics = self.metrics.iter().map(|(name, summary)| (name.to_string(), summary));
-        let slices = plan.message_counts.iter().map(|slice| slice.name.to_string()).zip(&self.slices);
+        let message_counts = plan.message_counts.iter().map(|count| count.name.to_string()).zip(&self.slices);
         let to_json = |(name, summary): (String, &Option<Summary>)| (name, summary.as_ref().map_or(Value::Null, summary_json));
-        let metrics: Map<String, Value> = metrics.chain(slices).map(to_json).collect();
+        let metrics: Map<String, Value> = metrics.chain(message_counts).map(to_json).collect();
         json!({
             "schema": SCHEMA,
             "quorate": env!("CARGO_PKG_VERSION"),
@@ -122,7 +122,7 @@ fn summary_json(summary: &Summary) -> Value {
     })
 }
 
-/// Returns the name that the metric registry and JSON reports use for the unit.
+/// Returns the unit's name in JSON reports and in the metric registry.
 pub(crate) fn unit_name(unit: Unit) -> &'static str {
     match unit {
         Unit::Seconds => "s",
@@ -142,12 +142,13 @@ pub(crate) fn number_json(value: f64) -> Value {
     if value.abs() <= EXACT_INTEGER_MAX && value == libm::trunc(value) { (value as i64).into() } else { value.into() }
 }
 
-/// Maps metric names to values. Whole counts and sizes are written without a decimal point.
-fn metrics_json(plan: &Plan, metrics: &[(&'static str, Option<f64>)], slices: &[(Arc<str>, Option<f64>)]) -> Map<String, Value> {
+/// Maps metric names to values. `counts` holds the filtered counts, such as `messages(kind = append)`. Whole counts and
+/// sizes are written without a decimal point.
+fn metrics_json(plan: &Plan, metrics: &[(&'static str, Option<f64>)], counts: &[(Arc<str>, Option<f64>)]) -> Map<String, Value> {
     let units =
-        metrics::for_protocol(plan.protocol.0).map(Unit::of_metric).chain(plan.message_counts.iter().map(|slice| slice.unit));
+        metrics::for_protocol(plan.protocol.0).map(Unit::of_metric).chain(plan.message_counts.iter().map(|count| count.unit));
     let metrics = metrics.iter().map(|(name, value)| (*name, *value));
-    let measured = metrics.chain(slices.iter().map(|(name, value)| (&**name, *value)));
+    let measured = metrics.chain(counts.iter().map(|(name, value)| (&**name, *value)));
     let to_entry = |(unit, (name, value)): (Unit, (&str, Option<f64>))| {
         let value = match (unit, value) {
             (_, None) => Value::Null,

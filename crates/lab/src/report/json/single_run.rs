@@ -16,7 +16,7 @@ use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_engine::workload::Access;
 use serde_json::{Map, Value, json};
 
-/// Maximum length of the lists of updates, operations and clock bounds. The counts also cover unlisted items.
+/// The maximum length of the lists of updates, operations and clock bounds. The totals also count the unlisted items.
 const LISTED_MAX: usize = 100;
 
 impl RunReport<'_> {
@@ -58,6 +58,7 @@ impl RunReport<'_> {
     }
 }
 
+/// Serializes the run's costs: the ledger (counts of messages, bytes and forced writes), queueing times and disk activity.
 fn ledger_json(outcome: &Outcome) -> Value {
     let (ledger, disks) = (&outcome.ledger, &outcome.disks);
     let (node, busiest) = &outcome.busiest;
@@ -116,13 +117,13 @@ fn kinds_json(ledger: &Ledger) -> Vec<Value> {
         let is_used = *counts != MessageCounts::default();
         is_used.then(|| (ledger.name(class).to_string(), Value::Object(message_counts_json(counts))))
     };
-    let kind = |(index, (kind, total)): (usize, (quorate_engine::MessageKind, MessageCounts))| {
-        let mut entry = into_map(json!({ "name": kind.name, "role": kind.purpose.name() }));
+    let kind_json = |(index, (message_kind, total)): (usize, (quorate_engine::MessageKind, MessageCounts))| {
+        let mut entry = into_map(json!({ "name": message_kind.name, "role": message_kind.purpose.name() }));
         entry.extend(message_counts_json(&total));
         entry.insert("links".into(), Value::Object(ledger.of(index).filter_map(link_class_entry).collect()));
         entry.into()
     };
-    ledger.by_kind().enumerate().map(kind).collect()
+    ledger.by_kind().enumerate().map(kind_json).collect()
 }
 
 fn message_counts_json(counts: &MessageCounts) -> Map<String, Value> {
@@ -275,7 +276,7 @@ fn kind_totals_json((kind, totals): &(&'static str, FaultTotals)) -> Value {
     })
 }
 
-/// Serializes the error bounds that nodes stated for their clocks. Bounds that were exceeded are listed first.
+/// Serializes the configured error bounds of the nodes' clocks. Bounds that were exceeded are listed first.
 fn clock_bounds_json(bounds: &[ClockBound]) -> Value {
     let mut listed: Vec<&ClockBound> = bounds.iter().collect();
     listed.sort_by_key(|bound| (bound.exceeded_at.unwrap_or(Time::NEVER), bound.node));

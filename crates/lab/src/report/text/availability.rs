@@ -1,4 +1,4 @@
-//! Formats availability per side of a partition and over time.
+//! Formats availability over time and for each *side*: a group of nodes that can reach each other, or that are down.
 
 use super::numbers::{count_with_noun, format_count, format_nanos, list_counts};
 use crate::report::access::OperationCounts;
@@ -24,7 +24,7 @@ pub(super) fn by_side(sides: &Sides) -> Vec<String> {
     for period in &periods {
         let repetition = match period.count {
             1 => String::new(),
-            count => format!(", {} times, {} in all", format_count(count), format_nanos(period.total_length)),
+            count => format!(", {} times, {} in total", format_count(count), format_nanos(period.total_length)),
         };
         let describe_side =
             |side: &Side| format!("{} {:#} {}", side.reachability.name(), side.nodes, describe_requests(&side.requests));
@@ -42,7 +42,7 @@ pub(super) fn by_side(sides: &Sides) -> Vec<String> {
     }
     if sides.periods.len() > 1 {
         let (majority, minority) = (describe_requests(&sides.majority), describe_requests(&sides.minority));
-        lines.push(format!("in all these periods, nodes that reached a majority {majority}; others {minority}"));
+        lines.push(format!("over all these periods, the majority side {majority}; other nodes {minority}"));
     }
     lines
 }
@@ -54,11 +54,11 @@ fn describe_requests(requests: &Requests) -> String {
     }
 }
 
-/// Formats operation counts by status, such as `12 asked: 10 ok, 2 refused`.
+/// Formats operation counts by status, such as `12 in total: 10 ok, 2 refused`.
 pub(super) fn operation_counts(counts: &OperationCounts) -> String {
     let OperationCounts { total, ok, refused, unknown, unsent } = *counts;
     let results = [(ok, "ok"), (refused, "refused"), (unknown, "unknown"), (unsent, "unsent")];
-    format!("{} asked: {}", format_count(total), list_counts(&results))
+    format!("{} in total: {}", format_count(total), list_counts(&results))
 }
 
 /// The characters of the heat map, from lightest (no operations) to darkest (the maximum).
@@ -69,11 +69,11 @@ pub(super) fn over_time(operations: &OperationsOverTime) -> Part {
     let total = operations.series(|counts| counts.total);
     let max = total.iter().copied().max().unwrap_or(0).max(1);
     let (slice, darkest_meaning) = (format_duration(operations.slice), count_with_noun(max, "operation"));
-    let caption = format!("over time, by when they were asked: a column is {slice}, and @ is {darkest_meaning}");
+    let caption = format!("operations by start time (one column is {slice}; @ is {darkest_meaning})");
     let (ok, refused) = (operations.series(|counts| counts.ok), operations.series(|counts| counts.refused));
     let unknown = operations.series(|counts| counts.unknown);
     let mut lines = String::new();
-    for (name, series) in [("asked", total), ("ok", ok), ("refused", refused), ("unknown", unknown)] {
+    for (name, series) in [("total", total), ("ok", ok), ("refused", refused), ("unknown", unknown)] {
         if series.iter().any(|count| *count > 0) {
             lines += &format!("  {name:>8}  |{}|\n", series.iter().map(|count| shade(*count, max)).collect::<String>());
         }

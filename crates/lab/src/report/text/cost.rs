@@ -1,4 +1,4 @@
-//! Builds the "Cost" section of a report: messages, queueing times and disk writes.
+//! Builds the "Cost" section of a report: messages, queueing times and disk writes. The counts come from the run's ledger.
 
 use super::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value, list_counts};
 use crate::metrics::Unit;
@@ -40,10 +40,10 @@ pub(super) fn section(outcome: &Outcome) -> Section {
     }
     let duplicates = ledger.between_replicas().duplicated;
     if duplicates > 0 {
-        section.add_text(format!("the network delivered {} duplicates", format_count(duplicates)));
+        section.add_text(format!("the network delivered {}", count_with_noun(duplicates, "duplicate")));
     }
     if ledger.relayed > 0 {
-        section.add_text(format!("{} of them relayed for another replica", format_count(ledger.relayed)));
+        section.add_text(format!("{} relayed for another replica", count_with_noun(ledger.relayed, "message")));
     }
     let (node, node_totals) = &outcome.busiest;
     if total.sent > 0 {
@@ -55,7 +55,7 @@ pub(super) fn section(outcome: &Outcome) -> Section {
     if let Some((node, busy_ns)) = outcome.busiest_host {
         let utilisation = busy_ns as f64 / outcome.ended.0.max(1) as f64;
         let percent = format_number(libm::round(utilisation * 1e3) / 10.0);
-        section.add_text(format!("the busiest host, {node}, worked {percent} % of the time"));
+        section.add_text(format!("the busiest host, {node}, was busy {percent} % of the time"));
     }
     add_disk_costs(&mut section, outcome);
     section
@@ -102,6 +102,6 @@ fn cause_name(cause: DropCause) -> &'static str {
 fn add_waits(section: &mut Section, resource: &str, waits: &WaitTimes) {
     if let Some(mean) = waits.mean_s() {
         let (mean, longest) = (format_seconds(mean), format_nanos(waits.longest));
-        section.add_text(format!("waits at a {resource}: mean {mean}, longest {longest}"));
+        section.add_text(format!("queueing time at a {resource}: mean {mean}, longest {longest}"));
     }
 }

@@ -1,4 +1,4 @@
-//! Draws a bar chart of the number of replicas that hold an update in each round.
+//! Draws a bar chart of how an update spreads: the number of replicas that hold it ("holders") after each round of time.
 
 use super::numbers::{format_count, format_nanos};
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
@@ -8,14 +8,14 @@ const BAR_COLUMNS: u64 = 44;
 const ROWS_MAX: usize = 20;
 const BARS_MAX: usize = 6;
 
-/// Selects the last acknowledged update that was neither superseded nor lost with all its holders. Falls back to the last update.
+/// Selects the last acknowledged update that was not superseded and is still on a live replica. Falls back to the last update.
 pub(crate) fn update_to_show(convergence: &ConvergenceOutcome) -> Option<&UpdateCoverage> {
     let is_current = |update: &&UpdateCoverage| update.acknowledged && !update.superseded && !update.gone;
     convergence.updates.iter().rfind(is_current).or(convergence.updates.last())
 }
 
 /// Draws the full chart, with a row for each round in which the number of holders changed. `...` marks skipped rounds.
-pub(super) fn chart(update: &UpdateCoverage, node_count: u32, round_length: Nanos) -> String {
+pub(super) fn full_chart(update: &UpdateCoverage, node_count: u32, round_length: Nanos) -> String {
     let mut text = format!("  {:>6}  {:>9}  {:>9}\n", "round", "at", "nodes");
     let mut previous_round = None;
     for round in rounds_to_show(&update.by_round, ROWS_MAX) {
@@ -32,8 +32,8 @@ pub(super) fn chart(update: &UpdateCoverage, node_count: u32, round_length: Nano
     text
 }
 
-/// Draws a compact version of [`chart`] with at most [`BARS_MAX`] rows: time, number of holders and bar.
-pub(super) fn bars(update: &UpdateCoverage, node_count: u32, round_length: Nanos) -> String {
+/// Draws a compact version of [`full_chart`] with at most [`BARS_MAX`] rows: time, number of holders and bar.
+pub(super) fn compact_chart(update: &UpdateCoverage, node_count: u32, round_length: Nanos) -> String {
     let row = |round: usize| {
         let holders = update.by_round[round];
         let at = format_nanos((update.at + round_length * round as u64).0);

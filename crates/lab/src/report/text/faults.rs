@@ -1,4 +1,5 @@
-//! Builds the fault sections of a report. Faults are listed individually, or grouped by kind if there are many.
+//! Builds the fault sections of a report. Faults are listed individually, or grouped by kind if there are many. A *repair* is an
+//! event that ends a fault: a restart, a heal (of a partition) or a mend (of a degraded link).
 
 use super::numbers::{count_with_noun, format_count, format_seconds};
 use crate::plan::Plan;
@@ -14,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of faults that a section lists one by one.
 const FAULTS_LISTED_MAX: usize = 24;
-/// The maximum number of faults, including repairs such as heals and restarts, that the short report lists individually.
+/// The maximum number of faults and repairs that the short report lists individually.
 const SUMMARY_FAULTS_MAX: usize = 4;
 
 /// Returns the section "Faults injected" and, if needed, the section "Faults without effect".
@@ -98,11 +99,11 @@ fn merge_equal_faults(records: &[&FaultRecord], ended: Time, facts: &[FactKind])
         let description = fault_text::describe_injected(record, facts);
         // Heals of different partitions share a description, so this first pass also groups by the ID of the partition. The
         // second pass then merges groups whose first and last injections coincide.
-        let number = match record.planned.fault {
-            Fault::Heal(number) | Fault::Mend(number) => Some(number),
+        let fault_id = match record.planned.fault {
+            Fault::Heal(fault_id) | Fault::Mend(fault_id) => Some(fault_id),
             _ => None,
         };
-        let index = *indices.entry((description.clone(), number)).or_insert(groups.len());
+        let index = *indices.entry((description.clone(), fault_id)).or_insert(groups.len());
         if index == groups.len() {
             groups.push((description, FaultTotals::default()));
         }
@@ -157,14 +158,14 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
     if let Some((at, first)) = exceeded_bounds.first() {
         let more = match exceeded_bounds.len() - 1 {
             0 => String::new(),
-            more => format!("; {} more clocks exceeded their bounds", format_count(more as u64)),
+            more => format!("; {} exceeded the bound too", count_with_noun(more as u64, "other clock")),
         };
         lines.push(format!(
-            "the clock of {} was off by up to {}, although its stated bound is {}, from {} on{more}",
+            "the clock of {} exceeded its error bound of {} at {} and was off by up to {}{more}",
             first.node,
-            format_duration(first.max_error_ns),
             format_nanos(first.bound_ns.into()),
-            format_time(*at)
+            format_time(*at),
+            format_duration(first.max_error_ns)
         ));
     }
     lines
@@ -172,7 +173,7 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
 
 /// Lists the faults that had no effect, each with the reason. Groups them by reason if there are many.
 fn ineffective_section(plan: &Plan, outcome: &Outcome, ineffective: &[&FaultRecord]) -> Option<Section> {
-    // For a fault with a trigger or a dynamic target, list only the start and omit the matching repair.
+    // If a fault has a trigger or selects its target during the run, list only its start and omit the matching repair.
     let starts = outcome.strikes.iter().filter(|record| !ends_another_fault(&record.planned.fault));
     let start_keys: BTreeSet<String> = starts.filter_map(|record| pair_key(&record.planned)).collect();
     let is_listed = |record: &&&FaultRecord| {

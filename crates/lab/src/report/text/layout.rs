@@ -8,7 +8,6 @@ use std::borrow::Cow;
 /// Maximum line length. Only a single long word may exceed it.
 pub(crate) const WIDTH: usize = 80;
 
-/// Whether a report uses colors.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Style {
     Plain,
@@ -44,10 +43,10 @@ pub(crate) fn heading(style: Style, text: &str) -> String {
 
 /// Writes `prefix` followed by the wrapped text, with continuation lines indented by `prefix_width`. That width excludes any ANSI
 /// sequences in the prefix.
-pub(super) fn wrap_after(prefix: &str, prefix_width: usize, words: &str) -> String {
+pub(super) fn wrap_after(prefix: &str, prefix_width: usize, content: &str) -> String {
     let mut text = prefix.to_string();
     let mut column = prefix_width;
-    for (index, word) in words.split_whitespace().map(escape_hidden).enumerate() {
+    for (index, word) in content.split_whitespace().map(escape_hidden).enumerate() {
         let length = word.chars().count();
         if index > 0 && column + 1 + length > WIDTH {
             text.push('\n');
@@ -66,9 +65,9 @@ pub(super) fn wrap_after(prefix: &str, prefix_width: usize, words: &str) -> Stri
 }
 
 /// Like [`wrap_after`], for a prefix without ANSI sequences.
-pub(crate) fn paragraph(prefix: &str, words: &str) -> String {
+pub(crate) fn paragraph(prefix: &str, content: &str) -> String {
     let prefix = one_line(prefix);
-    wrap_after(&prefix, prefix.chars().count(), words)
+    wrap_after(&prefix, prefix.chars().count(), content)
 }
 
 /// Indents and wraps each line. Lines that begin with a space belong to a drawing and are not wrapped.

@@ -1,4 +1,4 @@
-//! Renders reports as text of at most 80 columns, with the verdict first. The caller chooses whether to use colors and provides
+//! Renders reports as text of at most 80 columns, with the verdict first. The caller chooses whether to use colours and provides
 //! the command that replays a run.
 
 mod availability;
@@ -31,13 +31,13 @@ fn headline(style: Style, status: VerdictStatus, subject: &str, reason: &str) ->
     wrap_after(&format!("{}  ", style.verdict(status, &word)), word.len() + 2, &format!("{subject}: {reason}"))
 }
 
-/// Explains a `held` verdict. If the run used a variant with a planted bug, points out that the bug went undetected, because the
-/// verdict then says nothing about the protocol's correctness.
+/// Explains a `held` verdict. If the run used a protocol variant with a planted (deliberate) mistake, points out that the
+/// mistake went undetected. The correct variant is called "right".
 fn describe_held(plan: &Plan, seeds: u64, summary: &str) -> String {
     match (plan.variant, seeds) {
         ("right", _) => summary.to_string(),
-        (planted, 1) => format!("the planted variant {planted} ran, but this seed does not show it; {summary}"),
-        (planted, _) => format!("the planted variant {planted} ran, but no seed shows it; {summary}"),
+        (planted, 1) => format!("this seed does not expose the planted mistake {planted}; {summary}"),
+        (planted, _) => format!("no seed exposes the planted mistake {planted}; {summary}"),
     }
 }
 
@@ -122,7 +122,7 @@ fn verdict_line(style: Style, status: VerdictStatus, name: &str, evidence: &str)
     marked_line(verdict_mark(style, status), name, evidence)
 }
 
-/// Formats `ok`, `FAIL` or `open`, padded to 8 columns.
+/// Formats `ok`, `FAIL` or `open` (undecided), padded to 8 columns.
 fn verdict_mark(style: Style, status: VerdictStatus) -> String {
     let mark = match status {
         VerdictStatus::Held => "ok",

@@ -74,15 +74,17 @@ impl MultiRunReport<'_> {
 
     /// Describes how often a check failed, with the evidence of the first failure.
     fn describe_check(&self, check: &CheckSummary) -> String {
-        let runs = format_count(self.seeds - check.not_judged);
+        let seeds = count_with_noun(self.seeds - check.not_judged, "seed");
         match (check.failures_below, check.first_failed_seed) {
-            (Some(bound), _) => format!("0 failures in {runs} seeds: p < {} at 95 %", numbers::format_number(bound)),
+            (Some(max), _) => {
+                format!("0 failures in {seeds}: probability < {} (95 % confidence)", numbers::format_number(max))
+            }
             (None, Some(seed)) => {
                 let failures = count_with_noun(check.failed, "failure");
-                format!("{failures} in {runs} seeds, first with seed {seed}: {}", check.evidence)
+                format!("{failures} in {seeds}, first with seed {seed}: {}", check.evidence)
             }
             (None, None) if check.standing == VerdictStatus::Undecided => {
-                format!("undecided in {} of {runs} seeds: {}", format_count(check.undecided), check.evidence)
+                format!("undecided in {} of {seeds}: {}", format_count(check.undecided), check.evidence)
             }
             (None, None) => String::new(),
         }
@@ -104,18 +106,18 @@ impl MultiRunReport<'_> {
                 Some(summary) => {
                     rows.push(metric_row(name, summary, Unit::of_metric(metric)));
                     if summary.count < self.seeds {
-                        missing_notes.push(format!("{name} in {}", format_count(self.seeds - summary.count)));
+                        missing_notes.push(format!("{name} ({})", format_count(self.seeds - summary.count)));
                     }
                 }
                 None if numbers::is_unused_feature(name, None) => {}
-                None => missing_notes.push(format!("{name} in all")),
+                None => missing_notes.push(format!("{name} (all)")),
             }
         }
         let mut message_count_rows = Vec::new();
-        for (slice, summary) in self.plan.message_counts.iter().zip(&self.slices) {
+        for (message_count, summary) in self.plan.message_counts.iter().zip(&self.slices) {
             match summary {
-                Some(summary) => message_count_rows.push(metric_row(&slice.name, summary, slice.unit)),
-                None => missing_notes.push(format!("{} in all", slice.name)),
+                Some(summary) => message_count_rows.push(metric_row(&message_count.name, summary, message_count.unit)),
+                None => missing_notes.push(format!("{} (all)", message_count.name)),
             }
         }
         let is_shown = |marker: &str| rows.iter().chain(&message_count_rows).skip(1).any(|row| row[2].ends_with(marker));
@@ -137,7 +139,7 @@ impl MultiRunReport<'_> {
 /// Markers that can appear in the confidence interval column, as `(marker, footnote)`.
 const INTERVAL_MARKERS: [(&str, &str); 2] = [
     ("-", "-: no interval, because all runs are equal or a value is infinite"),
-    ("?", "?: so skewed that the interval is doubtful with so few runs"),
+    ("?", "?: the interval is unreliable: too few runs for such skewed values"),
 ];
 
 /// Formats the latency quantiles, pooled over all runs, with their confidence intervals.
@@ -152,7 +154,7 @@ fn latency_paragraph(operations: &OperationLatencies) -> Part {
     };
     let quantiles: Vec<String> = operations.quantiles.iter().map(quantile).collect();
     let (answered, max) = (count_with_noun(operations.answered, "answered operation"), format_latency(operations.longest));
-    let text = format!("over {answered} of all runs: {}, max {max}", quantiles.join(", "));
+    let text = format!("over {answered} from all runs: {}, max {max}", quantiles.join(", "));
     Part::Paragraph("  latency  ".to_string(), text)
 }
 

@@ -20,17 +20,17 @@ pub fn format_value(value: f64, unit: Unit) -> String {
 pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
     let is_optional = ["links.", "hosts.", "disk.", "messages.relayed"].iter().any(|prefix| metric.starts_with(prefix));
     match value {
-        // A censored metric is missing when its event never happened, such as a recovery. That absence is worth showing.
+        // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
         None => metric.starts_with("availability.") && !is_censored(metric),
         Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",
     }
 }
 
-/// Formats a number, with the prefix M from `millions_from` upwards and G from 1,000 times that, to keep tables narrow.
-fn format_with_si_prefix(value: f64, millions_from: f64, separator: &str) -> String {
+/// Formats a number with the SI prefix M if it is at least `mega_threshold`, or G if it is 1,000 times that.
+fn format_with_si_prefix(value: f64, mega_threshold: f64, separator: &str) -> String {
     let (scale, prefix) = match value.abs() {
-        magnitude if magnitude >= millions_from * 1e3 => (1e9, "G"),
-        magnitude if magnitude >= millions_from => (1e6, "M"),
+        magnitude if magnitude >= mega_threshold * 1e3 => (1e9, "G"),
+        magnitude if magnitude >= mega_threshold => (1e6, "M"),
         _ => return format!("{}{separator}", format_number(value)),
     };
     format!("{}{separator}{prefix}", format_number(libm::round(value / scale * 100.0) / 100.0))

@@ -76,15 +76,15 @@ impl RunReport<'_> {
         let convergence = &self.outcome.convergence;
         let mut section = Section::new("Convergence");
         if !convergence.replicated {
-            section.add_text("the protocol publishes no replicated state");
+            section.add_text("the protocol has no replicated state to compare");
             return section;
         }
         let round_length = self.plan.round_length(self.seed);
-        let live_count = format_count(convergence.live.into());
+        let live_replicas = count_with_noun(convergence.live.into(), "live replica");
         let count_updates = |count: u32| count_with_noun(count.into(), "acknowledged update");
         let gone = match convergence.gone {
             0 => String::new(),
-            gone => format!("; {} gone with the only replicas that held them", count_updates(gone)),
+            gone => format!("; {} survived on no live replica", count_updates(gone)),
         };
         if let (Some(since), Some(time)) = (convergence.since, convergence.time) {
             let rounds = convergence.rounds.map(|rounds| count_with_noun(rounds, "round"));
@@ -96,11 +96,11 @@ impl RunReport<'_> {
             };
             let (time, since) = (format_nanos(time), format_nanos(since.0));
             section.add_text(format!(
-                "{time} after the last update{rounds}: at {since} all {live_count} live replicas agreed{completeness_note}, and it stayed so{gone}"
+                "{time} after the last update{rounds}: from {since} on, {live_replicas} agreed{completeness_note}{gone}"
             ));
         } else {
             section.add_text(format!(
-                "never{}: at the end {live_count} live replicas are in {}; {} missing on some replica, {} overwritten by older ones{gone}",
+                "never{}: {live_replicas} ended in {}; {} missing on some replica, {} overwritten by older ones{gone}",
                 self.no_guarantee_note(),
                 count_with_noun(convergence.states.into(), "state"),
                 count_updates(convergence.missing),
@@ -112,8 +112,8 @@ impl RunReport<'_> {
         }
         if let Some(update) = curve::update_to_show(convergence).filter(|_| self.plan.nodes > 1) {
             let update_name = if convergence.updates.len() == 1 { "the update" } else { "the last update" };
-            let caption = format!("nodes that hold {update_name}, {} made at {}:", update.update, format_nanos(update.at.0));
-            section.parts.push(Part::Drawing(caption, curve::chart(update, self.plan.nodes, round_length)));
+            let caption = format!("nodes that hold {update_name} ({}, made at {}):", update.update, format_nanos(update.at.0));
+            section.parts.push(Part::Drawing(caption, curve::full_chart(update, self.plan.nodes, round_length)));
         }
         section
     }
@@ -135,7 +135,7 @@ impl RunReport<'_> {
             return section;
         }
         section.add_text(availability::operation_counts(&OperationCounts::of(operations)));
-        self.reads_and_writes().into_iter().for_each(|kind| section.add_text(kind));
+        self.reads_and_writes().into_iter().for_each(|line| section.add_text(line));
         let sum = |field: fn(&OperationOutcome) -> u64| operations.iter().map(field).sum::<u64>();
         let retries = sum(|operation| u64::from(operation.retries()));
         let redirects = sum(|operation| u64::from(operation.redirects));
@@ -156,7 +156,7 @@ impl RunReport<'_> {
         let show_heat_map = had_disruption && operations.len() >= HEAT_MAP_OPERATIONS_MIN;
         let over_time = OperationsOverTime::of(&self.outcome).filter(|_| show_heat_map);
         section.parts.extend(over_time.iter().map(availability::over_time));
-        availability::by_side(&sides).into_iter().for_each(|side| section.add_text(side));
+        availability::by_side(&sides).into_iter().for_each(|line| section.add_text(line));
         section
     }
 
@@ -170,7 +170,7 @@ impl RunReport<'_> {
         let describe = |name: &str, counts: &OperationCounts| {
             let longest_gap = self.metric(&format!("{name}.longest_gap"));
             let longest_gap = longest_gap.map_or_else(|| "-".to_string(), numbers::format_seconds);
-            format!("{name}: {}; longest time without a success {longest_gap}", availability::operation_counts(counts))
+            format!("{name}: {}; longest time without a success: {longest_gap}", availability::operation_counts(counts))
         };
         vec![describe("reads", &reads), describe("writes", &writes)]
     }
@@ -204,9 +204,9 @@ impl RunReport<'_> {
         let metrics = metrics.filter(|(_, (name, value))| is_shown(name, *value));
         let rows: Vec<Vec<String>> = metrics.map(|(unit, (name, value))| row(name, *value, unit)).collect();
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
-        let slices = self.plan.message_counts.iter().zip(&self.slices);
-        let slices: Vec<Vec<String>> = slices.map(|(slice, (name, value))| row(name, *value, slice.unit)).collect();
-        Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(slices)] }
+        let counts = self.plan.message_counts.iter().zip(&self.slices);
+        let count_rows: Vec<Vec<String>> = counts.map(|(count, (name, value))| row(name, *value, count.unit)).collect();
+        Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(count_rows)] }
     }
 }
 

@@ -15,8 +15,9 @@ use quorate_engine::fault::Fault;
 use quorate_engine::outcome::FaultRecord;
 use quorate_engine::time::format_duration;
 
-/// Character limits for evidence: `[first failure, each further failure]`.
-const EVIDENCE_CHARS_MAX: [usize; 2] = [300, 140];
+/// Character limits for the evidence of the first failure and of each further failure.
+const FIRST_EVIDENCE_CHARS_MAX: usize = 300;
+const FURTHER_EVIDENCE_CHARS_MAX: usize = 140;
 const DRAWING_LINES_MAX: usize = 9;
 const FURTHER_FAILURES_MAX: usize = 2;
 const EXPECTATIONS_MAX: usize = 8;
@@ -33,7 +34,7 @@ struct Finding {
     evidence: String,
 }
 
-/// The content of the short report, for front ends with a layout of their own.
+/// The content of the short report, for front ends that lay it out themselves.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Overview {
     /// The reason for the verdict, such as `linearizable is violated`.
@@ -115,13 +116,9 @@ impl RunReport<'_> {
         let live_replicas = count_with_noun(convergence.live.into(), "live replica");
         let (Some(time), true) = (convergence.time, convergence.since.is_some()) else {
             let guarantee_note = self.no_guarantee_note();
+            let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
-                0 | 1 => {
-                    format!(
-                        "never{guarantee_note}: {live_replicas} lack {}",
-                        count_with_noun(convergence.missing.into(), "acknowledged update")
-                    )
-                }
+                0 | 1 => format!("never{guarantee_note}: {live_replicas} ended without {missing}"),
                 states => format!("never{guarantee_note}: {live_replicas} ended in {states} different states"),
             });
         };
@@ -153,7 +150,7 @@ impl RunReport<'_> {
             return String::new();
         }
         let update_name = if self.outcome.convergence.updates.len() == 1 { "the update" } else { "the last update" };
-        let bars = curve::bars(update, self.plan.nodes, self.plan.round_length(self.seed));
+        let bars = curve::compact_chart(update, self.plan.nodes, self.plan.round_length(self.seed));
         format!("\n  Replicas that hold {update_name}:\n{bars}")
     }
 }
@@ -189,7 +186,7 @@ impl MultiRunReport<'_> {
         let never_failed_count = bounds.clone().count();
         if let Some(highest_bound) = bounds.reduce(f64::max) {
             let percent = numbers::format_number(libm::ceil(highest_bound * 1e4) / 100.0);
-            let bound = format!("each fails with a probability below {percent}% (95% confidence)");
+            let bound = format!("failure probability below {percent}% each (95% confidence)");
             facts.push(("Checks", format!("{never_failed_count} never failed: {bound}")));
         }
         let metrics = key_metrics(self.plan, &[], |name| self.summary_of(name).map(|summary| summary.p50));
@@ -199,8 +196,8 @@ impl MultiRunReport<'_> {
     /// Looks up the statistics of a metric or of a filtered message count by name.
     fn summary_of(&self, name: &str) -> Option<&Summary> {
         let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
-        let slices = self.plan.message_counts.iter().map(|slice| &*slice.name).zip(&self.slices);
-        metrics.chain(slices).find(|(metric, _)| *metric == name)?.1.as_ref()
+        let message_counts = self.plan.message_counts.iter().map(|count| &*count.name).zip(&self.slices);
+        metrics.chain(message_counts).find(|(metric, _)| *metric == name)?.1.as_ref()
     }
 
     /// Returns the checks that caused the verdict. Expectations have their own section, so they are returned only if no check is
@@ -244,11 +241,10 @@ impl MultiRunReport<'_> {
                     Claim::Compare(Comparison { subject: subject @ (Subject::Statistic(..) | Subject::Operations(_)), .. }),
                 ) => result.value.map(|value| numbers::format_value(value, subject.unit())),
                 (VerdictStatus::Held, _) => None,
-                _ => result
-                    .observed
-                    .split("; in the first: ")
-                    .next()
-                    .map(|observed| truncate_at_word(observed, EVIDENCE_CHARS_MAX[1])),
+                _ => {
+                    let without_example = result.observed.split("; in the first: ").next();
+                    without_example.map(|observed| truncate_at_word(observed, FURTHER_EVIDENCE_CHARS_MAX))
+                }
             };
             let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
             let line = format!("{}{observation}", one_line(expectation.text.trim()));
@@ -300,7 +296,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
     if !first.evidence.is_empty() {
         text.push('\n');
         let mut evidence_lines = first.evidence.lines();
-        text += &paragraph("  ", &truncate_at_word(evidence_lines.next().unwrap_or_default(), EVIDENCE_CHARS_MAX[0]));
+        text += &paragraph("  ", &truncate_at_word(evidence_lines.next().unwrap_or_default(), FIRST_EVIDENCE_CHARS_MAX));
         // The first line of the evidence states the problem. If an indented drawing follows, show the drawing and the caption
         // line above it. Otherwise show only the second line.
         let rest: Vec<&str> = evidence_lines.collect();
@@ -309,7 +305,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
             let caption = rest[drawing_start.saturating_sub(1)..drawing_start].iter();
             text += &caption.chain(drawn).map(|line| format_drawing_line(line)).collect::<String>();
         } else if let Some(line) = rest.first() {
-            text += &paragraph("  ", &truncate_at_word(line, EVIDENCE_CHARS_MAX[0]));
+            text += &paragraph("  ", &truncate_at_word(line, FIRST_EVIDENCE_CHARS_MAX));
         }
     }
     if !further_findings.is_empty() {
@@ -320,7 +316,7 @@ fn describe_evidence(findings: &[Finding]) -> String {
             Some(line) => format!("{}: {line}", finding.problem),
             None => finding.problem.clone(),
         };
-        text += &paragraph("  - ", &truncate_at_word(&content, EVIDENCE_CHARS_MAX[1]));
+        text += &paragraph("  - ", &truncate_at_word(&content, FURTHER_EVIDENCE_CHARS_MAX));
     }
     match further_findings.len().saturating_sub(FURTHER_FAILURES_MAX) {
         0 => text,
@@ -340,7 +336,7 @@ fn truncate_at_word(text: &str, chars_max: usize) -> String {
     format!("{} …", text[..cut].trim_end_matches([',', ' ']))
 }
 
-/// Describes the protocol, its planted bug if one is enabled, and the size of the run.
+/// Describes the protocol, its planted (deliberate) mistake if any, and the size of the run. The correct variant is "right".
 fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");

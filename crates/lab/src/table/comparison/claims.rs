@@ -1,4 +1,5 @@
-//! Judges common claims against the cells of a comparison, and words the evidence.
+//! Tests the claims of a comparison, such as "consensus takes n² messages", against its measured cells. A claim consists of
+//! assertions: one per claimed value, or one per pair of adjacent mechanisms in a claimed order.
 
 use super::grid::format_cell;
 use super::plan::CellIndex;
@@ -7,14 +8,14 @@ use super::{Claim, ClaimTest, Comparison};
 use crate::table::{Cell, CellVerdict};
 use crate::text::UnparsedValue;
 
-/// A claim about more cells than this is summarised by a count and a few examples.
-const EVIDENCE_MAX: usize = 6;
+/// The evidence lists at most this many values. For more, it gives a count and up to [`EXAMPLES_MAX`] counterexamples.
+const VALUES_LISTED_MAX: usize = 6;
 const EXAMPLES_MAX: usize = 3;
 
-/// A claim with what the measurements say about it.
+/// The result of testing a claim against the measurements.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClaimVerdict {
-    pub says: String,
+    pub statement: String,
     pub outcome: ClaimOutcome,
     /// A sentence with the measured values.
     pub evidence: String,
@@ -23,7 +24,7 @@ pub struct ClaimVerdict {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClaimOutcome {
     Right,
-    /// At least half of the claim's parts hold, but not all.
+    /// At least half of the claim's assertions hold, but not all.
     PartlyRight,
     Wrong,
     /// A cell that the claim is about has no value.
@@ -41,8 +42,8 @@ impl ClaimOutcome {
     }
 }
 
-/// One value or one step of a claim.
-struct Part {
+/// The result of testing one claimed value, or one pair of adjacent mechanisms in a claimed order.
+struct Assertion {
     holds: bool,
     evidence: String,
 }
@@ -61,24 +62,25 @@ impl Comparison {
             if let Some(missing) = claim_cells.iter().find(|cell| cells[*cell].rank.is_none() && cells[*cell].cell.word.is_none())
             {
                 let evidence = format!("{} has no value.", self.label(claim, *missing));
-                return ClaimVerdict { says: claim.says.clone(), outcome: ClaimOutcome::Untested, evidence };
+                return ClaimVerdict { statement: claim.statement.clone(), outcome: ClaimOutcome::Untested, evidence };
             }
-            let parts: Vec<Part> = match &claim.test {
+            let assertions: Vec<Assertion> = match &claim.test {
                 ClaimTest::Values { values, within } => {
                     let pairs = claim_cells.into_iter().zip(values.iter().flatten());
                     pairs.map(|(cell, value)| self.judge_value(index, cell, value, *within, cells)).collect()
                 }
                 ClaimTest::Ascending { factor } => {
-                    let steps = claim_cells.iter().zip(claim_cells.iter().skip(claim.columns.len()));
-                    steps.map(|(lower, upper)| self.judge_step(claim, *lower, *upper, *factor, cells)).collect()
+                    let pairs = claim_cells.iter().zip(claim_cells.iter().skip(claim.columns.len()));
+                    pairs.map(|(lower, upper)| self.judge_pair(claim, *lower, *upper, *factor, cells)).collect()
                 }
             };
-            summarise(claim, &self.evidence_heading(claim), &parts)
+            summarise(claim, &self.evidence_heading(claim), &assertions)
         };
         self.claims.iter().enumerate().map(judge).collect()
     }
 
-    fn judge_value(&self, claim: usize, index: CellIndex, written: &UnparsedValue, within: f64, cells: &mut Cells) -> Part {
+    /// Compares a cell with its claimed value. Numbers may differ by the factor `within`; text must match exactly.
+    fn judge_value(&self, claim: usize, index: CellIndex, expected: &UnparsedValue, within: f64, cells: &mut Cells) -> Assertion {
         let column = &self.quantities[index.1];
         let cell = &mut cells.get_mut(&index).expect("the cells of claims are planned").cell;
         let measured = format_cell(cell, column.kind);
@@ -93,31 +95,33 @@ impl Comparison {
                 }
                 (holds, shown)
             }
-            None => (measured == written.text().trim(), written.text().trim().to_string()),
+            None => (measured == expected.text().trim(), expected.text().trim().to_string()),
         };
         let correction = if holds { String::new() } else { format!(" (claimed: {claimed})") };
-        Part { holds, evidence: format!("{} = {measured}{correction}", self.label(&self.claims[claim], index)) }
+        Assertion { holds, evidence: format!("{} = {measured}{correction}", self.label(&self.claims[claim], index)) }
     }
 
-    fn judge_step(&self, claim: &Claim, lower: CellIndex, upper: CellIndex, factor: f64, cells: &Cells) -> Part {
+    /// Tests that the cell `upper` costs more than the cell `lower`, and at least `factor` times as much.
+    fn judge_pair(&self, claim: &Claim, lower: CellIndex, upper: CellIndex, factor: f64, cells: &Cells) -> Assertion {
         let holds =
             cells[&lower].rank.zip(cells[&upper].rank).is_some_and(|(lower, upper)| upper > lower && upper >= lower * factor);
         let describe = |index: CellIndex| {
             format!("{} ({})", self.label(claim, index), format_cell(&cells[&index].cell, self.quantities[index.1].kind))
         };
-        Part { holds, evidence: format!("from {} to {}", describe(lower), describe(upper)) }
+        Assertion { holds, evidence: format!("from {} to {}", describe(lower), describe(upper)) }
     }
 
-    /// Names the column if the labels do not, and the tolerance for numbers.
+    /// Returns the start of the evidence. If the claim is about a single column, names that column and any numeric tolerance.
     fn evidence_heading(&self, claim: &Claim) -> String {
         let [column] = &claim.columns[..] else { return "Measured".to_string() };
         let is_numeric = self.quantities[self.column_index(column)].kind.unit().is_some();
         match claim.test {
-            ClaimTest::Values { within, .. } if is_numeric => format!("Measured ({column}; a factor of {within} is tolerated)"),
+            ClaimTest::Values { within, .. } if is_numeric => format!("Measured ({column}; tolerance: a factor of {within})"),
             _ => format!("Measured ({column})"),
         }
     }
 
+    /// Names a cell in the evidence. Omits the column if the claim is about only one.
     fn label(&self, claim: &Claim, (mechanism, column): CellIndex) -> String {
         match claim.columns.len() {
             1 => self.mechanisms[mechanism].name().to_string(),
@@ -126,26 +130,26 @@ impl Comparison {
     }
 }
 
-fn summarise(claim: &Claim, heading: &str, parts: &[Part]) -> ClaimVerdict {
-    let held = parts.iter().filter(|part| part.holds).count();
-    let outcome = match held {
-        all if all == parts.len() => ClaimOutcome::Right,
-        some if 2 * some >= parts.len() => ClaimOutcome::PartlyRight,
+fn summarise(claim: &Claim, heading: &str, assertions: &[Assertion]) -> ClaimVerdict {
+    let held_count = assertions.iter().filter(|assertion| assertion.holds).count();
+    let outcome = match held_count {
+        all if all == assertions.len() => ClaimOutcome::Right,
+        some if 2 * some >= assertions.len() => ClaimOutcome::PartlyRight,
         _ => ClaimOutcome::Wrong,
     };
-    let join = |parts: Vec<&Part>| parts.iter().map(|part| part.evidence.as_str()).collect::<Vec<_>>().join("; ");
-    let failed: Vec<&Part> = parts.iter().filter(|part| !part.holds).collect();
-    let noun = if matches!(claim.test, ClaimTest::Values { .. }) { "values" } else { "steps" };
-    let evidence = match (noun, failed.len()) {
-        ("values", _) if parts.len() <= EVIDENCE_MAX => format!("{heading}: {}.", join(parts.iter().collect())),
-        _ if parts.len() == 1 || (held == 0 && parts.len() <= EXAMPLES_MAX) => {
-            format!("{heading}: {}.", join(parts.iter().collect()))
-        }
-        (_, 0) => format!("All {held} {noun} hold."),
-        (_, count) => {
-            let lead = if count > EXAMPLES_MAX { "Among the others" } else { "The others" };
-            format!("{held} of {} {noun} hold. {lead}: {}.", parts.len(), join(failed.into_iter().take(EXAMPLES_MAX).collect()))
+    let total = assertions.len();
+    let all: Vec<&str> = assertions.iter().map(|assertion| &*assertion.evidence).collect();
+    let failed: Vec<&str> = assertions.iter().filter(|assertion| !assertion.holds).map(|failed| &*failed.evidence).collect();
+    let claims_values = matches!(claim.test, ClaimTest::Values { .. });
+    let noun = if claims_values { "values" } else { "comparisons" };
+    let lists_all = (claims_values && total <= VALUES_LISTED_MAX) || total == 1 || (held_count == 0 && total <= EXAMPLES_MAX);
+    let evidence = match failed.len() {
+        _ if lists_all => format!("{heading}: {}.", all.join("; ")),
+        0 => format!("All {total} {noun} hold."),
+        count => {
+            let lead = if count > EXAMPLES_MAX { "Exceptions include" } else { "Exceptions" };
+            format!("{held_count} of {total} {noun} hold. {lead}: {}.", failed[..count.min(EXAMPLES_MAX)].join("; "))
         }
     };
-    ClaimVerdict { says: claim.says.clone(), outcome, evidence }
+    ClaimVerdict { statement: claim.statement.clone(), outcome, evidence }
 }

@@ -1,7 +1,8 @@
-//! Measures what one change costs.
+//! Measures the messages, bytes, forced writes and time that a protocol needs for one change of its state.
 //!
-//! A run is a prefix of every longer run with the same seed, so the ledgers of runs that are cut short give the traffic of any
-//! period. The cost of the change is the traffic of the period after it, less that of the idle period before it.
+//! A run's *ledger* counts its messages and forced writes. A run is a prefix of every longer run with the same seed, so the
+//! difference between the ledgers of two truncated runs is the traffic of the period between their ends. The cost of the change
+//! is the traffic in a window after the change, minus the traffic in an idle window before it.
 
 use super::probe::WINDOW_MS;
 use super::{Mechanism, QuantityKind, TRAFFIC_CLASSES};
@@ -12,15 +13,15 @@ use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::{MILLISECOND, Nanos, seconds};
 
-/// Names for the bytes in each of the [`TRAFFIC_CLASSES`].
+/// One metric name for each of the [`TRAFFIC_CLASSES`].
 type ClassMetrics = [&'static str; TRAFFIC_CLASSES.len()];
 /// All bytes that are attributed to the change.
 pub(super) const CHANGE_BYTES: ClassMetrics = ["change.in-zone", "change.in-region", "change.between-regions"];
-/// The bytes that the change adds to the idle traffic. Less than [`CHANGE_BYTES`] only for periodic mechanisms.
+/// The bytes that the change adds to the idle traffic. Less than [`CHANGE_BYTES`] only if changes travel in periodic rounds.
 pub(super) const ADDED_BYTES: ClassMetrics = ["added.in-zone", "added.in-region", "added.between-regions"];
 pub(super) const IDLE_BYTES_PER_SECOND: ClassMetrics = ["idle.in-zone", "idle.in-region", "idle.between-regions"];
 
-/// What nodes sent each other and forced to disk.
+/// The messages between nodes and the forced writes in some period.
 struct Traffic {
     /// One entry for each kind of message and link class.
     flows: Vec<Flow>,
@@ -40,7 +41,7 @@ impl Traffic {
         let mut flows = Vec::new();
         for (index, _) in ledger.kinds().iter().enumerate().filter(|(_, kind)| kind.purpose != MessagePurpose::Client) {
             for (class, counts) in ledger.of(index).filter(|(class, _)| class.joins_replicas()) {
-                // Special links have classes of their own, which no price list knows.
+                // Special links have their own classes, which have no price. Count them as the first class, in-zone.
                 let class = TRAFFIC_CLASSES.iter().position(|name| *name == ledger.name(class)).unwrap_or(0);
                 flows.push(Flow { class, messages: counts.sent, bytes: counts.bytes });
             }
@@ -48,7 +49,7 @@ impl Traffic {
         Traffic { flows, forced_writes: ledger.forced_writes }
     }
 
-    /// Subtracts flow by flow and stops at zero: a change that postpones a heartbeat has not become cheaper.
+    /// Subtracts each flow separately, saturating at zero, so that a change gets no credit for postponing a heartbeat.
     fn minus(&self, other: &Traffic) -> Traffic {
         let subtract = |(flow, other): (&Flow, &Flow)| Flow {
             class: flow.class,
@@ -70,7 +71,7 @@ impl Traffic {
     }
 }
 
-/// Runs the probe of costs. The result has no metrics if the change did not succeed in time.
+/// Runs the cost experiment for one seed. The result has no metrics if the change did not succeed within [`WINDOW_MS`].
 pub(super) fn run(plan: &Plan, seed: u64, mechanism: &Mechanism) -> Result<SeedResult, RunFailure> {
     let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
     let metrics = measure(plan, seed, mechanism, &report.outcome)?;
@@ -83,9 +84,9 @@ fn measure(plan: &Plan, seed: u64, mechanism: &Mechanism, outcome: &Outcome) -> 
         return Ok(Vec::new());
     };
     let (invoked, completed) = change.invoked().zip(change.completed()).expect("a successful operation has both times");
-    // The first change does not count: without a second one, the first was never answered.
-    let is_second = invoked.0 > plan.duration / 2;
-    if !is_second || completed.since(invoked) >= window {
+    // The first change is only a warm-up. If it is also the last operation, it was never answered.
+    let is_second_change = invoked.0 > plan.duration / 2;
+    if !is_second_change || completed.since(invoked) >= window {
         return Ok(Vec::new());
     }
     let traffic_until = |duration: Nanos| simulate(&Plan { duration, ..plan.clone() }, seed).map(|run| Traffic::of(&run.ledger));
@@ -96,20 +97,20 @@ fn measure(plan: &Plan, seed: u64, mechanism: &Mechanism, outcome: &Outcome) -> 
 
     let convergence = &outcome.convergence;
     let update = convergence.updates.last().filter(|_| convergence.replicated);
-    let converged = update.and(convergence.since).filter(|since| *since >= invoked);
+    let converged_at = update.and(convergence.since).filter(|since| *since >= invoked);
     let mut metrics = vec![
-        (QuantityKind::Delays.name(), f64::from(change.delays)),
-        (QuantityKind::Time.name(), seconds(completed.since(invoked))),
+        (QuantityKind::MessageDelays.name(), f64::from(change.delays)),
+        (QuantityKind::Latency.name(), seconds(completed.since(invoked))),
         (QuantityKind::IdleMessages.name(), idle.messages() / seconds(window)),
     ];
-    metrics.extend(converged.map(|since| (QuantityKind::TimeToAll.name(), seconds(since.since(invoked)))));
+    metrics.extend(converged_at.map(|since| (QuantityKind::ConvergenceTime.name(), seconds(since.since(invoked)))));
     metrics.extend(update.map(|update| (QuantityKind::Copies.name(), f64::from(update.holders))));
     metrics.extend(ADDED_BYTES.into_iter().zip(added.bytes_by_class()));
     metrics.extend(IDLE_BYTES_PER_SECOND.into_iter().zip(idle.bytes_by_class().map(|bytes| bytes / seconds(window))));
     metrics.push((QuantityKind::ForcedWrites.name(), added.forced_writes as f64));
 
-    // A change adds no message to periodic rounds, so it is charged with all rounds until every replica has it.
-    let cost = match (mechanism.is_periodic, converged) {
+    // In a periodic mechanism a change adds no messages, so charge it for all rounds until every replica has it.
+    let cost = match (mechanism.is_periodic, converged_at) {
         (false, _) => added,
         (true, Some(since)) => traffic_until(since.0)?.minus(&before),
         (true, None) => return Ok(metrics),

@@ -1,7 +1,8 @@
-//! Measures what clients can do during a fault, and which guarantees their history refutes.
+//! Runs the fault experiments ("probes") of a comparison: a crash, a partition or a *liar* (a byzantine node). Measures whether
+//! clients can still read and write, and finds the strongest *guarantee* (a named set of checks) that the run satisfies.
 
 use super::probe::{Cluster, OBSERVED_MS, Probe};
-use super::quantity::Clients;
+use super::quantity::ClientGroup;
 use super::{Guarantee, QuantityKind};
 use crate::plan::Plan;
 use crate::run::sides::{Reachability, Sides};
@@ -15,18 +16,19 @@ use quorate_engine::workload::Access;
 use quorate_harness::registry::{ClientOperation, Protocol};
 use std::collections::BTreeMap;
 
-/// How clients fare, from best to worst. A run reports the index.
-pub(super) const AVAILABILITY_WORDS: [&str; 4] = ["works", "partly", "refuses", "waits"];
+/// The levels of availability, from best to worst: all operations succeed, some succeed, all are refused, or none succeeds and
+/// some get no answer. A run's metric is an index into this list.
+pub(super) const AVAILABILITY_LEVELS: [&str; 4] = ["works", "partly", "refuses", "waits"];
 
-/// The metric for the strongest guarantee among those that need no run with a liar.
+/// The name of the metric for the strongest guarantee that held, ignoring guarantees that require tolerating a liar.
 pub(super) const GUARANTEE_WITHOUT_LIAR: &str = "guarantee.without-liar";
 
-/// Limits for one check of a history. A check that exceeds them neither grants nor refutes a guarantee.
+/// Limits for one check of a history. A check that exceeds them neither confirms nor refutes a guarantee.
 const CHECK_STEPS_MAX: u64 = 20_000_000;
 const CHECK_BYTES_MAX: u64 = 1 << 28;
 
 impl Guarantee {
-    /// Whether runs of this protocol with a liar can earn the guarantee.
+    /// Whether the guarantee requires runs with a liar, applies to the protocol, and uses only checks that the protocol has.
     pub(super) fn is_tested_with_liar(&self, protocol: &Protocol) -> bool {
         let has_check = |name: &str| protocol.checks.iter().any(|check| check.name == name);
         self.needs_liar && self.applies_to(protocol) && self.check_names().all(has_check)
@@ -41,13 +43,13 @@ impl Guarantee {
     }
 }
 
-/// The checks of all guarantees in their order, so the weakest come last. A run reports an index into this list.
+/// Lists the checks of all guarantees, from the strongest guarantee to the weakest. A run's metric is an index into this list.
 pub(super) fn all_check_names(guarantees: &[Guarantee]) -> Vec<&str> {
     guarantees.iter().flat_map(Guarantee::check_names).collect()
 }
 
-/// Runs a probe with a fault. The metric of the guarantee is the index of the strongest one that held, or the number of
-/// guarantees if none did.
+/// Runs a fault experiment for one seed. The guarantee metric is the index of the strongest guarantee that held, or
+/// `guarantees.len()` if none held.
 pub(super) fn run(
     plan: &Plan,
     seed: u64,
@@ -58,19 +60,20 @@ pub(super) fn run(
     let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::History)?;
     let mut metrics = Vec::new();
     for access in [Access::Read, Access::Write] {
-        let mut add = |clients: Clients, is_home: &dyn Fn(u32) -> bool| {
-            let word = availability(&report, access, is_home);
-            metrics.push((QuantityKind::Availability(clients, access).name(), word.map(|index| index as f64)));
+        let mut add_availability = |clients: ClientGroup, includes_home: &dyn Fn(u32) -> bool| {
+            let level = availability_level(&report, access, includes_home);
+            metrics.push((QuantityKind::Availability(clients, access).name(), level.map(|index| index as f64)));
         };
         if probe == Probe::Crash {
             let sides = Sides::of(plan.nodes, &report.outcome).periods.into_iter().flat_map(|period| period.sides);
             let down = sides.filter(|side| side.reachability == Reachability::Down);
             let crashed: Vec<u32> = down.flat_map(|side| side.nodes.iter().map(|node| node.0).collect::<Vec<_>>()).collect();
-            // If no node crashed, because there was no leader to crash, the run shows nothing.
-            add(Clients::Survivors, &|home| !crashed.is_empty() && (!crashed.contains(&home) || plan.nodes == 1));
+            // If there was no leader to crash, select no clients: the run says nothing about availability.
+            let is_survivor = |home| !crashed.is_empty() && (!crashed.contains(&home) || plan.nodes == 1);
+            add_availability(ClientGroup::Survivors, &is_survivor);
         } else {
-            add(Clients::Minority, &|home| cluster.is_in_minority(home));
-            add(Clients::Majority, &|home| !cluster.is_in_minority(home));
+            add_availability(ClientGroup::Minority, &|home| cluster.is_in_minority(home));
+            add_availability(ClientGroup::Majority, &|home| !cluster.is_in_minority(home));
         }
     }
 
@@ -81,47 +84,46 @@ pub(super) fn run(
             true => allows_liar && guarantee.is_tested_with_liar(protocol),
             false => guarantee.applies_to(protocol),
         };
-        let strongest = guarantees.iter().position(|guarantee| {
-            is_candidate(guarantee)
-                && guarantee.check_names().all(|name| *verdicts.entry(name).or_insert_with(|| holds(&report, name)) == Some(true))
-        });
+        let mut holds = |name| *verdicts.entry(name).or_insert_with(|| check_holds(&report, name)) == Some(true);
+        let strongest =
+            guarantees.iter().position(|guarantee| is_candidate(guarantee) && guarantee.check_names().all(&mut holds));
         metrics.push((metric, Some(strongest.unwrap_or(guarantees.len()) as f64)));
     }
     let weakest_violated = all_check_names(guarantees).iter().rposition(|name| verdicts.get(name) == Some(&Some(false)));
-    metrics.push((QuantityKind::Refuted.name(), weakest_violated.map(|index| index as f64)));
+    metrics.push((QuantityKind::ViolatedCheck.name(), weakest_violated.map(|index| index as f64)));
     Ok(SeedResult { metrics, ..report.brief() })
 }
 
-/// Classifies the observed operations of the clients at some homes. Returns an index into [`AVAILABILITY_WORDS`], or `None` if
-/// there are no such operations.
-fn availability(report: &RunReport<'_>, access: Access, is_home: &dyn Fn(u32) -> bool) -> Option<usize> {
+/// Rates the availability that clients saw during [`OBSERVED_MS`]. `includes_home` selects the clients by their home (nearest)
+/// replica. Returns an index into [`AVAILABILITY_LEVELS`], or `None` if those clients began no operation in that period.
+fn availability_level(report: &RunReport<'_>, access: Access, includes_home: &dyn Fn(u32) -> bool) -> Option<usize> {
     let observed = Nanos::from(OBSERVED_MS.start) * MILLISECOND..Nanos::from(OBSERVED_MS.end) * MILLISECOND;
     let operations = report.plan.workload.iter().zip(&report.outcome.operations).filter(|(planned, _)| {
-        let is_of_client = !matches!(planned.ask, ClientOperation::Administer(_));
-        is_of_client && planned.ask.access() == access && is_home(planned.to.0) && observed.contains(&planned.at.0)
+        let is_from_client = !matches!(planned.ask, ClientOperation::Administer(_));
+        is_from_client && planned.ask.access() == access && includes_home(planned.to.0) && observed.contains(&planned.at.0)
     });
     let statuses: Vec<OperationStatus> = operations.map(|(_, operation)| operation.status).collect();
     let count = |wanted: OperationStatus| statuses.iter().filter(|status| **status == wanted).count();
-    let word = match count(OperationStatus::Ok) {
+    let level = match count(OperationStatus::Ok) {
         _ if statuses.is_empty() => return None,
         all if all == statuses.len() => "works",
         0 if count(OperationStatus::Refused) == statuses.len() => "refuses",
         0 => "waits",
         _ => "partly",
     };
-    AVAILABILITY_WORDS.iter().position(|other| *other == word)
+    AVAILABILITY_LEVELS.iter().position(|other| *other == level)
 }
 
-/// Combines the words of several runs. Runs in which some operations succeeded and runs in which none did give "partly".
-pub(super) fn combine_availability(words: &[usize]) -> Option<usize> {
+/// Combines the availability levels of several runs. If operations succeeded in only some of the runs, the result is "partly".
+pub(super) fn combine_availability(levels: &[usize]) -> Option<usize> {
     const PARTLY: usize = 1;
-    let (best, worst) = (*words.iter().min()?, *words.iter().max()?);
+    let (best, worst) = (*levels.iter().min()?, *levels.iter().max()?);
     Some(if best <= PARTLY { worst.min(PARTLY) } else { worst })
 }
 
-/// The verdict of the protocol's own check of this name, or else that of the history checker. A protocol does not judge what it
-/// does not promise, but its history can still refute the property. `None` if neither decides.
-fn holds(report: &RunReport<'_>, name: &str) -> Option<bool> {
+/// Whether the named check held, or `None` if it is undecided. Prefers the verdict of the protocol's own check. A protocol skips
+/// properties that it does not promise, so this falls back to the generic history checker.
+fn check_holds(report: &RunReport<'_>, name: &str) -> Option<bool> {
     let decide = |verdict: &Verdict| match verdict {
         Verdict::Ok => Some(true),
         Verdict::Violation(_) => Some(false),
@@ -140,7 +142,7 @@ mod tests {
 
     #[test]
     fn runs_that_disagree_on_success_combine_to_partly() {
-        let index = |word: &&str| AVAILABILITY_WORDS.iter().position(|other| other == word).unwrap();
+        let index = |level: &&str| AVAILABILITY_LEVELS.iter().position(|other| other == level).unwrap();
         for (runs, combined) in [
             (&["works", "works"][..], Some("works")),
             (&["works", "waits"], Some("partly")),
@@ -149,8 +151,8 @@ mod tests {
             (&["refuses", "waits"], Some("waits")),
             (&[], None),
         ] {
-            let words: Vec<usize> = runs.iter().map(index).collect();
-            assert_eq!(combine_availability(&words).map(|word| AVAILABILITY_WORDS[word]), combined, "{runs:?}");
+            let levels: Vec<usize> = runs.iter().map(index).collect();
+            assert_eq!(combine_availability(&levels).map(|level| AVAILABILITY_LEVELS[level]), combined, "{runs:?}");
         }
     }
 }

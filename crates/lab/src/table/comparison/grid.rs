@@ -1,4 +1,4 @@
-//! Arranges the cells of a comparison as blocks of columns of text, from which all formats for people are printed.
+//! Formats the cells of a comparison as columns of text, grouped into blocks. The text, Markdown and HTML reports print these.
 
 use super::report::Cells;
 use super::{Comparison, QuantityKind};
@@ -6,7 +6,7 @@ use crate::metrics::Unit;
 use crate::report::text::numbers::{format_count, format_value};
 use crate::table::Cell;
 
-/// Columns under one heading.
+/// A group of columns with a common heading.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Block {
     pub(super) heading: Option<String>,
@@ -49,7 +49,7 @@ impl Comparison {
     }
 }
 
-/// A cell's word, or its number with three significant digits. Counts keep all digits before the point.
+/// Returns a cell's text, or its number rounded to three significant digits. Counts and sizes keep their whole integer part.
 pub(super) fn format_cell(cell: &Cell, kind: QuantityKind) -> String {
     let Some((value, unit)) = cell.measured.zip(kind.unit()) else { return cell.word.clone().unwrap_or_else(|| "-".to_string()) };
     if kind.is_money() {

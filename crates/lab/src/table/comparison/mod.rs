@@ -1,9 +1,9 @@
-//! A *comparison* is a table file whose rows are coordination mechanisms and whose columns are quantities, such as the messages
-//! of one change or what the minority of a partition can still do.
+//! A *comparison* is a table whose rows are coordination *mechanisms* (protocols with options) and whose columns are quantities,
+//! such as the messages per state change, or the availability on the minority side of a partition.
 //!
-//! Every mechanism undergoes the same experiments, the [`probe`]s. [`cost`] and [`faults`] reduce a run of a probe to a few
-//! numbers, and [`report`] turns those into cells, which may be words. A file declares mechanisms, networks and guarantees, or
-//! takes them from another comparison.
+//! Every mechanism goes through the same experiments, called [`probe`]s. [`cost`] and [`faults`] reduce each run to a few
+//! metrics, and [`report`] turns the metrics into cells, which hold a number or text. A comparison file declares its mechanisms,
+//! networks and guarantees, or imports them from another comparison.
 
 mod claims;
 mod cost;
@@ -21,7 +21,7 @@ pub use prices::Prices;
 pub(crate) use prices::{TRAFFIC_CLASSES, Tier};
 pub(crate) use probe::{NODES_MAX, NODES_MIN};
 pub(crate) use quantity::{QUANTITIES, QuantityKind};
-pub(crate) use report::NOT_BEATEN;
+pub(crate) use report::NOT_DOMINATED;
 pub use report::{ComparisonReport, QuantityReport};
 
 use super::RunSettings;
@@ -32,51 +32,52 @@ use std::collections::BTreeMap;
 /// The parts of a table file that only comparisons have.
 #[derive(Clone, Debug)]
 pub struct Comparison {
-    /// The comparison whose declarations this one uses.
+    /// The name or path of the comparison whose declarations this file imports.
     pub(crate) from: Option<UnparsedValue>,
     /// The names of the mechanisms that the report shows.
     pub(crate) rows: Vec<UnparsedValue>,
     pub(crate) quantities: Vec<QuantityColumn>,
     pub(crate) claims: Vec<Claim>,
     pub(crate) mechanisms: Vec<Mechanism>,
-    /// The first one is the default.
+    /// The first network is the default.
     pub(crate) networks: Vec<Network>,
-    /// The strongest comes first.
+    /// Ordered from strongest to weakest.
     pub(crate) guarantees: Vec<Guarantee>,
     pub(crate) nodes: u32,
-    /// Changes in a month, for dollars.
-    pub(crate) changes: u64,
+    /// The volume that the price columns assume.
+    pub(crate) changes_per_month: u64,
     pub(crate) price_file: Option<UnparsedValue>,
     /// The price lists that the caller has read, by path.
     pub(crate) prices: BTreeMap<String, Prices>,
-    /// Empty until the scenarios are listed.
+    /// Filled in by [`Comparison::scenarios`].
     pub(crate) planned: plan::PlannedRuns,
 }
 
-/// A protocol with its options, and how the probes use it.
+/// A row of a comparison: a protocol with its options, and the workload that suits it.
 #[derive(Clone, Debug)]
 pub(crate) struct Mechanism {
     pub(crate) name: UnparsedValue,
     pub(crate) protocol: String,
-    /// Sets the protocol, among other keys. The seeds apply to the probe of costs only.
+    /// The scenario overrides, including the one that selects the protocol. The seed count applies only to the cost probe.
     pub(crate) settings: RunSettings,
-    /// The table of `[workload]` whose operations change the state.
+    /// The list under `[workload]` whose operations change the state, such as `updates` or `transactions`.
     pub(crate) operation: &'static str,
     pub(crate) has_reads: bool,
     /// Whether a key can be written only once, so that each change needs a new one.
     pub(crate) is_write_once: bool,
     /// Whether changes travel in rounds that also run when nothing changes.
     pub(crate) is_periodic: bool,
-    /// The number of replicas, if it does not follow the table's.
+    /// A fixed number of replicas that overrides the table's.
     pub(crate) replicas: Option<u32>,
-    /// Nodes without clients before the replicas, such as lock servers.
+    /// The number of auxiliary nodes, such as lock servers, whose IDs precede those of the replicas. They have no clients.
     pub(crate) nodes_before: u32,
-    /// Nodes without clients after the replicas, such as a view server.
+    /// The number of auxiliary nodes, such as a view server, whose IDs follow those of the replicas.
     pub(crate) nodes_after: u32,
-    pub(crate) closed: Vec<(QuantityKind, UnparsedValue)>,
+    /// Formulas that predict some of the quantities.
+    pub(crate) closed_forms: Vec<(QuantityKind, UnparsedValue)>,
 }
 
-/// A scenario that supplies latencies and disks, and the regions over which the nodes are spread in turn.
+/// A base scenario that defines latencies and disks. Nodes are assigned to `regions` round robin.
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
     pub(crate) name: String,
@@ -84,14 +85,14 @@ pub(crate) struct Network {
     pub(crate) regions: Vec<String>,
 }
 
-/// A name for a set of checks that all hold.
+/// A named consistency level, such as "causal". A run meets it if all its checks hold.
 #[derive(Clone, Debug)]
 pub(crate) struct Guarantee {
     pub(crate) name: String,
     pub(crate) checks: Vec<UnparsedValue>,
-    /// The protocols for which the checks have this meaning; empty for all.
+    /// The protocols to which the guarantee applies; empty for all.
     pub(crate) protocols: Vec<String>,
-    /// Whether the checks must also hold while a node lies.
+    /// Whether the checks must also hold in runs with a liar (a byzantine node).
     pub(crate) needs_liar: bool,
 }
 
@@ -107,18 +108,18 @@ pub(crate) struct QuantityColumn {
     pub(crate) price_file: Option<UnparsedValue>,
     pub(crate) shows_closed_form: bool,
     pub(crate) shows_claimed: bool,
-    /// The names of the columns in which mechanisms compete, for [`QuantityKind::BeatenBy`].
+    /// For [`QuantityKind::DominatedBy`], the names of the columns by which mechanisms are compared.
     pub(crate) criteria: Vec<String>,
     pub(crate) settings: RunSettings,
-    /// The value of `shows`, for error messages.
-    pub(crate) at: UnparsedValue,
+    /// The location of the column's `shows` key, for error messages.
+    pub(crate) location: UnparsedValue,
 }
 
-/// A common statement about costs, in a form that measurements can refute.
+/// A commonly made statement about costs, in a form that measurements can test.
 #[derive(Clone, Debug)]
 pub(crate) struct Claim {
-    pub(crate) says: String,
-    /// The names of the columns that it is about.
+    pub(crate) statement: String,
+    /// The names of the columns that the claim is about.
     pub(crate) columns: Vec<String>,
     pub(crate) mechanisms: Vec<UnparsedValue>,
     pub(crate) test: ClaimTest,
@@ -133,30 +134,30 @@ pub(crate) enum ClaimTest {
 }
 
 impl Comparison {
-    /// The name or path of the comparison whose declarations [`Comparison::import`] needs.
+    /// The name or path of the comparison that the caller must load and pass to [`Comparison::import`].
     pub fn imports_from(&self) -> Option<&str> {
         self.from.as_ref().map(|from| from.text().trim())
     }
 
-    /// An error at the key `from` of the file `file`.
+    /// Builds an error that points at the `from` key in `file`.
     pub fn import_error(&self, file: &str, reason: &str) -> Errors {
         Errors::new(file, self.from.iter().map(|from| *from.problem(reason)).collect())
     }
 
-    /// Adds the declarations of `other` after this file's own. `folder` leads from this file to the other one, and is empty or
-    /// ends with a slash. Later errors in the imported declarations point at `from`, because they are shown with this file.
+    /// Appends the declarations of `other`. `folder` is the other file's folder relative to this file, and is empty or ends with
+    /// a slash. Errors are displayed with this file's text, so the imported declarations take the location of the `from` key.
     pub fn import(&mut self, mut other: Comparison, folder: &str) {
         let Some(from) = &self.from else { return };
         let relocate = |value: &mut UnparsedValue| *value = from.with_text(value.text());
         let relocate_path = |path: &UnparsedValue| from.with_text(&format!("{folder}{}", path.text().trim()));
         let relocate_settings = |settings: &mut RunSettings| {
             settings.scenario = settings.scenario.as_ref().map(relocate_path);
-            settings.changes.iter_mut().for_each(|change| change.at = from.clone());
+            settings.changes.iter_mut().for_each(|change| change.location = from.clone());
         };
         for mechanism in &mut other.mechanisms {
             relocate(&mut mechanism.name);
             relocate_settings(&mut mechanism.settings);
-            mechanism.closed.iter_mut().for_each(|(_, formula)| relocate(formula));
+            mechanism.closed_forms.iter_mut().for_each(|(_, formula)| relocate(formula));
         }
         other.networks.iter_mut().for_each(|network| relocate_settings(&mut network.settings));
         other.guarantees.iter_mut().flat_map(|guarantee| &mut guarantee.checks).for_each(relocate);
@@ -180,17 +181,16 @@ impl Comparison {
         self.rows.iter().map(|name| name.text().trim())
     }
 
-    /// The name of each column, with an explanation of its quantity.
+    /// The name of each column, with a description of its quantity.
     pub fn columns(&self) -> impl Iterator<Item = (&str, &'static str)> {
-        self.quantities.iter().map(|column| (column.name.as_str(), column.kind.meaning()))
+        self.quantities.iter().map(|column| (column.name.as_str(), column.kind.description()))
     }
 
-    /// The names of the protocols that the mechanisms use.
     pub fn protocols(&self) -> impl Iterator<Item = &str> {
         self.mechanisms.iter().map(|mechanism| mechanism.protocol.as_str())
     }
 
-    /// Removes rows and columns, and the claims and columns that depend on those columns.
+    /// Removes the named rows and columns, and any claims and columns that depend on a removed column.
     pub(super) fn leave_out(&mut self, names: &[String]) {
         let is_left_out = |name: &String| names.contains(name);
         self.rows.retain(|row| !names.iter().any(|name| name == row.text().trim()));
@@ -204,10 +204,10 @@ impl Comparison {
     }
 
     fn column_index(&self, name: &str) -> usize {
-        self.quantities.iter().position(|column| column.name == name).expect("the parser checks the names of columns")
+        self.quantities.iter().position(|column| column.name == name).expect("the parser validates column names")
     }
 
-    /// Finds a mechanism. `Err` is a message for a name that is not declared.
+    /// Finds a mechanism by name. Returns an error message if it is not declared.
     fn mechanism_index(&self, name: &UnparsedValue) -> Result<usize, String> {
         find_declared("mechanism", name.text().trim(), self.mechanisms.iter().map(Mechanism::name).collect())
     }
@@ -221,7 +221,7 @@ impl Mechanism {
 
 fn find_declared(noun: &str, name: &str, declared: Vec<&str>) -> Result<usize, String> {
     declared.iter().position(|other| *other == name).ok_or_else(|| match did_you_mean(name, declared.iter().copied()) {
-        suggestion if suggestion.is_empty() => format!("there is no {noun} {}; declare it under [[{noun}s]]", quoted(name)),
-        suggestion => format!("there is no {noun} {}{suggestion}", quoted(name)),
+        suggestion if suggestion.is_empty() => format!("unknown {noun} {}; declare it under [[{noun}s]]", quoted(name)),
+        suggestion => format!("unknown {noun} {}{suggestion}", quoted(name)),
     })
 }

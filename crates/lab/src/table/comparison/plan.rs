@@ -1,4 +1,5 @@
-//! Lists the runs that a comparison needs, and evaluates its closed forms and claimed values for them.
+//! Lists the runs that a comparison needs: for each cell, one scenario per *probe* (experiment, such as a crash or a partition).
+//! Also evaluates the closed forms (predicted values) and the claimed values for those scenarios.
 
 use super::probe::{Cluster, Probe};
 use super::{ClaimTest, Comparison, NODES_MAX, NODES_MIN, QuantityColumn, QuantityKind, cost, faults, find_declared};
@@ -14,17 +15,17 @@ use quorate_check::checks::find_check;
 use quorate_harness::registry::Registry;
 use std::collections::BTreeMap;
 
-/// The indices of a mechanism and of a column.
+/// `(mechanism index, column index)`.
 pub(super) type CellIndex = (usize, usize);
 
 #[derive(Clone, Default, Debug)]
 pub(crate) struct PlannedRuns {
-    /// What each scenario of the table is, in their order.
+    /// The probe that each scenario implements, by scenario index.
     pub(super) probes: Vec<PlannedProbe>,
-    /// The cells of the rows, and those of other mechanisms that claims mention.
+    /// The runs of each cell. Includes mechanisms that a claim mentions but the report does not show as rows.
     pub(super) cells: BTreeMap<CellIndex, Vec<CellRuns>>,
     pub(super) closed_forms: BTreeMap<CellIndex, f64>,
-    /// The claimed numbers, by the index of their claim.
+    /// The claimed numbers, by `(claim index, cell)`.
     pub(super) claimed: BTreeMap<(usize, CellIndex), f64>,
 }
 
@@ -36,7 +37,7 @@ pub(super) struct PlannedProbe {
 }
 
 impl Comparison {
-    /// The key of `--set` that names a price file. The caller reads the file.
+    /// The `--set` key that names a price file. The caller reads the file.
     pub const PRICES_KEY: &str = "prices";
 
     /// Lists the scenarios of all cells.
@@ -47,8 +48,8 @@ impl Comparison {
         flags: &[Override],
         seeds: Option<u32>,
     ) -> Result<Vec<TableScenario>, Box<Problem>> {
-        let flags = self.apply_own_flags(flags)?;
-        self.check_guarantees(registry)?;
+        let flags = self.apply_comparison_flags(flags)?;
+        self.validate_check_names(registry)?;
         let index_of = |name: &UnparsedValue| self.mechanism_index(name).map_err(|message| name.problem(message));
         let mut cells = Vec::new();
         for name in &self.rows {
@@ -61,19 +62,19 @@ impl Comparison {
                 cells.extend(claim.columns.iter().map(|column| (mechanism, self.column_index(column))));
             }
         }
-        let is_compared = |protocol: &str| cells.iter().any(|(mechanism, _)| self.mechanisms[*mechanism].protocol == protocol);
-        if let Some(flag) = flags.iter().find(|flag| protocol_of(flag).is_some_and(|protocol| !is_compared(protocol))) {
-            return Err(flag_problem(flag, "no mechanism of this table uses that protocol".to_string()));
+        let is_in_table = |protocol: &str| cells.iter().any(|(mechanism, _)| self.mechanisms[*mechanism].protocol == protocol);
+        if let Some(flag) = flags.iter().find(|flag| protocol_of(flag).is_some_and(|protocol| !is_in_table(protocol))) {
+            return Err(flag_problem(flag, "no mechanism in this table uses that protocol".to_string()));
         }
         let (mut scenarios, mut planned) = (Vec::new(), PlannedRuns::default());
         for cell in cells {
             let mut cell_runs = Vec::new();
-            for (probe, levels) in self.probes_of(cell, registry)? {
+            for (probe, layers) in self.probes_of(cell, registry)? {
                 let protocol = &self.mechanisms[cell.0].protocol;
                 let applies = |flag: &&Override| protocol_of(flag).is_none_or(|name| name == protocol);
                 let flags: Vec<Override> = flags.iter().filter(applies).cloned().collect();
-                let levels: Vec<&RunSettings> = std::iter::once(&table.settings).chain(&levels).collect();
-                let runs = table.add_runs(&mut scenarios, &levels, &flags, seeds).expect("every network has a scenario");
+                let layers: Vec<&RunSettings> = std::iter::once(&table.settings).chain(&layers).collect();
+                let runs = table.add_runs(&mut scenarios, &layers, &flags, seeds).expect("every network has a scenario");
                 if runs.scenario == planned.probes.len() {
                     planned.probes.push(probe);
                 }
@@ -85,43 +86,43 @@ impl Comparison {
         Ok(scenarios)
     }
 
-    /// Applies the flags that change the comparison itself, and returns those that change its scenarios.
-    fn apply_own_flags(&mut self, flags: &[Override]) -> Result<Vec<Override>, Box<Problem>> {
-        let mut others = Vec::new();
+    /// Applies the `--set` flags that configure the comparison itself, and returns the rest, which apply to its scenarios.
+    fn apply_comparison_flags(&mut self, flags: &[Override]) -> Result<Vec<Override>, Box<Problem>> {
+        let mut scenario_flags = Vec::new();
         for flag in flags {
-            let number = |min: u64, max: u64| {
-                let parsed = flag.value.trim().replace('_', "").parse().ok().filter(|number| (min..=max).contains(number));
+            let parse_integer = |min: u64, max: u64| {
+                let parsed = flag.value.trim().replace('_', "").parse().ok().filter(|value| (min..=max).contains(value));
                 parsed.ok_or_else(|| flag_problem(flag, format!("write a whole number from {min} to {max}")))
             };
             match flag.key.trim() {
                 "nodes" | "parameters.n" if self.quantities.iter().all(|column| column.nodes.is_some()) => {
-                    return Err(flag_problem(flag, "every column of this table has its own number of nodes".to_string()));
+                    return Err(flag_problem(flag, "every column of this table sets its own number of nodes".to_string()));
                 }
-                "nodes" | "parameters.n" => self.nodes = number(NODES_MIN.into(), NODES_MAX.into())? as u32,
+                "nodes" | "parameters.n" => self.nodes = parse_integer(NODES_MIN.into(), NODES_MAX.into())? as u32,
                 "changes" | Comparison::PRICES_KEY if self.price_files().is_empty() => {
                     return Err(flag_problem(flag, "no column of this table shows dollars".to_string()));
                 }
-                "changes" => self.changes = number(1, 1_000_000_000_000_000)?,
-                "protocol" => return Err(flag_problem(flag, "each row of this table has its own protocol".to_string())),
+                "changes" => self.changes_per_month = parse_integer(1, 1_000_000_000_000_000)?,
+                "protocol" => return Err(flag_problem(flag, "each row of this table sets its own protocol".to_string())),
                 Comparison::PRICES_KEY => {}
-                _ => others.push(flag.clone()),
+                _ => scenario_flags.push(flag.clone()),
             }
         }
-        Ok(others)
+        Ok(scenario_flags)
     }
 
-    fn check_guarantees(&self, registry: &Registry) -> Result<(), Box<Problem>> {
+    fn validate_check_names(&self, registry: &Registry) -> Result<(), Box<Problem>> {
         let known = || registry.iter().flat_map(|protocol| protocol.checks).map(|check| check.name);
         for check in self.guarantees.iter().flat_map(|guarantee| &guarantee.checks) {
             let name = check.text().trim();
             if find_check(name).is_none() && !known().any(|other| other == name) {
-                return Err(check.problem(format!("there is no check {}{}", quoted(name), did_you_mean(name, known()))));
+                return Err(check.problem(format!("unknown check {}{}", quoted(name), did_you_mean(name, known()))));
             }
         }
         Ok(())
     }
 
-    /// The probes behind a cell, each with its settings from the least to the most specific.
+    /// Returns the probes that a cell needs, each with its layers of settings, from least to most specific.
     fn probes_of(&self, cell: CellIndex, registry: &Registry) -> Result<Vec<(PlannedProbe, [RunSettings; 4])>, Box<Problem>> {
         let (mechanism, column) = (&self.mechanisms[cell.0], &self.quantities[cell.1]);
         let protocol = registry.find(&mechanism.protocol).ok_or_else(|| {
@@ -130,33 +131,33 @@ impl Comparison {
         })?;
         let network = &self.networks[self.network_index(column)?];
         if column.kind.is_money() && self.price_file_of(column).is_none() {
-            return Err(column.at.problem("dollars need a price list; write prices = \"FILE\""));
+            return Err(column.location.problem("a column in dollars needs a price list; write prices = \"FILE\""));
         }
-        if matches!(column.kind, QuantityKind::Guarantee | QuantityKind::Refuted) && self.guarantees.is_empty() {
-            return Err(column.at.problem("no guarantees are declared; add [[guarantees]], or from = \"guarantees\""));
+        if matches!(column.kind, QuantityKind::Guarantee | QuantityKind::ViolatedCheck) && self.guarantees.is_empty() {
+            return Err(column.location.problem("no guarantees are declared; add [[guarantees]], or from = \"guarantees\""));
         }
         let cluster = Cluster::new(mechanism, column.nodes.unwrap_or(self.nodes));
         let is_needed = |probe: &&Probe| match probe {
-            Probe::Liar => {
+            Probe::Byzantine => {
                 cluster.can_outvote_liar() && self.guarantees.iter().any(|guarantee| guarantee.is_tested_with_liar(protocol))
             }
             Probe::Partition => cluster.can_be_partitioned(),
-            Probe::Change | Probe::Crash => true,
+            Probe::Cost | Probe::Crash => true,
         };
         let with_settings = |probe: &Probe| {
             let change = |(key, value): (&str, String)| ScenarioChange {
                 change: Override { key: key.to_string(), value },
-                at: mechanism.name.clone(),
+                location: mechanism.name.clone(),
             };
-            let changes = probe.changes(mechanism, protocol, network, &cluster).into_iter().map(change).collect();
-            let seeds = mechanism.settings.seeds.filter(|_| *probe == Probe::Change);
-            let levels = [
+            let changes = probe.overrides(mechanism, protocol, network, &cluster).into_iter().map(change).collect();
+            let seeds = mechanism.settings.seeds.filter(|_| *probe == Probe::Cost);
+            let layers = [
                 RunSettings { scenario: None, seeds: None, changes },
                 network.settings.clone(),
                 RunSettings { seeds, ..mechanism.settings.clone() },
                 column.settings.clone(),
             ];
-            (PlannedProbe { probe: *probe, mechanism: cell.0, cluster: cluster.clone() }, levels)
+            (PlannedProbe { probe: *probe, mechanism: cell.0, cluster: cluster.clone() }, layers)
         };
         Ok(column.kind.probes().iter().filter(is_needed).map(with_settings).collect())
     }
@@ -166,7 +167,7 @@ impl Comparison {
         match &column.network {
             Some(name) => find_declared("network", name.text().trim(), names).map_err(|message| name.problem(message)),
             None if names.is_empty() => {
-                Err(column.at.problem("no network is declared; add [[networks]], or from = \"guarantees\""))
+                Err(column.location.problem("no network is declared; add [[networks]], or from = \"guarantees\""))
             }
             None => Ok(0),
         }
@@ -181,8 +182,9 @@ impl Comparison {
                 |reason: &str| formula.problem(format!("{} for {}: {reason}", quoted(formula.text()), quoted(&column.name)));
             let scope = CellScope::of(&scenarios[runs.scenario].plan);
             let value = closed_form::evaluate(formula.text(), table, &scope.scope()).map_err(|error| problem(&error.message))?;
-            if value.dimension != dimension_of(unit) {
-                return Err(problem(&format!("this is {}; write {}", value.dimension.describe(), dimension_of(unit).describe())));
+            let (found, expected) = (value.dimension, dimension_of(unit));
+            if found != expected {
+                return Err(problem(&format!("the value is {}, but must be {}", found.describe(), expected.describe())));
             }
             Ok(in_unit(value, unit))
         };
@@ -203,7 +205,7 @@ impl Comparison {
     }
 
     pub(super) fn formula(&self, (mechanism, column): CellIndex) -> Option<&UnparsedValue> {
-        let closed = &self.mechanisms[mechanism].closed;
+        let closed = &self.mechanisms[mechanism].closed_forms;
         closed.iter().find(|(kind, _)| *kind == self.quantities[column].kind).map(|(_, formula)| formula)
     }
 
@@ -211,19 +213,19 @@ impl Comparison {
         let PlannedProbe { probe, mechanism, cluster } = &self.planned.probes[job.scenario];
         let mechanism = &self.mechanisms[*mechanism];
         let result = match probe {
-            Probe::Change => cost::run(plan, job.seed, mechanism),
+            Probe::Cost => cost::run(plan, job.seed, mechanism),
             _ => faults::run(plan, job.seed, *probe, cluster, &self.guarantees),
         };
         result.map_err(|failure| RunFailure { message: format!("{} ({})", failure.message, mechanism.name()), ..failure })
     }
 
-    /// Whether some cell has fewer runs than the file asks for.
+    /// Whether `--seeds` or `--quick` left some cell with fewer seeds than the file specifies.
     pub(in crate::table) fn has_fewer_seeds(&self) -> bool {
-        self.planned.cells.values().flatten().any(|runs| runs.seeds < runs.seeds_wanted)
+        self.planned.cells.values().flatten().any(|runs| runs.seeds < runs.seeds_in_file)
     }
 }
 
-/// The protocol whose option a flag sets.
+/// Returns `NAME` if the flag sets a key under `protocol.NAME`.
 fn protocol_of(flag: &Override) -> Option<&str> {
     flag.key.trim().strip_prefix("protocol.")?.split('.').next()
 }

@@ -1,20 +1,19 @@
-//! Prices of network traffic, in tiers by the volume of a month.
+//! Computes the price of network traffic from a price list with tiers by monthly volume.
 
 use crate::text::{self, Errors, Source};
 
-/// The classes of traffic, as the ledger names them.
+/// The kinds of link that have a price, under the names that the engine's message counts use.
 pub(crate) const TRAFFIC_CLASSES: [&str; 3] = ["in-zone", "in-region", "between-regions"];
 
 const BYTES_PER_GB: f64 = 1e9;
 
-/// A price list.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Prices {
-    /// The tiers of each of the [`TRAFFIC_CLASSES`], in ascending order. The first begins at 0.
+    /// The tiers of each of the [`TRAFFIC_CLASSES`], by ascending volume. The first tier begins at 0 bytes.
     pub(crate) tiers: [Vec<Tier>; TRAFFIC_CLASSES.len()],
 }
 
-/// The price of the traffic beyond a volume, up to the next tier.
+/// The price of the bytes from `from_bytes` up to the next tier.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct Tier {
     pub(crate) from_bytes: f64,
@@ -25,7 +24,7 @@ impl Prices {
     /// Parses a price file.
     ///
     /// # Errors
-    /// The first invalid cell, or a class of traffic without a price.
+    /// Fails on the first invalid cell, or if a traffic class has no price.
     pub fn parse(source: &Source<'_>) -> Result<Prices, Errors> {
         text::parse_price_file(source)
     }

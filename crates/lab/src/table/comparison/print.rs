@@ -1,4 +1,4 @@
-//! Prints a comparison as a matrix, in text, Markdown and HTML, and adds its claims to the JSON document.
+//! Formats a comparison (a table of protocols against quantities) as text, Markdown or HTML, and adds its claims to the JSON.
 
 use super::claims::ClaimVerdict;
 use super::grid::TextColumn;
@@ -29,7 +29,7 @@ impl ComparisonReport {
         text + &paragraph("", &self.describe_runs(report))
     }
 
-    /// The blocks of columns, each after an empty line. A block that is too wide for a terminal continues below.
+    /// Formats the blocks of columns, each preceded by an empty line. Columns that exceed the line width continue below.
     pub fn matrix_text(&self, report: &TableReport) -> String {
         let names = report.rows.iter().map(|row| row.name.clone()).collect();
         let names = TextColumn { name: String::new(), is_numeric: false, cells: names };
@@ -39,8 +39,8 @@ impl ComparisonReport {
             text.extend(block.heading.iter().map(|heading| paragraph("", heading)));
             let mut columns = vec![&names];
             for column in &block.columns {
-                let used: usize = columns.iter().map(|column| GAP.len() + column_width(column)).sum();
-                if columns.len() > 1 && used + GAP.len() + column_width(column) > WIDTH {
+                let used_width: usize = columns.iter().map(|column| GAP.len() + column_width(column)).sum();
+                if columns.len() > 1 && used_width + GAP.len() + column_width(column) > WIDTH {
                     text += &(format_columns(&columns) + "\n");
                     columns.truncate(1);
                 }
@@ -80,8 +80,8 @@ impl ComparisonReport {
             text.extend(block.heading.iter().map(|heading| format!("<h3>{}</h3>\n", escape_markup(heading))));
             let cells = |tag: &str, content: &dyn Fn(&TextColumn) -> &String| -> String {
                 let cell = |column: &TextColumn| {
-                    let side = if column.is_numeric { "right" } else { "left" };
-                    format!("<{tag} style=\"text-align:{side}\">{}</{tag}>", escape_markup(content(column)))
+                    let alignment = if column.is_numeric { "right" } else { "left" };
+                    format!("<{tag} style=\"text-align:{alignment}\">{}</{tag}>", escape_markup(content(column)))
                 };
                 block.columns.iter().map(cell).collect()
             };
@@ -104,8 +104,7 @@ impl ComparisonReport {
     }
 
     pub(in crate::table) fn extend_json(&self, report: &TableReport, document: &mut Value) {
-        let claim =
-            |claim: &ClaimVerdict| json!({ "says": claim.says, "verdict": claim.outcome.name(), "evidence": claim.evidence });
+        let claim = |ClaimVerdict { statement, outcome, evidence }: &ClaimVerdict| json!({ "says": statement, "verdict": outcome.name(), "evidence": evidence });
         document["nodes"] = json!(self.nodes);
         document["shows"] = self.quantities.iter().map(|QuantityReport { kind, .. }| kind.name()).collect();
         document["claims"] = self.claims.iter().map(claim).collect();
@@ -119,17 +118,17 @@ impl ComparisonReport {
     fn describe_runs(&self, report: &TableReport) -> String {
         let runs = count_with_noun(report.runs, "run");
         match self.nodes {
-            Some(nodes) => format!("{runs}, n = {nodes}. Another size: --set nodes=N. A picture: --plot FILE."),
-            None => format!("{runs}. A picture: --plot FILE."),
+            Some(nodes) => format!("{runs}, n = {nodes}. Change n with --set nodes=N; draw it with --plot FILE."),
+            None => format!("{runs}. Draw it with --plot FILE."),
         }
     }
 }
 
 fn claim_text(claim: &ClaimVerdict) -> String {
-    format!("\"{}\" {}", claim.says, claim.evidence)
+    format!("\"{}\" {}", claim.statement, claim.evidence)
 }
 
-/// The notes of the cells and the paragraphs of the table's note. Cells of a row share runs, so a note is given once for a row.
+/// Collects the cells' notes, then the lines of the table's note. Drops duplicates within a row, whose cells share runs.
 fn notes(report: &TableReport) -> Vec<String> {
     let mut notes = Vec::new();
     for row in &report.rows {
@@ -147,7 +146,7 @@ fn notes(report: &TableReport) -> Vec<String> {
     notes
 }
 
-/// Breaks a column's name into the two lines that are most alike in length, unless it fits above the cells.
+/// Splits a column's name into two lines of similar length. A name that is no wider than the cells stays on the second line.
 fn heading_lines(column: &TextColumn) -> [String; 2] {
     let name = one_line(&column.name);
     let splits = name.match_indices(' ').map(|(at, _)| [name[..at].to_string(), name[at + 1..].to_string()]);

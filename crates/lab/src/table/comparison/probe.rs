@@ -1,5 +1,5 @@
-//! The experiments that every mechanism undergoes. Each is a set of changes to the scenario of a network, so `quorate run` can
-//! repeat it.
+//! Defines the *probes*: the experiments that a comparison runs on every mechanism (a protocol with options). A probe is a set of
+//! overrides for a base scenario, so `quorate run` can reproduce it. A *change* is one client operation that modifies the state.
 
 use super::{Mechanism, Network};
 use quorate_harness::registry::Protocol;
@@ -12,39 +12,39 @@ pub(crate) const NODES_MAX: u32 = 10_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Probe {
     /// No faults. One change warms the system up, and a second one is measured.
-    Change,
+    Cost,
     /// Clients read and write while the leader, or else node 0, is down.
     Crash,
     /// Clients read and write on both sides of a partition. Node 0 is on the smaller side.
     Partition,
-    /// Clients read and write while node 0 equivocates.
-    Liar,
+    /// Clients read and write while node 0 is a "liar": it sends contradictory messages to different nodes.
+    Byzantine,
 }
 
-/// The first change comes after the first election, even across continents.
+/// The time before and between the two changes. Long enough for the first election, even across continents.
 const CHANGE_GAP_MS: u32 = 9_000;
-/// The length of the periods whose traffic is compared. Common heartbeat intervals divide it, so their messages cancel exactly.
+/// The length of the windows whose traffic is compared. A multiple of common heartbeat intervals, so heartbeats cancel exactly.
 pub(super) const WINDOW_MS: u32 = 3_000;
 
 const CLIENTS_START_MS: u32 = 2_000;
 const FAULT_MS: Range<u32> = 3_400..10_900;
-/// Operations that begin in this period decide on availability. The time before it is for a failover.
+/// Only operations that begin in this period count for availability. It starts late enough for a failover to finish.
 pub(super) const OBSERVED_MS: Range<u32> = 6_400..10_400;
 const TIMEOUT_MS: u32 = 450;
-/// In each round a client writes, reads the key of the other side, and reads its own key.
+/// In each round a client writes its own side's key, reads the key of the other side of the partition, and reads its own key.
 const ROUND_MS: u32 = 1_500;
-const ROUNDS: u32 = 8;
-/// Writes end with the fault, so that later reads show which of them were lost.
+const READ_ROUNDS: u32 = 8;
+/// Writes stop when the fault ends, so that later reads reveal lost writes.
 const WRITE_ROUNDS: u32 = 6;
-/// Clients take turns at this distance, so that their transactions do not abort each other.
+/// The offset between the schedules of two clients, so that their transactions do not abort each other.
 const STAGGER_MS: u32 = 90;
 /// Leaves the replicas time to converge after the last operation.
 const FAULT_RUN_MS: u32 = 20_000;
 
-/// Which nodes of a run do what.
+/// The roles of the nodes in a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Cluster {
-    /// The nodes at which clients may live.
+    /// The nodes that can have clients. The other nodes are auxiliary, such as a view server.
     replicas: Range<u32>,
     node_count: u32,
 }
@@ -68,21 +68,21 @@ impl Cluster {
         self.node_count > 1
     }
 
-    /// Agreement despite f liars takes 3f + 1 replicas. Three can stay safe by requiring every vote, but then the liar can stop
-    /// them, so their passing the checks would show no tolerance.
+    /// Agreement despite f byzantine nodes takes 3f + 1 replicas. Three replicas can stay safe by requiring every vote, but then
+    /// one byzantine node can block them, so passing the checks would not show that they tolerate it.
     pub(super) fn can_outvote_liar(&self) -> bool {
         self.replica_count() >= 4
     }
 
-    /// The first two and the last two replicas, which gives each side of the partition a client.
-    fn homes(&self) -> Vec<u32> {
+    /// The replicas that get a client: the first two and the last two, so that both sides of the partition have one.
+    fn client_homes(&self) -> Vec<u32> {
         self.replicas.clone().filter(|node| *node < self.replicas.start + 2 || node + 2 >= self.replicas.end).collect()
     }
 }
 
 impl Probe {
-    /// The keys of the scenario to set, with their values as TOML.
-    pub(super) fn changes(
+    /// Returns the scenario keys to override, with their values in TOML syntax.
+    pub(super) fn overrides(
         self,
         mechanism: &Mechanism,
         protocol: &Protocol,
@@ -90,10 +90,10 @@ impl Probe {
         cluster: &Cluster,
     ) -> Vec<(&'static str, String)> {
         let (duration_ms, workload) = match self {
-            Probe::Change => (2 * CHANGE_GAP_MS + 2 * WINDOW_MS, two_changes(mechanism, cluster)),
-            _ => (FAULT_RUN_MS, reads_and_writes(mechanism, cluster)),
+            Probe::Cost => (2 * CHANGE_GAP_MS + 2 * WINDOW_MS, two_changes_workload(mechanism, cluster)),
+            _ => (FAULT_RUN_MS, fault_workload(mechanism, cluster)),
         };
-        let mut changes = vec![
+        let mut overrides = vec![
             ("parameters.n", cluster.replica_count().to_string()),
             ("nodes", format!("\"n + {}\"", cluster.node_count - cluster.replica_count())),
             ("duration", format!("\"{duration_ms}ms\"")),
@@ -101,17 +101,17 @@ impl Probe {
             ("workload", workload),
             ("regions", regions(network, cluster)),
         ];
-        changes.extend(self.fault(protocol, cluster).map(|fault| ("faults", format!("[{{ {fault} }}]"))));
+        overrides.extend(self.fault(protocol, cluster).map(|fault| ("faults", format!("[{{ {fault} }}]"))));
         if !protocol.records {
-            changes.push(("disks", "[]".to_string()));
+            overrides.push(("disks", "[]".to_string()));
         }
-        changes
+        overrides
     }
 
     fn fault(self, protocol: &Protocol, cluster: &Cluster) -> Option<String> {
         let period = format!("at = \"{}ms\", for = \"{}ms\"", FAULT_MS.start, FAULT_MS.end - FAULT_MS.start);
         match self {
-            Probe::Change => None,
+            Probe::Cost => None,
             Probe::Crash if protocol.facts.iter().any(|fact| fact.leads) => Some(format!("{period}, crash = \"leader\"")),
             Probe::Crash => Some(format!("{period}, crash = 0")),
             Probe::Partition => {
@@ -119,7 +119,7 @@ impl Probe {
                     (0..cluster.node_count).partition(|node| cluster.is_in_minority(*node));
                 Some(format!("{period}, partition = {{ groups = [{minority:?}, {majority:?}] }}"))
             }
-            Probe::Liar => Some("at = \"0s\", byzantine = { nodes = 0, behaviour = \"equivocating\" }".to_string()),
+            Probe::Byzantine => Some("at = \"0s\", byzantine = { nodes = 0, behaviour = \"equivocating\" }".to_string()),
         }
     }
 }
@@ -133,13 +133,13 @@ fn regions(network: &Network, cluster: &Cluster) -> String {
     format!("{{ {} }}", network.regions.iter().zip(0..).map(entry).collect::<Vec<_>>().join(", "))
 }
 
-fn two_changes(mechanism: &Mechanism, cluster: &Cluster) -> String {
+fn two_changes_workload(mechanism: &Mechanism, cluster: &Cluster) -> String {
     let home = cluster.replicas.start;
     if mechanism.operation != "updates" {
-        let entry = planned(home, CHANGE_GAP_MS, &change_keys(mechanism, cluster, 1), 2, CHANGE_GAP_MS);
+        let entry = workload_entry(home, CHANGE_GAP_MS, &change_fields(mechanism, cluster, 1), 2, CHANGE_GAP_MS);
         return format!("{{ {} = [{entry}] }}", mechanism.operation);
     }
-    // A sticky client learns the leader from its first change, so that the second one includes no redirect.
+    // A sticky client remembers the leader from its first change, so that the second change needs no redirect.
     let keys = if mechanism.is_write_once { 1_000_000 } else { 1 };
     format!(
         "{{ clients = [{{ homes = {home}, think = \"{CHANGE_GAP_MS}ms\", operations = 2, ask = \"sticky\", keys = {keys}, \
@@ -147,36 +147,37 @@ fn two_changes(mechanism: &Mechanism, cluster: &Cluster) -> String {
     )
 }
 
-/// Each side writes a key of its own and reads both. If both sides go on during a partition, each misses the writes of the other,
-/// which no single order of the operations can explain.
-fn reads_and_writes(mechanism: &Mechanism, cluster: &Cluster) -> String {
+/// Each side of the partition writes its own key and reads both keys. If both sides stay available, each misses the other's
+/// writes, which no total order of the operations can explain.
+fn fault_workload(mechanism: &Mechanism, cluster: &Cluster) -> String {
     let (mut writes, mut reads) = (Vec::new(), Vec::new());
-    let write_rounds = if mechanism.has_reads { WRITE_ROUNDS } else { ROUNDS };
-    for (home, turn) in cluster.homes().into_iter().zip(0..) {
+    let write_rounds = if mechanism.has_reads { WRITE_ROUNDS } else { READ_ROUNDS };
+    for (home, turn) in cluster.client_homes().into_iter().zip(0..) {
         let side = u32::from(cluster.is_in_minority(home));
-        // Returns the entries for one step of all rounds. One entry repeats itself, unless each round needs new keys.
-        let entries = |step: u32, rounds: u32, keys: &dyn Fn(u32) -> String| -> Vec<String> {
+        // Returns the workload entries for one step of every round: a repeating entry, or one per round if each needs new keys.
+        let entries = |step: u32, rounds: u32, fields: &dyn Fn(u32) -> String| -> Vec<String> {
             let (entry_count, repetitions) = if mechanism.is_write_once { (rounds, 1) } else { (1, rounds) };
             let entry = |round: u32| {
                 let at_ms = CLIENTS_START_MS + turn * STAGGER_MS + round * ROUND_MS + step * ROUND_MS / 3;
                 let first_key = 1 + 2 * round.min(write_rounds - 1);
-                planned(home, at_ms, &format!("{}, timeout = \"{TIMEOUT_MS}ms\"", keys(first_key)), repetitions, ROUND_MS)
+                let all_fields = format!("{}, timeout = \"{TIMEOUT_MS}ms\"", fields(first_key));
+                workload_entry(home, at_ms, &all_fields, repetitions, ROUND_MS)
             };
             (0..entry_count).map(entry).collect()
         };
-        writes.extend(entries(0, write_rounds, &|first_key| change_keys(mechanism, cluster, first_key + side)));
+        writes.extend(entries(0, write_rounds, &|first_key| change_fields(mechanism, cluster, first_key + side)));
         for (step, side) in [(1, 1 - side), (2, side)] {
             // A transaction writes a copy at every participant, and a read needs only the copy at its home.
             let key = |first_key: u32| if mechanism.operation == "transactions" { home } else { first_key + side };
-            reads.extend(entries(step, ROUNDS, &|first_key| format!("key = {}", key(first_key))));
+            reads.extend(entries(step, READ_ROUNDS, &|first_key| format!("key = {}", key(first_key))));
         }
     }
     let reads = if mechanism.has_reads { format!(", reads = [{}]", reads.join(", ")) } else { String::new() };
     format!("{{ {} = [{}]{reads} }}", mechanism.operation, writes.join(", "))
 }
 
-/// The keys of a workload entry that say what to change.
-fn change_keys(mechanism: &Mechanism, cluster: &Cluster, key: u32) -> String {
+/// Returns the TOML fields of a workload entry that say what to change.
+fn change_fields(mechanism: &Mechanism, cluster: &Cluster, key: u32) -> String {
     match mechanism.operation {
         "transactions" => format!("updates = {}", cluster.replica_count()),
         "edits" => "insert = \"a\"".to_string(),
@@ -184,7 +185,7 @@ fn change_keys(mechanism: &Mechanism, cluster: &Cluster, key: u32) -> String {
     }
 }
 
-fn planned(home: u32, at_ms: u32, keys: &str, count: u32, every_ms: u32) -> String {
+fn workload_entry(home: u32, at_ms: u32, fields: &str, count: u32, every_ms: u32) -> String {
     let repetition = if count > 1 { format!(", count = {count}, every = \"{every_ms}ms\"") } else { String::new() };
-    format!("{{ at = \"{at_ms}ms\", from = {home}, {keys}{repetition} }}")
+    format!("{{ at = \"{at_ms}ms\", from = {home}, {fields}{repetition} }}")
 }

@@ -1,4 +1,5 @@
-//! The quantities that a column of a comparison can show.
+//! Lists the quantities that a column of a comparison (a table of protocols) can show. [`QuantityKind::description`] defines
+//! each. A *change* is one client operation that modifies the replicated state.
 
 use super::probe::Probe;
 use crate::metrics::Unit;
@@ -9,23 +10,23 @@ pub(crate) enum QuantityKind {
     Messages,
     Bytes,
     ForcedWrites,
-    Delays,
-    Time,
-    TimeToAll,
+    MessageDelays,
+    Latency,
+    ConvergenceTime,
     Copies,
     IdleMessages,
-    Dollars,
-    Bill,
-    Availability(Clients, Access),
+    MonthlyChangePrice,
+    MonthlyTotalPrice,
+    Availability(ClientGroup, Access),
     Guarantee,
-    Refuted,
-    BeatenBy,
+    ViolatedCheck,
+    DominatedBy,
 }
 
 /// The group of clients whose operations an availability column measures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Clients {
-    /// The clients whose home node did not crash. In a cluster of one node, all clients.
+pub(crate) enum ClientGroup {
+    /// The clients whose nearest replica did not crash. In a cluster of one node, all clients.
     Survivors,
     Majority,
     Minority,
@@ -36,22 +37,22 @@ pub(crate) const QUANTITIES: &[(&str, QuantityKind)] = &[
     ("messages", QuantityKind::Messages),
     ("bytes", QuantityKind::Bytes),
     ("forced-writes", QuantityKind::ForcedWrites),
-    ("delays", QuantityKind::Delays),
-    ("time", QuantityKind::Time),
-    ("time-to-all", QuantityKind::TimeToAll),
+    ("delays", QuantityKind::MessageDelays),
+    ("time", QuantityKind::Latency),
+    ("time-to-all", QuantityKind::ConvergenceTime),
     ("copies", QuantityKind::Copies),
     ("idle-messages", QuantityKind::IdleMessages),
-    ("dollars", QuantityKind::Dollars),
-    ("bill", QuantityKind::Bill),
-    ("crash-reads", QuantityKind::Availability(Clients::Survivors, Access::Read)),
-    ("crash-writes", QuantityKind::Availability(Clients::Survivors, Access::Write)),
-    ("majority-reads", QuantityKind::Availability(Clients::Majority, Access::Read)),
-    ("majority-writes", QuantityKind::Availability(Clients::Majority, Access::Write)),
-    ("minority-reads", QuantityKind::Availability(Clients::Minority, Access::Read)),
-    ("minority-writes", QuantityKind::Availability(Clients::Minority, Access::Write)),
+    ("dollars", QuantityKind::MonthlyChangePrice),
+    ("bill", QuantityKind::MonthlyTotalPrice),
+    ("crash-reads", QuantityKind::Availability(ClientGroup::Survivors, Access::Read)),
+    ("crash-writes", QuantityKind::Availability(ClientGroup::Survivors, Access::Write)),
+    ("majority-reads", QuantityKind::Availability(ClientGroup::Majority, Access::Read)),
+    ("majority-writes", QuantityKind::Availability(ClientGroup::Majority, Access::Write)),
+    ("minority-reads", QuantityKind::Availability(ClientGroup::Minority, Access::Read)),
+    ("minority-writes", QuantityKind::Availability(ClientGroup::Minority, Access::Write)),
     ("guarantee", QuantityKind::Guarantee),
-    ("refuted", QuantityKind::Refuted),
-    ("beaten-by", QuantityKind::BeatenBy),
+    ("refuted", QuantityKind::ViolatedCheck),
+    ("beaten-by", QuantityKind::DominatedBy),
 ];
 
 impl QuantityKind {
@@ -59,52 +60,52 @@ impl QuantityKind {
         QUANTITIES.iter().find(|(_, kind)| *kind == self).expect("every quantity has a name").0
     }
 
-    pub(crate) fn meaning(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
-            QuantityKind::Messages => "messages between nodes for one change",
-            QuantityKind::Bytes => "size of the messages for one change, with packet headers",
-            QuantityKind::ForcedWrites => "forced writes to disk for one change, at all nodes",
-            QuantityKind::Delays => "message delays from the client's request to its answer",
-            QuantityKind::Time => "time from the client's request to its answer",
-            QuantityKind::TimeToAll => "time from the change until all replicas have it",
-            QuantityKind::Copies => "replicas that have the change in the end",
-            QuantityKind::IdleMessages => "messages a second while nothing changes",
-            QuantityKind::Dollars => "price of the traffic of a month's changes",
-            QuantityKind::Bill => "price of all traffic of a month, with that of idle nodes",
-            QuantityKind::Availability(Clients::Survivors, Access::Read) => "reads while the leader, or node 0, is down",
-            QuantityKind::Availability(Clients::Survivors, _) => "writes while the leader, or node 0, is down",
-            QuantityKind::Availability(Clients::Majority, Access::Read) => "reads on the larger side of a partition",
-            QuantityKind::Availability(Clients::Majority, _) => "writes on the larger side of a partition",
-            QuantityKind::Availability(Clients::Minority, Access::Read) => "reads on the smaller side of a partition",
-            QuantityKind::Availability(Clients::Minority, _) => "writes on the smaller side of a partition",
-            QuantityKind::Guarantee => "the strongest guarantee that no run with faults refuted",
-            QuantityKind::Refuted => "the weakest check that a run with a partition violated",
-            QuantityKind::BeatenBy => "a mechanism that is better in one of some columns and worse in none",
+            Self::Messages => "messages between nodes per change",
+            Self::Bytes => "bytes sent per change, including packet headers",
+            Self::ForcedWrites => "forced writes to disk per change, over all nodes",
+            Self::MessageDelays => "message delays from the client's request to the response",
+            Self::Latency => "time from the client's request to the response",
+            Self::ConvergenceTime => "time from the change until all replicas have it",
+            Self::Copies => "replicas that hold the change at the end of the run",
+            Self::IdleMessages => "messages per second while nothing changes",
+            Self::MonthlyChangePrice => "monthly price of the traffic that changes cause",
+            Self::MonthlyTotalPrice => "monthly price of all traffic, including idle traffic",
+            Self::Availability(ClientGroup::Survivors, Access::Read) => "read availability while the leader or node 0 is down",
+            Self::Availability(ClientGroup::Survivors, _) => "write availability while the leader or node 0 is down",
+            Self::Availability(ClientGroup::Majority, Access::Read) => "read availability in the majority of a partition",
+            Self::Availability(ClientGroup::Majority, _) => "write availability in the majority of a partition",
+            Self::Availability(ClientGroup::Minority, Access::Read) => "read availability in the minority of a partition",
+            Self::Availability(ClientGroup::Minority, _) => "write availability in the minority of a partition",
+            Self::Guarantee => "the strongest guarantee that no run with faults violated",
+            Self::ViolatedCheck => "the weakest check that a run with a partition violated",
+            Self::DominatedBy => "a mechanism that Pareto-dominates this one in the chosen columns",
         }
     }
 
     /// The unit of the column's values, or `None` if its cells hold text instead of numbers.
     pub(crate) fn unit(self) -> Option<Unit> {
         match self {
-            QuantityKind::Bytes => Some(Unit::Bytes),
-            QuantityKind::Time | QuantityKind::TimeToAll => Some(Unit::Seconds),
-            QuantityKind::Availability(..) | QuantityKind::Guarantee | QuantityKind::Refuted | QuantityKind::BeatenBy => None,
+            Self::Bytes => Some(Unit::Bytes),
+            Self::Latency | Self::ConvergenceTime => Some(Unit::Seconds),
+            Self::Availability(..) | Self::Guarantee | Self::ViolatedCheck | Self::DominatedBy => None,
             _ => Some(Unit::Count),
         }
     }
 
     pub(crate) fn is_money(self) -> bool {
-        matches!(self, QuantityKind::Dollars | QuantityKind::Bill)
+        matches!(self, Self::MonthlyChangePrice | Self::MonthlyTotalPrice)
     }
 
-    /// The experiments that a cell needs. The first one is reported as the cell's provenance.
+    /// The experiments that a cell needs. The report names the first as the source of the cell's value.
     pub(super) fn probes(self) -> &'static [Probe] {
         match self {
-            QuantityKind::Availability(Clients::Survivors, _) => &[Probe::Crash],
-            QuantityKind::Availability(..) | QuantityKind::Refuted => &[Probe::Partition],
-            QuantityKind::Guarantee => &[Probe::Partition, Probe::Crash, Probe::Liar],
-            QuantityKind::BeatenBy => &[],
-            _ => &[Probe::Change],
+            Self::Availability(ClientGroup::Survivors, _) => &[Probe::Crash],
+            Self::Availability(..) | Self::ViolatedCheck => &[Probe::Partition],
+            Self::Guarantee => &[Probe::Partition, Probe::Crash, Probe::Byzantine],
+            Self::DominatedBy => &[],
+            _ => &[Probe::Cost],
         }
     }
 }

@@ -1,29 +1,31 @@
-//! Turns the runs of a comparison into its cells.
+//! Computes the cells of a comparison from its runs. Each row is a *mechanism* (a protocol with options), and each column is a
+//! quantity. A *guarantee* is a named set of checks, and a *liar* is a byzantine node.
 
 use super::claims::ClaimVerdict;
 use super::cost::{ADDED_BYTES, CHANGE_BYTES, IDLE_BYTES_PER_SECOND};
-use super::faults::{AVAILABILITY_WORDS, GUARANTEE_WITHOUT_LIAR, all_check_names, combine_availability};
+use super::faults::{AVAILABILITY_LEVELS, GUARANTEE_WITHOUT_LIAR, all_check_names, combine_availability};
 use super::grid::{Block, format_cell};
 use super::plan::CellIndex;
 use super::probe::Probe;
 use super::{Comparison, QuantityColumn, QuantityKind};
 use crate::expect::RunResults;
+use crate::report::text::numbers::count_with_noun;
 use crate::run::SeedResult;
 use crate::statistics::{Interval, Moments, Support, mean};
 use crate::table::plan::Margin;
-use crate::table::report::runs_cell;
+use crate::table::report::provenance_cell;
 use crate::table::{Cell, CellVerdict, RowReport, TablePlan, TableReport};
 use std::collections::BTreeMap;
 
 const SECONDS_PER_MONTH: f64 = 30.0 * 86_400.0;
 
-/// Numbers that differ by less than this factor tie, so that a few bytes or microseconds beat nobody.
+/// Costs that differ by less than this factor count as equal, so that a few bytes or microseconds do not decide dominance.
 const TIE_FACTOR: f64 = 1.05;
 
-/// What the report of a comparison has beyond its cells.
+/// The parts of a table's report that only comparisons have.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ComparisonReport {
-    /// The number of replicas; `None` if every column has its own.
+    /// The number of replicas; `None` if every column sets its own.
     pub nodes: Option<u32>,
     pub quantities: Vec<QuantityReport>,
     pub claims: Vec<ClaimVerdict>,
@@ -38,11 +40,11 @@ pub struct ComparisonReport {
 #[derive(Clone, PartialEq, Debug)]
 pub struct QuantityReport {
     pub(crate) kind: QuantityKind,
-    /// The indices of the columns in which mechanisms compete.
+    /// For [`QuantityKind::DominatedBy`], the indices of the columns by which mechanisms are compared.
     pub(crate) criteria: Vec<usize>,
 }
 
-/// A cell with its position in an order of all cells of its column, in which less is better.
+/// A cell with a number that orders it within its column. A lower rank is better.
 #[derive(Clone, Default)]
 pub(super) struct RankedCell {
     pub(super) cell: Cell,
@@ -52,7 +54,7 @@ pub(super) struct RankedCell {
 pub(super) type Cells = BTreeMap<CellIndex, RankedCell>;
 
 impl Comparison {
-    /// Fills in the columns and rows of the report, and what only a comparison has.
+    /// Fills in the report's `columns`, `rows` and `comparison`.
     pub(in crate::table) fn fill_report(&self, plan: &TablePlan, runs: &[&[SeedResult]], report: &mut TableReport) {
         let mut cells: Cells = self.planned.cells.keys().map(|&cell| (cell, self.measure(cell, plan, runs))).collect();
         let rows: Vec<usize> = self.rows.iter().filter_map(|name| self.mechanism_index(name).ok()).collect();
@@ -61,10 +63,11 @@ impl Comparison {
             criteria: column.criteria.iter().map(|name| self.column_index(name)).collect(),
         };
         let quantities: Vec<QuantityReport> = self.quantities.iter().map(quantity).collect();
-        for (column, quantity) in quantities.iter().enumerate().filter(|(_, quantity)| quantity.kind == QuantityKind::BeatenBy) {
+        for (column, quantity) in quantities.iter().enumerate().filter(|(_, quantity)| quantity.kind == QuantityKind::DominatedBy)
+        {
             for &row in &rows {
-                let winner = beaten_by(row, &rows, &quantity.criteria, &cells);
-                let word = winner.map(|winner| winner.map_or(NOT_BEATEN, |winner| self.mechanisms[winner].name()).to_string());
+                let winner = find_dominating_row(row, &rows, &quantity.criteria, &cells);
+                let word = winner.map(|winner| winner.map_or(NOT_DOMINATED, |winner| self.mechanisms[winner].name()).to_string());
                 cells.insert((row, column), RankedCell { cell: Cell { word, ..Cell::default() }, rank: None });
             }
         }
@@ -94,36 +97,36 @@ impl Comparison {
         let (mut runs, mut liar_runs): (Vec<&SeedResult>, Vec<&SeedResult>) = (Vec::new(), Vec::new());
         for cell_runs in &self.planned.cells[&index] {
             let results = &runs_by_scenario[cell_runs.scenario][..cell_runs.seeds as usize];
-            let of_probe = runs_cell(&plan.scenarios[cell_runs.scenario], results);
-            cell.provenance = cell.provenance.or(of_probe.provenance);
-            if self.planned.probes[cell_runs.scenario].probe == Probe::Liar {
-                // A check that a liar breaks costs the guarantee, and is not reported as a defect of the protocol.
+            let probe_cell = provenance_cell(&plan.scenarios[cell_runs.scenario], results);
+            cell.provenance = cell.provenance.or(probe_cell.provenance);
+            if self.planned.probes[cell_runs.scenario].probe == Probe::Byzantine {
+                // A violation that a liar causes only rules out the guarantee. It is not reported as a bug in the protocol.
                 liar_runs.extend(results);
                 continue;
             }
             runs.extend(results);
-            cell.notes.extend(of_probe.notes);
-            cell.failed_checks.extend(of_probe.failed_checks);
+            cell.notes.extend(probe_cell.notes);
+            cell.failed_checks.extend(probe_cell.failed_checks);
         }
         let indices_in = |runs: &[&SeedResult]| -> Vec<usize> {
             runs.iter().filter_map(|run| run.metric(column.kind.name())).map(|index| index as usize).collect()
         };
         let (rank, word) = match column.kind {
             QuantityKind::Availability(..) => {
-                let word = combine_availability(&indices_in(&runs));
-                // Refusing and waiting are equally unavailable.
-                (word.map(|word| word.min(2)), word.map(|word| AVAILABILITY_WORDS[word]))
+                let level = combine_availability(&indices_in(&runs));
+                // "refuses" (2) and "waits" (3) are equally unavailable, so they share a rank.
+                (level.map(|level| level.min(2)), level.map(|level| AVAILABILITY_LEVELS[level]))
             }
             QuantityKind::Guarantee => {
                 let index = self.combine_guarantees(&runs, &liar_runs);
                 (Some(index), Some(self.guarantees.get(index).map_or("none", |guarantee| &guarantee.name)))
             }
-            QuantityKind::Refuted if !runs.is_empty() => {
+            QuantityKind::ViolatedCheck if !runs.is_empty() => {
                 let weakest = indices_in(&runs).into_iter().max();
                 let word = weakest.map_or("nothing", |index| all_check_names(&self.guarantees)[index]);
                 (Some(weakest.map_or(0, |index| index + 1)), Some(word))
             }
-            QuantityKind::Refuted | QuantityKind::BeatenBy => (None, None),
+            QuantityKind::ViolatedCheck | QuantityKind::DominatedBy => (None, None),
             _ => {
                 self.measure_number(index, &runs, &mut cell);
                 return RankedCell { rank: cell.measured, cell };
@@ -132,18 +135,18 @@ impl Comparison {
         RankedCell { cell: Cell { word: word.map(str::to_string), ..cell }, rank: rank.map(|rank| rank as f64) }
     }
 
-    /// The weakest of the guarantees that the runs earned. A guarantee against a liar also needs all runs with a liar,
-    /// and is not granted without such runs.
+    /// Returns the index of the strongest guarantee that every run met. A guarantee that requires tolerating a liar is granted
+    /// only if there are runs with a liar and all of them met it too.
     fn combine_guarantees(&self, runs: &[&SeedResult], liar_runs: &[&SeedResult]) -> usize {
         let weakest = |runs: &[&SeedResult], metric: &str| {
             runs.iter().filter_map(|run| run.metric(metric)).map(|index| index as usize).max().unwrap_or(self.guarantees.len())
         };
-        let earned = weakest(runs, QuantityKind::Guarantee.name());
-        let needs_liar = self.guarantees.get(earned).is_some_and(|guarantee| guarantee.needs_liar);
-        if needs_liar && weakest(liar_runs, QuantityKind::Guarantee.name()) > earned {
+        let met_by_all = weakest(runs, QuantityKind::Guarantee.name());
+        let needs_liar = self.guarantees.get(met_by_all).is_some_and(|guarantee| guarantee.needs_liar);
+        if needs_liar && weakest(liar_runs, QuantityKind::Guarantee.name()) > met_by_all {
             weakest(runs, GUARANTEE_WITHOUT_LIAR)
         } else {
-            earned
+            met_by_all
         }
     }
 
@@ -152,7 +155,8 @@ impl Comparison {
         let values: Vec<f64> = runs.iter().filter_map(|run| self.value_in(run, column)).collect();
         let failed = runs.iter().filter(|run| run.metrics.is_empty()).count();
         if failed > 0 {
-            cell.notes.push(format!("the change did not succeed in time in {failed} of {} runs", runs.len()));
+            cell.notes
+                .push(format!("the change failed or timed out in {failed} of {}", count_with_noun(runs.len() as u64, "run")));
         }
         cell.unit = column.kind.unit();
         cell.closed_form = self.planned.closed_forms.get(&index).copied();
@@ -180,24 +184,25 @@ impl Comparison {
         let mut bytes = CHANGE_BYTES.map(|_| 0.0);
         for (class, bytes) in bytes.iter_mut().enumerate() {
             *bytes = match column.kind {
-                QuantityKind::Bill => {
-                    run.metric(ADDED_BYTES[class])? * self.changes as f64
+                QuantityKind::MonthlyTotalPrice => {
+                    run.metric(ADDED_BYTES[class])? * self.changes_per_month as f64
                         + run.metric(IDLE_BYTES_PER_SECOND[class])? * SECONDS_PER_MONTH
                 }
-                _ => run.metric(CHANGE_BYTES[class])? * self.changes as f64,
+                _ => run.metric(CHANGE_BYTES[class])? * self.changes_per_month as f64,
             };
         }
         Some(self.prices.get(price_file)?.dollars(bytes))
     }
 }
 
-/// The word for a mechanism on the Pareto front.
-pub(crate) const NOT_BEATEN: &str = "nothing";
+/// The text of a `beaten-by` cell for a mechanism on the Pareto front.
+pub(crate) const NOT_DOMINATED: &str = "nothing";
 
-/// Finds a mechanism that dominates `row`, preferably one that nothing dominates. `None` if the row lacks a value.
-fn beaten_by(row: usize, rows: &[usize], criteria: &[usize], cells: &Cells) -> Option<Option<usize>> {
+/// Finds a row that dominates `row`, preferably one on the Pareto front. Returns `Some(None)` if no row dominates it, and `None`
+/// if `row` lacks a value in one of the `criteria` columns.
+fn find_dominating_row(row: usize, rows: &[usize], criteria: &[usize], cells: &Cells) -> Option<Option<usize>> {
     let ranks = |row: usize| -> Option<Vec<f64>> {
-        // Words are ranked by their index, which must not tie with the next one.
+        // A text cell's rank is an index. Use 2^index, so that adjacent indices never fall within `TIE_FACTOR`.
         let rank = |cell: &RankedCell| cell.rank.map(|rank| if cell.cell.word.is_some() { libm::exp2(rank) } else { rank });
         criteria.iter().map(|column| rank(&cells[&(row, *column)])).collect()
     };
@@ -208,7 +213,7 @@ fn beaten_by(row: usize, rows: &[usize], criteria: &[usize], cells: &Cells) -> O
     Some(winners.min_by_key(|winner| rows.iter().any(|other| beats(*other, *winner))))
 }
 
-/// Whether the first costs are clearly lower in one place, and clearly higher in none.
+/// Whether `first` is lower than `second` in at least one cost and higher in none, ignoring differences below [`TIE_FACTOR`].
 fn dominates(first: &[f64], second: &[f64]) -> bool {
     let is_better_somewhere = |a: &[f64], b: &[f64]| a.iter().zip(b).any(|(a, b)| a * TIE_FACTOR < *b);
     is_better_somewhere(first, second) && !is_better_somewhere(second, first)

@@ -1,4 +1,4 @@
-//! A measure is the quantity that a table cell computes from its runs, such as `p99(op.latency)`.
+//! A *measure* is the statistic that a table cell computes from its runs, such as `p99(op.latency)`.
 
 mod names;
 mod parse;
@@ -18,9 +18,8 @@ use std::borrow::Cow;
 /// A measure, parsed for the scenario of one cell.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Measure {
-    /// Combines the values of the runs.
+    /// How the values of the runs are combined.
     pub(super) statistic: Statistic,
-    /// The unit of the result.
     pub(super) unit: Unit,
     per_run: RunValue,
 }
@@ -33,8 +32,8 @@ enum RunValue {
     Expression(String, Vec<&'static str>),
     /// 1 if the expectation holds, otherwise 0.
     Condition(Box<Expectation>),
-    /// A quantile over the operations of all runs.
-    Operations(Quantile),
+    /// A latency quantile over the pooled operations of all runs.
+    PooledLatency(Quantile),
 }
 
 /// The result of a measure over the runs of a cell.
@@ -50,14 +49,14 @@ pub(super) struct Estimate {
     standard_error: Option<f64>,
     /// The number of trials, if the result is a proportion of runs.
     trials: Option<usize>,
-    /// Number of runs without a value.
-    pub(super) missing: usize,
+    /// The number of runs without a value.
+    pub(super) missing_count: usize,
 }
 
 /// The confidence level of reported intervals.
 const LEVEL: f64 = 0.95;
-/// The confidence level for declaring that a cell differs. It is higher than [`LEVEL`], because a table makes dozens of
-/// comparisons.
+/// The confidence level for declaring that a cell differs from its expected value. It is higher than [`LEVEL`], because a table
+/// makes dozens of comparisons.
 const WIDE_LEVEL: f64 = 0.999;
 
 impl Measure {
@@ -70,12 +69,12 @@ impl Measure {
         }
     }
 
-    /// The metric that the measure is based on, if it is a single one.
+    /// Returns the underlying metric, or `None` if the measure is an expression or a pooled quantile.
     pub(super) fn metric(&self) -> Option<&MetricRef> {
         match &self.per_run {
             RunValue::Metric(metric) => Some(metric),
             RunValue::Condition(expectation) => expectation.reading(),
-            RunValue::Expression(..) | RunValue::Operations(_) => None,
+            RunValue::Expression(..) | RunValue::PooledLatency(_) => None,
         }
     }
 
@@ -85,19 +84,19 @@ impl Measure {
             RunValue::Metric(metric) => metrics::support(&metric.name, metric.unit),
             RunValue::Condition(_) => Support::Share,
             RunValue::Expression(..) => Support::Real,
-            RunValue::Operations(_) => Support::NonNegative,
+            RunValue::PooledLatency(_) => Support::NonNegative,
         }
     }
 
     /// Evaluates the measure over the runs of a cell.
     pub(super) fn estimate<S: RunResults>(&self, runs: &[S], scope: &Scope<'_>) -> Estimate {
         let values: Vec<f64> = runs.iter().filter_map(|run| self.value(run, scope)).collect();
-        let estimate = Estimate { missing: runs.len() - values.len(), ..Estimate::default() };
+        let estimate = Estimate { missing_count: runs.len() - values.len(), ..Estimate::default() };
         if values.is_empty() {
             return estimate;
         }
         let if_bounded = |interval: Interval| Some(interval).filter(|interval| *interval != Interval::UNBOUNDED);
-        if let RunValue::Operations(quantile) = self.per_run {
+        if let RunValue::PooledLatency(quantile) = self.per_run {
             let latencies: Vec<Cow<'_, Latencies>> = runs.iter().map(RunResults::latencies).collect();
             let pooled = PooledLatencies::of(latencies.iter().map(|run| &**run));
             let [interval, wide_interval] = [LEVEL, WIDE_LEVEL].map(|level| if_bounded(pooled.interval(quantile, level)));
@@ -132,7 +131,7 @@ impl Measure {
     fn value(&self, run: &impl RunResults, scope: &Scope<'_>) -> Option<f64> {
         match &self.per_run {
             RunValue::Metric(metric) => run.metric(&metric.name),
-            RunValue::Operations(quantile) => run.latencies().quantile(*quantile),
+            RunValue::PooledLatency(quantile) => run.latencies().quantile(*quantile),
             RunValue::Condition(expectation) => match expectation.judge_one(run).standing {
                 VerdictStatus::Held => Some(1.0),
                 VerdictStatus::Failed => Some(0.0),
@@ -149,7 +148,7 @@ impl Measure {
 impl Estimate {
     /// The standard error under the hypothesis that the true mean is `expected`. For a proportion this is the binomial standard
     /// error; otherwise it is the sample's.
-    pub(super) fn standard_error_if(&self, expected: f64) -> Option<f64> {
+    pub(super) fn standard_error_under(&self, expected: f64) -> Option<f64> {
         match self.trials {
             Some(count) if (0.0..=1.0).contains(&expected) => Some(libm::sqrt(expected * (1.0 - expected) / count as f64)),
             _ => self.standard_error,
@@ -165,7 +164,7 @@ mod tests {
     use quorate_harness::options::Values;
     use quorate_protocols::registry;
 
-    /// A run that sent this many messages, and converged after this many seconds, if at all.
+    /// A fake run: `(messages sent, seconds to converge, verdict of the check "converges")`.
     struct Run(f64, Option<f64>, Verdict);
 
     impl RunResults for Run {
@@ -233,7 +232,7 @@ mod tests {
             let (estimate, found) = evaluate(text, &runs).unwrap_or_else(|reason| panic!("{text}: {reason}"));
             let measured = estimate.value.unwrap();
             assert!((measured - value).abs() < 1e-9, "{text}: {measured}");
-            assert_eq!((found, estimate.missing), (unit, missing), "{text}");
+            assert_eq!((found, estimate.missing_count), (unit, missing), "{text}");
         }
     }
 
@@ -246,12 +245,12 @@ mod tests {
         assert_eq!((two.interval.unwrap().high, two.standard_error), (f64::INFINITY, Some(0.0)));
         let never = evaluate("rate(messages.total > 9)", &[run(), run()]).unwrap().0;
         assert_eq!(never.value, Some(0.0));
-        assert_eq!([0.5, 0.0].map(|expected| never.standard_error_if(expected)), [0.125f64.sqrt(), 0.0].map(Some));
+        assert_eq!([0.5, 0.0].map(|expected| never.standard_error_under(expected)), [0.125f64.sqrt(), 0.0].map(Some));
         assert!(never.interval.is_some_and(|interval| interval.low == 0.0 && interval.high > 0.6), "{never:?}");
         let max = evaluate("max(messages.total)", &[run(), run()]).unwrap().0;
         assert_eq!((max.interval, max.standard_error), (None, None));
         let none = evaluate("convergence.time", &[run(), run()]).unwrap().0;
-        assert_eq!((none.value, none.interval, none.missing), (None, None, 2));
+        assert_eq!((none.value, none.interval, none.missing_count), (None, None, 2));
     }
 
     #[test]
@@ -263,16 +262,16 @@ mod tests {
             ("max(messages.total", r#""l": expected ")", found the end"#),
             ("p99(messages.total) + 1", r#""p99": unknown function "p99""#),
             ("p99(op.latency, over = operations 2)", r#""2": expected ")""#),
-            ("mean()", r#""mean()": names no metric"#),
+            ("mean()", r#""mean()": the measure uses no metric"#),
             ("messages.total messages.total", r#""messages.total": unexpected "messages.total"; write one of"#),
-            ("fanout + 1", r#""fanout + 1": names no metric"#),
+            ("fanout + 1", r#""fanout + 1": the measure uses no metric"#),
             ("bytes.total * bytes.total", r#""bytes.total * bytes.total": cannot multiply a size by a size"#),
-            ("rate(messages.total)", r#""messages.total": messages.total is a metric; compare it with something"#),
+            ("rate(messages.total)", r#""messages.total": messages.total is a metric; compare it with a bound"#),
             ("availability(both)", r#""both": "both" is neither a side nor a kind of operation"#),
         ] {
             match evaluate(text, &[]) {
                 Err(error) => assert!(error.starts_with(expected), "{text}: {error}"),
-                Ok(_) => panic!("{text} is a measure"),
+                Ok(_) => panic!("{text} was accepted"),
             }
         }
         assert!(evaluate(&"(".repeat(100_000), &[]).is_err());

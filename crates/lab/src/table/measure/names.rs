@@ -1,4 +1,4 @@
-//! Resolves the names in a measure's expression.
+//! Resolves the names in a table's measure, an expression that is evaluated for each run, such as `messages.total / nodes`.
 
 use crate::arithmetic::{ExpressionError, NameResolver, Quantity, Rational, Token};
 use crate::expect::{Scope, dimension_of};

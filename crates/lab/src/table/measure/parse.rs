@@ -1,4 +1,4 @@
-//! The grammar of measures:
+//! Parses a *measure*, the statistic that a table cell computes from its runs:
 //!
 //! ```text
 //! measure   = statistic "(" value ")" | "rate" "(" claim ")" | value         a value alone stands for its mean over the seeds
@@ -45,7 +45,7 @@ pub(in crate::table) fn parse(text: &str, scope: &Scope<'_>) -> Result<Measure, 
     parse_value(&text[value_span.clone()], statistic, scope).map_err(shift_by(value_span.start))
 }
 
-const NO_METRIC: &str = "names no metric, so there is nothing to measure";
+const NO_METRIC: &str = "the measure uses no metric; write one, such as messages.total";
 
 /// If the tokens form a single call `name(...)`, returns the name and the byte range of its argument. Returns `None` for filtered
 /// metrics and arithmetic functions. `min` and `max` are arithmetic only if they have several arguments.
@@ -81,7 +81,7 @@ fn parse_value(text: &str, statistic: Statistic, scope: &Scope<'_>) -> Result<Me
             if rest.kind != TokenKind::End {
                 return Err(rest.error(format!("expected \")\", found {}", rest.describe())));
             }
-            return Ok(Measure { statistic, unit: metric.unit, per_run: RunValue::Operations(quantile) });
+            return Ok(Measure { statistic, unit: metric.unit, per_run: RunValue::PooledLatency(quantile) });
         }
         [first, second, ..] if second.kind == TokenKind::End || FILTERABLE.contains(&first.text) && second.text == "(" => {
             let metric = parse_metric(cursor.take(), &mut cursor, scope)?;
@@ -93,7 +93,8 @@ fn parse_value(text: &str, statistic: Statistic, scope: &Scope<'_>) -> Result<Me
     }
     let value = arithmetic::evaluate(text, &names)?;
     let unit = unit_of(value.dimension).ok_or_else(|| {
-        let message = format!("comes to {}; a measure is a time, a size or a plain number", value.dimension.describe());
+        let message =
+            format!("the result is {}, but a measure must be a time, a size or a plain number", value.dimension.describe());
         ExpressionError::new(message, 0..text.len())
     })?;
     let is_used = |name: &&str| tokens.iter().any(|token| token.text == *name);
@@ -105,7 +106,7 @@ fn parse_value(text: &str, statistic: Statistic, scope: &Scope<'_>) -> Result<Me
     }
 }
 
-/// The unit in which reports show values of this dimension, if they can.
+/// Returns the unit in which reports show values of this dimension, or `None` if reports cannot show them.
 pub(in crate::table) fn unit_of(dimension: Dimension) -> Option<Unit> {
     match dimension {
         Dimension::Plain => Some(Unit::Count),

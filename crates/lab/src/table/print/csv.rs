@@ -1,4 +1,4 @@
-//! Comma-separated values, with a line per cell. Values are in the unit of their metric, and missing ones are empty.
+//! Formats a table's report as CSV, with one line per cell. Values are in the unit of their metric; missing values are empty.
 
 use super::verdict_name;
 use crate::report::escape;

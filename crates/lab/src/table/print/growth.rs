@@ -1,4 +1,4 @@
-//! Formats the fitted exponents of a table as text, with one line per row.
+//! Formats each row's claimed order of growth, such as O(n log n), beside the order fitted to its measurements.
 
 use super::verdict_name;
 use crate::report::escape::one_line;
@@ -10,7 +10,7 @@ use crate::table::{GrowthFit, TableReport};
 const NAME_WIDTH: usize = 27;
 
 impl TableReport {
-    /// The fits followed by an empty line, or nothing if no row claims an order of growth.
+    /// Formats one line per fit, followed by an empty line. Returns an empty string if no row claims an order of growth.
     pub(super) fn format_growth(&self) -> String {
         let mut text = String::new();
         for row in &self.rows {
@@ -25,7 +25,7 @@ impl TableReport {
         if text.is_empty() {
             return text;
         }
-        let headings = format_line("Growth with n nodes", [self.source_kind.name(), "fitted", "95 % interval", ""]);
+        let headings = format_line("Growth in the node count n", [self.source_kind.name(), "fitted", "95 % interval", ""]);
         format!("{headings}{text}\n")
     }
 }

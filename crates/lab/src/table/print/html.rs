@@ -1,4 +1,4 @@
-//! HTML for reports: a table row per cell, grouped by measure, followed by the notes.
+//! Formats a table's report as HTML: one `<tr>` per cell, grouped by the cell's row, followed by the notes.
 
 use super::{CellText, verdict_name};
 use crate::report::html::escape_markup;
@@ -16,15 +16,10 @@ impl TableReport {
         );
         for row in &self.rows {
             text += "<tbody>";
+            let (name, span) = (escape_markup(&row.name), self.named_cells(row).count());
             for (index, (column, cell)) in self.named_cells(row).enumerate() {
-                let name = match index {
-                    0 => format!(
-                        "<th scope=\"rowgroup\" rowspan=\"{}\">{}</th>",
-                        self.named_cells(row).count(),
-                        escape_markup(&row.name)
-                    ),
-                    _ => String::new(),
-                };
+                let name =
+                    if index == 0 { format!("<th scope=\"rowgroup\" rowspan=\"{span}\">{name}</th>") } else { String::new() };
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
                 let cells = [column, &claimed, &closed_form, &measured, &interval]
                     .map(|text: &str| format!("<td>{}</td>", escape_markup(text)));

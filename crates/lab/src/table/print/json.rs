@@ -1,4 +1,4 @@
-//! The JSON document for scripts.
+//! Formats a table's report as JSON.
 
 use crate::report::json::{interval_json, number_json, unit_name};
 use crate::table::report::RowReport;
@@ -31,6 +31,7 @@ impl TableReport {
         if let Some(fit) = &row.growth {
             json["growth"] = json!({ "claimed": fit.claimed.text(), "exponent": cell_json(&fit.cell) });
         }
+        // A table of published bugs also stores each value directly in the row, under the name of its column.
         if self.is_museum {
             for (column, cell) in self.columns.iter().zip(&row.cells) {
                 let claimed = cell.claimed.as_ref().map(|(value, _)| *value);

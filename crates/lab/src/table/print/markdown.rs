@@ -1,4 +1,4 @@
-//! Markdown for documents: a line per cell, followed by the notes.
+//! Formats a table's report as Markdown: one line per cell, followed by the notes.
 
 use super::{CellText, verdict_name};
 use crate::report::escape;
@@ -28,8 +28,8 @@ impl TableReport {
             text.push('\n');
         }
         for note in notes {
-            let words = note.split_whitespace().collect::<Vec<_>>().join(" ");
-            text += &format!("- {}\n", escape::markdown(&words));
+            let line = note.split_whitespace().collect::<Vec<_>>().join(" ");
+            text += &format!("- {}\n", escape::markdown(&line));
         }
         text
     }

@@ -14,7 +14,7 @@ use crate::report::text::numbers::{format_interval, time_unit};
 use crate::statistics::Interval;
 use crate::units;
 
-/// The values of a cell as text, in the unit that the source uses.
+/// The values of a cell as text, in the same unit as the claimed value.
 struct CellText {
     claimed: String,
     closed_form: String,
@@ -62,7 +62,6 @@ impl DisplayUnit {
         }
     }
 
-    /// A value with its unit.
     fn format_value(&self, value: f64) -> String {
         let scaled = self.scaled(value);
         format!("{}{}", format_number(scaled, places(scaled)), if value.is_finite() { &self.name } else { "" })
@@ -77,7 +76,7 @@ impl DisplayUnit {
         format_interval(Interval { low, high }, |end| format_number(end, places))
     }
 
-    /// A value in this unit.
+    /// Converts a value from the unit of its metric to this unit.
     fn scaled(&self, value: f64) -> f64 {
         let value = value * self.scale;
         // Snap to a whole number: 0.43 s times 1000 is not exactly 430 in floating point.
@@ -86,7 +85,7 @@ impl DisplayUnit {
     }
 }
 
-/// Number of decimal places for a value; 0 for whole numbers.
+/// Returns 0 for whole numbers, and otherwise enough decimal places for four significant digits.
 fn places(value: f64) -> usize {
     if value == libm::trunc(value) || !value.is_finite() { 0 } else { places_for_four_digits(value.abs()) }
 }
@@ -103,7 +102,7 @@ fn places_for_four_digits(mut magnitude: f64) -> usize {
     places
 }
 
-/// A value that rounds to 0 with this many decimals is written with an exponent.
+/// The limit on decimal places. A smaller value is written in scientific notation.
 const PLACES_MAX: usize = 9;
 
 /// Formats a number without thousands separators, to match the published values.
@@ -116,7 +115,7 @@ fn format_number(value: f64, places: usize) -> String {
     if rounds_to_zero && value != 0.0 { format!("{value:.1e}") } else { text }
 }
 
-/// The verdict on a cell; empty if there was nothing to compare with.
+/// Returns an empty string if the cell has no expected value, and therefore no verdict.
 fn verdict_name(cell: &Cell) -> &'static str {
     cell.verdict.map_or("", super::CellVerdict::name)
 }

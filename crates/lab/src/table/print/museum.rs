@@ -1,4 +1,4 @@
-//! Formats a museum as text or Markdown, with one line per bug.
+//! Formats a *museum*, a table of published bugs, as text or Markdown, with one line per bug.
 
 use super::CellText;
 use crate::report::escape::{markdown, one_line};
@@ -7,7 +7,7 @@ use crate::table::report::RowReport;
 use crate::table::{Cell, TableReport};
 
 impl TableReport {
-    /// The headings, and a line for each bug. Columns without any value are left out.
+    /// Returns the fields of the header line and of each bug's line. Omits columns without any value.
     fn bug_lines(&self) -> Vec<Vec<String>> {
         let is_shown = |column: usize| self.rows.iter().any(|row| !cell_text(&row.cells[column]).is_empty());
         let shown: Vec<usize> = (0..COLUMNS.len()).filter(|&column| is_shown(column)).collect();
@@ -41,7 +41,7 @@ impl TableReport {
     }
 }
 
-/// Returns the measured value, "never" if the runs produced none, or the claimed value for a cell without runs.
+/// Returns the measured value, "never" if no run found the bug, or the published value for a cell without runs.
 fn cell_text(cell: &Cell) -> String {
     let CellText { claimed, measured, .. } = CellText::of(cell);
     match cell.provenance {

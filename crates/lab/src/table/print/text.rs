@@ -25,7 +25,7 @@ impl TableReport {
         text.push('\n');
         text += &self.format_growth();
         text += &self.format_answer();
-        text += &paragraph("", &self.count_verdicts());
+        text += &paragraph("", &self.format_totals());
         text
     }
 
@@ -47,18 +47,18 @@ impl TableReport {
             (true, false) => String::new(),
             (false, _) => format!("within {tolerance}"),
         };
-        let details = [row.measure.clone(), tolerance, seeds].into_iter().filter(|fact| !fact.is_empty());
+        let details = [row.measure.clone(), tolerance, seeds].into_iter().filter(|detail| !detail.is_empty());
         text += &paragraph("  ", &details.collect::<Vec<_>>().join(", "));
         text += &format_cells(self, row);
-        for (cells, note) in notes(self, row) {
-            text += &paragraph(&format!("  {cells}: "), &note);
+        for (columns, note) in notes(self, row) {
+            text += &paragraph(&format!("  {columns}: "), &note);
         }
         text += &row.note.as_ref().map_or_else(String::new, |note| paragraph("  Note: ", note));
         text
     }
 
     /// Formats the closing line with the numbers of cells, runs and verdicts.
-    fn count_verdicts(&self) -> String {
+    fn format_totals(&self) -> String {
         let cells = self.rows.iter().map(|row| self.named_cells(row).count() as u64).sum();
         let verdicts = [
             (CellVerdict::Agrees, "agree"),
@@ -73,7 +73,7 @@ impl TableReport {
     }
 }
 
-/// The distinct values of a field in the cells of a row.
+/// Joins the distinct values that a field has in the row's cells with "or".
 fn join_distinct(row: &RowReport, field: impl Fn(&Cell) -> Option<String>) -> String {
     let mut distinct_values: Vec<String> = Vec::new();
     for value in row.cells.iter().filter_map(field) {
@@ -130,9 +130,11 @@ fn notes(table: &TableReport, row: &RowReport) -> Vec<(String, String)> {
     }
     let column_count = table.columns.len();
     let describe_columns = |columns: &[&str]| match columns {
-        columns if columns.len() == column_count && column_count > 1 => "all".to_string(),
+        columns if columns.len() == column_count && column_count > 1 => "all columns".to_string(),
         // Longer lists would not fit at the start of a line.
-        [first, .., last] if columns.len() > 2 => format!("{} from {first} to {last}", format_count(columns.len() as u64)),
+        [first, .., last] if columns.len() > 2 => {
+            format!("{} columns, {first} to {last}", format_count(columns.len() as u64))
+        }
         columns => columns.join(", "),
     };
     columns_by_note.into_iter().map(|(note, columns)| (describe_columns(&columns), note.clone())).collect()
