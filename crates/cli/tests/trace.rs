@@ -189,7 +189,7 @@ fn node_states_have_the_names_from_the_papers() {
         ("replication/primary-backup", &["primary, view 1", "backup, view 1", "view server, view 1"]),
         ("commit/three-phase", &["voted yes, locks held", "precommitted, locks held"]),
         ("commit/paxos-commit", &["prepared, locks held"]),
-        ("order/mutex-maekawa --set duration=5s", &["waits to enter", "in the critical section"]),
+        ("order/mutex-maekawa --set duration=5s", &["waiting to enter", "in the critical section"]),
         ("order/token-ring --set duration=3s", &["holds the token"]),
         ("order/fixed-sequencer", &["sequencer, epoch"]),
         ("order/broadcast-causal", &["delivered 1"]),

@@ -122,7 +122,10 @@ fn a_report_counts_the_nodes_blocked_by_a_crashed_node() {
     let plan = load_plan("order/mutex-lamport-crash.toml", "right");
     let text = run_seed(&plan, 1, Verify::IfExpected).unwrap().to_text(Style::Plain, "replay");
     let unwrapped_text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(unwrapped_text.contains("as n5 did; 5 nodes wait at the end"), "{text}");
+    assert!(
+        unwrapped_text.contains("n5 crashed, and the algorithm does not promise progress after a crash; 5 nodes are waiting"),
+        "{text}"
+    );
 }
 
 #[test]

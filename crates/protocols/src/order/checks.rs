@@ -7,6 +7,7 @@
 //! | FIFO order, causal order, total order | `ordered` |
 //! | validity, (uniform) agreement | `agreement`, which also repeats the other checks on the history |
 
+use crate::order::MessageId;
 use quorate::prelude::*;
 use quorate_check::order::{self, Action, Event, Process, Property, Run, Scope};
 use quorate_engine::simulate::FACTS_KEPT_MAX;
@@ -18,10 +19,10 @@ pub(crate) trait BroadcastActor: Actor {
         Guarantees { forbids_duplicates: true, order: Order::Total, agreement_scope: Some(Scope::All) }
     }
 
-    /// Translates a fact into a broadcast or delivery event. Returns `None` for unrelated facts.
+    /// Translates a fact (an event that the actor reports) into a broadcast or delivery. Returns `None` for other facts.
     fn to_broadcast_event(fact: &Self::Fact) -> Option<BroadcastEvent>;
 
-    /// Whether a process should deliver the messages of a channel.
+    /// Whether `node` subscribes to `channel`, and so must deliver its messages.
     fn delivers_channel(_options: &Self::Options, _node: NodeId, _nodes: u32, _channel: u32) -> bool {
         true
     }
@@ -34,24 +35,24 @@ pub(crate) trait BroadcastActor: Actor {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum BroadcastEvent {
     Broadcast {
-        id: Update,
+        id: MessageId,
         channel: u32,
     },
     Delivered(Delivery),
     /// A delivery replayed from the log after a restart. A process replays all logged deliveries in order, because it may have
-    /// crashed between persisting a delivery and reporting it.
+    /// crashed after logging a delivery but before reporting it.
     RecoveredDelivery(Delivery),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Delivery {
-    pub id: Update,
+    pub id: MessageId,
     pub channel: u32,
     /// The 1-based sequence number within the channel, if the protocol assigns sequence numbers.
     pub sequence_number: Option<u64>,
 }
 
-/// The guarantees of a broadcast. Every protocol also guarantees that only broadcast messages are delivered.
+/// The guarantees of a broadcast protocol. In addition, no protocol may deliver a message that was never broadcast.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Guarantees {
     pub(crate) forbids_duplicates: bool,
@@ -81,27 +82,26 @@ pub(crate) const AGREEMENT: &str = "agreement";
 pub(crate) const NO_CREATION_CHECK: CheckInfo = CheckInfo::new(NO_CREATION, "only messages that were broadcast are delivered");
 pub(crate) const NO_DUPLICATION_CHECK: CheckInfo =
     CheckInfo::new(NO_DUPLICATION, "no process delivers a message twice, not even after a crash");
-const ORDERED_CHECK: CheckInfo =
-    CheckInfo::new(ORDERED, "at every step messages are delivered in the promised order: FIFO, causal or total");
+const ORDERED_CHECK: CheckInfo = CheckInfo::new(ORDERED, "every delivery respects the promised order: FIFO, causal or total");
 pub(crate) const AGREEMENT_CHECK: CheckInfo = CheckInfo::new(
     AGREEMENT,
-    "at the end every correct process has delivered its own messages and those that other correct processes delivered; also judges the history for the properties above",
+    "by the end, every correct process has delivered its own messages and all that other correct processes delivered; also rechecks integrity and order on the full history",
 );
 
 /// The checks of an ordered broadcast. The monitor evaluates the first three, and [`add_to_report`] adds the last.
 pub(crate) const CHECKS: [CheckInfo; 4] = [NO_CREATION_CHECK, NO_DUPLICATION_CHECK, ORDERED_CHECK, AGREEMENT_CHECK];
 
-/// Records all broadcasts and deliveries, and checks each delivery as it happens. An `Update` is the id of a message.
+/// Records all broadcasts and deliveries, and checks each delivery as it happens.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct DeliveryMonitor {
     /// Maps each message to (channel, direct predecessors). Predecessors must be delivered first. In FIFO order the predecessor
     /// is the sender's previous message; causal order adds the messages that the sender has delivered since.
-    pub(super) broadcasts: BTreeMap<Update, (u32, Vec<Update>)>,
+    pub(super) broadcasts: BTreeMap<MessageId, (u32, Vec<MessageId>)>,
     /// The direct predecessors of each process's next broadcast.
-    next_predecessors: BTreeMap<NodeId, Vec<Update>>,
-    delivered_ids_by_node: BTreeMap<NodeId, BTreeSet<Update>>,
+    next_predecessors: BTreeMap<NodeId, Vec<MessageId>>,
+    delivered_ids_by_node: BTreeMap<NodeId, BTreeSet<MessageId>>,
     /// The total order of each channel. The first process to deliver at a position fixes the message at that position.
-    order_by_channel: BTreeMap<u32, Vec<Update>>,
+    order_by_channel: BTreeMap<u32, Vec<MessageId>>,
     /// Number of deliveries per (channel, process).
     delivery_counts: BTreeMap<(u32, NodeId), usize>,
 }
@@ -118,14 +118,14 @@ impl DeliveryMonitor {
         &self,
         scope: Scope,
         correct_nodes: &BTreeSet<u32>,
-        is_relevant: impl Fn(Update) -> bool,
+        is_relevant: impl Fn(MessageId) -> bool,
         delivers_channel: impl Fn(NodeId, u32) -> bool,
     ) -> Verdict {
         let no_deliveries = BTreeSet::new();
         let deliveries_of = |node: u32| self.delivered_ids_by_node.get(&NodeId(node)).unwrap_or(&no_deliveries);
         let is_in_scope = |node: &NodeId| scope == Scope::All || correct_nodes.contains(&node.0);
         // The messages that every correct process must deliver, with their channels.
-        let mut must_be_delivered: BTreeMap<Update, u32> = BTreeMap::new();
+        let mut must_be_delivered: BTreeMap<MessageId, u32> = BTreeMap::new();
         for (id, (channel, _)) in self.broadcasts.iter().filter(|(id, _)| correct_nodes.contains(&id.origin.0)) {
             must_be_delivered.insert(*id, *channel);
         }
@@ -136,14 +136,14 @@ impl DeliveryMonitor {
         for (id, channel) in must_be_delivered {
             let lacks_message = |node: &&u32| delivers_channel(NodeId(**node), channel) && !deliveries_of(**node).contains(&id);
             if let Some(node) = correct_nodes.iter().find(lacks_message) {
-                return Verdict::Violation(format!("n{node} never delivered {id}, although it should have"));
+                return Verdict::Violation(format!("n{node} never delivered {id}, which every correct process must deliver"));
             }
         }
         Verdict::Ok
     }
 
     /// Records a broadcast and its direct predecessors.
-    fn record_broadcast(&mut self, order: Order, node: NodeId, id: Update, channel: u32) {
+    fn record_broadcast(&mut self, order: Order, node: NodeId, id: MessageId, channel: u32) {
         // A restarted process may report a broadcast again.
         if self.broadcasts.contains_key(&id) {
             return;
@@ -191,12 +191,12 @@ impl DeliveryMonitor {
                     None => channel_order.push(id),
                     Some(expected) if *expected == id => {}
                     Some(expected) => {
-                        let evidence = format!("{id} is delivered here as message {position}, but {expected} elsewhere");
+                        let evidence = format!("{id} is delivered at position {position}, where others delivered {expected}");
                         return violation(ORDERED, evidence);
                     }
                 }
                 if let Some(number) = sequence_number.filter(|number| *number != position as u64) {
-                    let evidence = format!("{id} is delivered as message {position}, but its number is {number}");
+                    let evidence = format!("{id} is delivered at position {position}, but has sequence number {number}");
                     return violation(ORDERED, evidence);
                 }
             }
@@ -238,12 +238,9 @@ impl<A: BroadcastActor> Monitor<A> for DeliveryMonitor {
 pub(crate) fn add_to_report<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(run: &RunView<'_, A>, report: &mut Report) {
     let guarantees = A::guarantees(run.options);
     if !guarantees.forbids_duplicates {
-        let check = report
-            .checks
-            .iter_mut()
-            .find(|check| check.name == NO_DUPLICATION)
-            .expect("the monitor always reports no-duplication");
-        check.verdict = Verdict::NotJudged("duplicates of a message may be delivered".to_string());
+        let check = report.checks.iter_mut().find(|check| check.name == NO_DUPLICATION);
+        let check = check.expect("the monitor always reports no-duplication");
+        check.verdict = Verdict::NotJudged("the protocol may deliver duplicates".to_string());
     }
     if guarantees.order == Order::Any {
         report.checks.retain(|check| check.name != ORDERED);
@@ -266,7 +263,7 @@ pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
     run: &RunView<'_, A>,
     scope: Scope,
     properties: &[Property],
-    is_relevant: impl Fn(Update, &BTreeSet<u32>) -> bool,
+    is_relevant: impl Fn(MessageId, &BTreeSet<u32>) -> bool,
 ) -> Verdict {
     let node_count = run.replicas.len() as u32;
     let correct_nodes: BTreeSet<u32> = run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| node).collect();
@@ -274,17 +271,13 @@ pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
         return Verdict::NotJudged("no process with an intact disk is up at the end".to_string());
     }
     if run.facts.len() >= FACTS_KEPT_MAX {
-        // The facts were truncated, so fall back to the monitor, which has seen every delivery.
+        // The run kept only its first facts, so fall back to the monitor, which has seen every delivery.
         let delivers_channel = |node, channel| A::delivers_channel(run.options, node, node_count, channel);
-        return run.monitor.as_ref().check_agreement_without_history(
-            scope,
-            &correct_nodes,
-            |id| is_relevant(id, &correct_nodes),
-            delivers_channel,
-        );
+        let is_relevant = |id| is_relevant(id, &correct_nodes);
+        return run.monitor.as_ref().check_agreement_without_history(scope, &correct_nodes, is_relevant, delivers_channel);
     }
     let mut events_by_channel: BTreeMap<u32, Vec<Event>> = BTreeMap::new();
-    let mut seen_deliveries: BTreeSet<(NodeId, Update)> = BTreeSet::new();
+    let mut seen_deliveries: BTreeSet<(NodeId, MessageId)> = BTreeSet::new();
     for (_, node, fact) in run.facts {
         let (channel, id, action) = match A::to_broadcast_event(fact) {
             None => continue,

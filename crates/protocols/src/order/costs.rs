@@ -1,16 +1,17 @@
 //! The cost of broadcasts: messages, bytes and forced writes per broadcast, and message delays until the last delivery.
 
 use super::checks::{BroadcastActor, BroadcastEvent, Delivery, DeliveryMonitor};
+use crate::order::MessageId;
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Map, Value, json};
 
-const BROADCAST_COUNT: MetricInfo = metric("broadcast.broadcasts", "", "Messages that processes broadcast");
-const DELIVERY_COUNT: MetricInfo = metric("broadcast.deliveries", "", "Deliveries of broadcast messages at all processes");
+const BROADCAST_COUNT: MetricInfo = metric("broadcast.broadcasts", "", "Number of messages broadcast");
+const DELIVERY_COUNT: MetricInfo = metric("broadcast.deliveries", "", "Number of deliveries, summed over all processes");
 const MESSAGES_PER_BROADCAST: MetricInfo =
-    metric("broadcast.messages", "", "Messages between processes per broadcast, without heartbeats and elections");
+    metric("broadcast.messages", "", "Network messages per broadcast, excluding heartbeats and elections");
 const BYTES_PER_BROADCAST: MetricInfo =
-    metric("broadcast.bytes", "bytes", "Bytes between processes per broadcast, without heartbeats and elections");
+    metric("broadcast.bytes", "bytes", "Bytes sent per broadcast, excluding heartbeats and elections");
 const MEAN_MESSAGE_DELAYS: MetricInfo =
     metric("broadcast.delays", "", "Mean number of message delays from a broadcast until the last process delivers it");
 const MEAN_LATENCY: MetricInfo =
@@ -34,9 +35,9 @@ pub(crate) const METRICS: [MetricInfo; 7] = [
 
 const MESSAGES_SHOWN_MAX: usize = 20;
 
-/// The broadcast and the deliveries of each message, collected from the facts.
+/// When each message was broadcast and delivered, collected from the facts that the processes reported.
 pub(crate) struct MessageTimelines {
-    by_message: BTreeMap<Update, MessageTimeline>,
+    by_message: BTreeMap<MessageId, MessageTimeline>,
 }
 
 /// When one message was broadcast and last delivered. Each tuple is (time, causal depth). The causal depth of an event is the
@@ -58,7 +59,7 @@ impl MessageTimeline {
 
 impl MessageTimelines {
     pub(crate) fn collect<A: BroadcastActor>(run: &RunView<'_, A>) -> MessageTimelines {
-        let mut by_message: BTreeMap<Update, MessageTimeline> = BTreeMap::new();
+        let mut by_message: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
         for ((time, node, fact), depth) in run.facts.iter().zip(run.depths) {
             match A::to_broadcast_event(fact) {
                 None => {}
@@ -127,7 +128,7 @@ impl MessageTimelines {
 /// order.
 pub(crate) fn describe_processes<A: BroadcastActor>(
     run: &RunView<'_, A>,
-    delivered_ids: impl Fn(&A) -> Vec<Update>,
+    delivered_ids: impl Fn(&A) -> Vec<MessageId>,
 ) -> Vec<Value> {
     let describe = |(node, process): (usize, &Option<A>)| {
         let name = format!("n{node}");

@@ -5,7 +5,7 @@ pub(super) use crate::replication::lost_disk::{detect_lost_disk, is_disk_lost};
 use quorate_engine::{Actor, Context};
 
 /// One node's log, with a queue of actions that wait for the disk. A typical action sends a message that must not leave the node
-/// before the state behind it is durable.
+/// before the state that it depends on is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Log<Action> {
     journal: Journal,

@@ -1,11 +1,12 @@
 //! Message delivery and ordering, from fire and forget to total order broadcast (Hadzilacos and Toueg 1994; Défago, Schiper and
-//! Urbán 2004; Cachin, Guerraoui and Rodrigues 2011). All broadcast protocols share [`checks`], [`request`] and `log`.
+//! Urbán 2004; Cachin, Guerraoui and Rodrigues 2011). All broadcast protocols share the modules [`checks`], [`request`] and
+//! `log`.
 //!
 //! | protocols | module |
 //! |---|---|
-//! | one sender, one receiver: fire and forget, acknowledged, exactly once | [`point_to_point`] |
-//! | broadcasts: best effort, reliable, uniform, FIFO, causal, in Lamport's order | [`broadcast`] |
-//! | total order by consensus, by a sequencer, by a sequencer per channel | [`via_consensus`], [`sequencer`] |
+//! | one sender, one receiver: fire and forget, at least once, exactly once | [`point_to_point`] |
+//! | broadcasts: best effort, reliable, uniform, FIFO, causal, total order by Lamport timestamps | [`broadcast`] |
+//! | total order by consensus, by one sequencer, or by a sequencer per channel | [`via_consensus`], [`sequencer`] |
 //! | total order by a token ring or a moving sequencer | [`ring`] |
 //! | mutual exclusion | [`mutex`], over [`quorate_harness::links`] |
 //! | unique ids | [`ids`] |
@@ -25,3 +26,6 @@ pub mod request;
 pub mod ring;
 pub mod sequencer;
 pub mod via_consensus;
+
+/// Identifies a message by the node that first sent it (`origin`) and its 1-based sequence number at that node (`number`).
+pub type MessageId = quorate_engine::Update;

@@ -13,7 +13,7 @@ pub enum Request {
         /// The payload, which is different for every message of a run.
         value: u64,
     },
-    /// Returns the values that the contacted process has delivered in the channel.
+    /// Asks which values the contacted process has delivered on the channel.
     Read { channel: u32 },
 }
 

@@ -12,7 +12,7 @@ use std::marker::PhantomData;
 pub enum Request {
     /// Adds an amount to the sum under a key.
     Add { key: u32, amount: u32 },
-    /// Returns the sum under a key.
+    /// Reads the sum under a key.
     Read(u32),
 }
 
@@ -37,7 +37,9 @@ impl<AddResult: 'static> Object for Sums<AddResult> {
         Ok(match *operation {
             ClientOperation::Update { key, amount } => match u32::try_from(amount) {
                 Ok(amount) => Request::Add { key, amount },
-                Err(_) => return Err(format!("the sums only grow, but {amount} is not between 0 and {}", u32::MAX)),
+                Err(_) => {
+                    return Err(format!("the counters only grow, so an amount must be between 0 and {}, not {amount}", u32::MAX));
+                }
             },
             ClientOperation::Read { key } => Request::Read(key),
             _ => return Err(unsupported_message(operation)),

@@ -1,12 +1,13 @@
 //! Tracks which processes hold which messages, in order to decide what to retransmit and when a majority has stored a message.
 
+use crate::order::MessageId;
 use quorate::prelude::*;
 
 /// Acknowledgement state of the messages that some process may still lack.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct AckTracker {
-    holders_by_message: BTreeMap<Update, Holders>,
-    /// Processes that have lost their disk and withdrawn. They need no messages.
+    holders_by_message: BTreeMap<MessageId, Holders>,
+    /// Processes that have left the protocol after losing their disk. Nothing is retransmitted to them.
     pub(super) withdrawn: BTreeSet<NodeId>,
     /// Processes heard from since the last retransmission round.
     pub(super) recently_heard_from: BTreeSet<NodeId>,
@@ -23,45 +24,45 @@ struct Holders {
 }
 
 impl AckTracker {
-    /// Retransmits the message from now on, until all other processes have it.
-    pub(super) fn start_retransmitting(&mut self, id: Update) {
+    /// Marks the message for retransmission until all other processes have it.
+    pub(super) fn start_retransmitting(&mut self, id: MessageId) {
         self.holders_by_message.entry(id).or_default().is_retransmitting = true;
     }
 
-    pub(super) fn is_retransmitting(&self, id: Update) -> bool {
+    pub(super) fn is_retransmitting(&self, id: MessageId) -> bool {
         self.holders_by_message.get(&id).is_some_and(|holders| holders.is_retransmitting)
     }
 
     /// Starts recording which processes have the message.
-    pub(super) fn track(&mut self, id: Update) {
+    pub(super) fn track(&mut self, id: MessageId) {
         self.holders_by_message.entry(id).or_default();
     }
 
     /// Records that `node` has the message. Returns whether all processes have it now.
-    pub(super) fn record_holder(&mut self, id: Update, node: NodeId, others: impl Iterator<Item = NodeId>) -> bool {
+    pub(super) fn record_holder(&mut self, id: MessageId, node: NodeId, others: impl Iterator<Item = NodeId>) -> bool {
         let Some(holders) = self.holders_by_message.get_mut(&id) else { return false };
         holders.nodes.insert(node);
         self.is_held_by_all(id, others)
     }
 
-    /// How many other processes have the message.
-    pub(super) fn holder_count(&self, id: Update) -> u32 {
+    /// The number of other processes known to have the message.
+    pub(super) fn holder_count(&self, id: MessageId) -> u32 {
         self.holders_by_message.get(&id).map_or(0, |holders| holders.nodes.len() as u32)
     }
 
     /// The messages that some process may lack.
-    pub(super) fn tracked_ids(&self) -> Vec<Update> {
+    pub(super) fn tracked_ids(&self) -> Vec<MessageId> {
         self.holders_by_message.keys().copied().collect()
     }
 
     /// Whether all processes have the message, except those that have lost their disk.
-    pub(super) fn is_held_by_all(&self, id: Update, mut others: impl Iterator<Item = NodeId>) -> bool {
+    pub(super) fn is_held_by_all(&self, id: MessageId, mut others: impl Iterator<Item = NodeId>) -> bool {
         let Some(holders) = self.holders_by_message.get(&id) else { return false };
         others.all(|node| holders.nodes.contains(&node) || self.withdrawn.contains(&node))
     }
 
     /// Stops tracking and retransmitting the message.
-    pub(super) fn forget(&mut self, id: Update) {
+    pub(super) fn forget(&mut self, id: MessageId) {
         self.holders_by_message.remove(&id);
     }
 
@@ -75,7 +76,7 @@ impl AckTracker {
         &mut self,
         batch_size_max: usize,
         others: impl Iterator<Item = NodeId>,
-    ) -> Vec<(Update, Vec<NodeId>)> {
+    ) -> Vec<(MessageId, Vec<NodeId>)> {
         let recently_heard_from = std::mem::take(&mut self.recently_heard_from);
         if !self.has_retransmissions() {
             return Vec::new();

@@ -1,7 +1,9 @@
-//! The facts that processes emit. The shared broadcast monitor, [`crate::order::checks::DeliveryMonitor`], checks them.
+//! The facts (events reported for checking) of the broadcast protocols, and their translation for the shared
+//! [`crate::order::checks::DeliveryMonitor`].
 
 use super::node::Process;
 use super::options::{Guarantee, Options};
+use crate::order::MessageId;
 use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, Guarantees, Order};
 use quorate::prelude::*;
 use quorate_check::order::Scope;
@@ -9,16 +11,17 @@ use quorate_check::order::Scope;
 /// A process emits broadcast and delivery facts only once they are durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A message of this process is sent to all.
-    Broadcast { id: Update, channel: u32 },
-    /// A message is delivered.
-    Delivered { id: Update, channel: u32 },
-    /// After a restart, the log contains this delivery.
+    /// A process broadcast a message.
+    Broadcast { id: MessageId, channel: u32 },
+    /// A process delivered a message.
+    Delivered { id: MessageId, channel: u32 },
+    /// A restarted process found this delivery in its log.
     #[fact(unnamed)]
-    RecoveredDelivery { id: Update, channel: u32 },
-    /// A message arrived and waits for earlier ones.
-    Held(Update),
-    /// Another process has been silent for too long and is suspected.
+    RecoveredDelivery { id: MessageId, channel: u32 },
+    /// A process received a message that it cannot deliver yet.
+    #[fact("held")]
+    HeldBack(MessageId),
+    /// A process began to suspect that another process has crashed.
     Suspected(NodeId),
 }
 
@@ -42,7 +45,7 @@ impl BroadcastActor for Process {
             Fact::RecoveredDelivery { id, channel } => {
                 Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: None }))
             }
-            Fact::Held(_) | Fact::Suspected(_) => None,
+            Fact::HeldBack(_) | Fact::Suspected(_) => None,
         }
     }
 

@@ -1,11 +1,13 @@
-//! Receives, relays, retransmits and delivers messages. The options select which of these steps a protocol performs.
+//! The steps of a broadcast protocol: receiving, relaying, retransmitting and delivering messages. A *holder* of a message is a
+//! process that has it on disk, and its *origin* is the process that broadcast it.
 
 use super::fact::Fact;
 use super::message::{Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Guarantee, Options};
+use crate::order::MessageId;
 use crate::order::request::Response;
-use quorate_engine::{NodeId, OpId, Update, Wire};
+use quorate_engine::{NodeId, OpId, Wire};
 
 /// Maximum number of messages retransmitted to one process per round, so that a process returning from a long outage is not
 /// flooded.
@@ -40,33 +42,33 @@ impl Process {
         self.record_holder(ctx, id, id.origin);
         self.deliver_ready(ctx);
         if self.hold_back_queue.contains(&envelope) {
-            ctx.fact(Fact::Held(id));
+            ctx.fact(Fact::HeldBack(id));
         }
     }
 
     /// Starts tracking who holds the message, if this process must retransmit it or wait for a majority.
-    pub(super) fn track_holders(&mut self, ctx: &Ctx<'_>, id: Update) {
+    pub(super) fn track_holders(&mut self, ctx: &Ctx<'_>, id: MessageId) {
         if ctx.options().guarantee == Guarantee::Uniform || self.must_retransmit(ctx, id.origin) {
             self.ack_tracker.track(id);
         }
     }
 
     /// Records that `node` has the message on disk.
-    pub(super) fn record_holder(&mut self, ctx: &mut Ctx<'_>, id: Update, node: NodeId) {
+    pub(super) fn record_holder(&mut self, ctx: &mut Ctx<'_>, id: MessageId, node: NodeId) {
         if node != ctx.node() && self.ack_tracker.record_holder(id, node, ctx.others().iter()) {
             self.stop_tracking(ctx, id);
         }
     }
 
     /// Stops tracking and retransmitting a message that all processes have.
-    fn stop_tracking(&mut self, ctx: &mut Ctx<'_>, id: Update) {
+    fn stop_tracking(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
         // Deliver first, because uniform delivery needs the holder count that `forget` discards.
         self.deliver_ready(ctx);
         self.ack_tracker.forget(id);
-        self.log.append_unforced(ctx, Record::Everywhere(id));
+        self.log.append_unforced(ctx, Record::HeldByAll(id));
     }
 
-    /// Stops waiting for `node`, which has lost its disk. Messages that only `node` lacked are now fully disseminated.
+    /// Stops waiting for `node`, which has lost its disk, and stops tracking the messages that only `node` lacked.
     pub(super) fn handle_lost_disk(&mut self, ctx: &mut Ctx<'_>, node: NodeId) {
         if self.ack_tracker.withdrawn.insert(node) {
             for id in self.ack_tracker.tracked_ids() {
@@ -77,12 +79,12 @@ impl Process {
         }
     }
 
-    /// Handles a heartbeat's high-water mark: all processes have `origin`'s messages up to number `upto`.
+    /// Handles a heartbeat, in which `origin` reports that all processes have its messages up to number `upto`.
     pub(super) fn handle_heartbeat(&mut self, origin: NodeId, upto: u32) {
         let known_upto = self.held_by_all_upto.entry(origin).or_default();
         if upto > *known_upto {
             for number in *known_upto + 1..=upto {
-                self.ack_tracker.forget(Update { origin, number });
+                self.ack_tracker.forget(MessageId { origin, number });
             }
             *known_upto = upto;
         }
@@ -158,14 +160,14 @@ impl Process {
         }
     }
 
-    /// Replies to the client of a delivered message, at most once.
+    /// Replies to the client whose message was delivered, unless it has already been answered.
     fn reply_if_waiting(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         if self.waiting_clients.remove(&operation) {
             ctx.reply(operation, Response::Delivered);
         }
     }
 
-    /// Records a durable delivery.
+    /// Applies a durable delivery to the in-memory state, and reports that the client's operation has taken effect.
     pub(super) fn record_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: &Envelope) {
         self.delivered.push(envelope.id);
         self.digest = extend_digest(self.digest, envelope);
@@ -173,7 +175,7 @@ impl Process {
     }
 
     /// Broadcasts a message. Over lossy links, also retransmits it until all processes have it.
-    fn send_to_all(&mut self, ctx: &mut Ctx<'_>, id: Update, message: Message) {
+    fn send_to_all(&mut self, ctx: &mut Ctx<'_>, id: MessageId, message: Message) {
         ctx.broadcast(message);
         if !ctx.options().assumes_lossless_links() {
             self.ack_tracker.start_retransmitting(id);
@@ -191,14 +193,14 @@ impl Process {
     /// Retransmits unacknowledged messages. Under total order, also requests the clocks that the next delivery is waiting for.
     pub(super) fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
         for (id, receivers) in self.ack_tracker.due_retransmissions(RETRANSMIT_BATCH_MAX, ctx.others().iter()) {
-            ctx.multicast(receivers, Message::DataAgain(self.logged_messages[&id].clone()));
+            ctx.multicast(receivers, Message::Retransmission(self.logged_messages[&id].clone()));
         }
         if ctx.options().guarantee == Guarantee::Total {
             ctx.multicast(self.hold_back_queue.blocking_processes(ctx.others().iter()), Message::RequestClock);
         }
     }
 
-    /// Sends a heartbeat and advances the failure detector. For each newly suspected process, relays the messages that others may
+    /// Sends a heartbeat and advances the failure detector. Relays the messages of each newly suspected process that others may
     /// lack.
     pub(super) fn handle_heartbeat_timer(&mut self, ctx: &mut Ctx<'_>) {
         let Options { heartbeat_interval, missed_heartbeats_max, .. } = *ctx.options();
@@ -215,7 +217,7 @@ impl Process {
         for node in self.detector.tick(ctx.others().iter(), missed_heartbeats_max) {
             ctx.fact(Fact::Suspected(node));
             let first_number = self.held_by_all_upto.get(&node).copied().unwrap_or(0) + 1;
-            let id_range = Update { origin: node, number: first_number }..=Update { origin: node, number: u32::MAX };
+            let id_range = MessageId { origin: node, number: first_number }..=MessageId { origin: node, number: u32::MAX };
             let envelopes: Vec<Envelope> = self.logged_messages.range(id_range).map(|(_, envelope)| envelope.clone()).collect();
             for envelope in envelopes {
                 if self.must_relay(ctx.options(), node) && !self.ack_tracker.is_retransmitting(envelope.id) {

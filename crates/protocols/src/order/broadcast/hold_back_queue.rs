@@ -2,18 +2,19 @@
 
 use super::message::Envelope;
 use super::options::{Guarantee, Mistake, Options};
+use crate::order::MessageId;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct HoldBackQueue {
     /// (Lamport timestamp, id), sorted by timestamp, sender and message number. The timestamp is 0 except under total order.
-    queue: BTreeSet<(u64, Update)>,
+    queue: BTreeSet<(u64, MessageId)>,
     /// Number of delivered messages per sender.
     delivered_counts: BTreeMap<NodeId, u32>,
-    /// Per process: the timestamp up to which all its messages, past and future, have arrived.
+    /// Per process: all its messages with timestamps up to this value have arrived, and it will send no more of them.
     complete_upto: BTreeMap<NodeId, u64>,
-    /// Per process: (highest announced timestamp, number of messages broadcast by then). Moves to `complete_upto` once all those
-    /// messages have arrived.
+    /// Per process: (highest announced timestamp, number of messages broadcast by then). The timestamp moves to `complete_upto`
+    /// once all those messages have arrived.
     pending_announcements: BTreeMap<NodeId, (u64, u32)>,
 }
 
@@ -65,7 +66,7 @@ impl HoldBackQueue {
         }
     }
 
-    /// The processes that block the oldest waiting message, because they are not yet complete up to its timestamp.
+    /// The processes that block the oldest waiting message, because they may still send a message with a lower timestamp.
     pub(super) fn blocking_processes(&self, others: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
         let Some((timestamp, _)) = self.queue.first().copied() else { return Vec::new() };
         others.filter(|node| !self.is_complete_upto(*node, timestamp)).collect()
@@ -82,9 +83,9 @@ impl HoldBackQueue {
         options: &Options,
         me: NodeId,
         node_count: u32,
-        envelope_of: impl Fn(Update) -> &'a Envelope,
-        holder_count: impl Fn(Update) -> u32,
-    ) -> Option<Update> {
+        envelope_of: impl Fn(MessageId) -> &'a Envelope,
+        holder_count: impl Fn(MessageId) -> u32,
+    ) -> Option<MessageId> {
         let mut queue = self.queue.iter().map(|(_, id)| *id);
         match options.guarantee {
             Guarantee::BestEffort | Guarantee::Reliable => queue.next(),

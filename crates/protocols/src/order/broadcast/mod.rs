@@ -5,19 +5,19 @@
 //!
 //! | Cachin, Guerraoui and Rodrigues 2011 | here |
 //! |---|---|
-//! | Algorithm 3.1, basic broadcast; 2.2, retransmit forever | `best-effort-broadcast`; [`node::Process`] with the option `resend` |
+//! | Algorithm 3.1, basic broadcast; 2.2, retransmit forever | `best-effort-broadcast`, option `resend` |
 //! | Algorithm 3.2, lazy reliable broadcast; 3.3, eager | `reliable-broadcast`, option `relay` |
 //! | Algorithm 3.5, majority-ack uniform reliable broadcast | `uniform-broadcast` |
 //! | Algorithm 3.12, broadcast with sequence number: FIFO | `fifo-broadcast` |
 //! | Algorithm 3.14, waiting causal broadcast | `causal-broadcast` |
-//! | Lamport 1978, rules 1 to 5 without the releases | `lamport-broadcast` |
-//! | §3.5, log-delivered | deliveries are in the process's log |
+//! | Lamport 1978, mutual exclusion rules 1 to 5, without the release messages | `lamport-broadcast` |
+//! | §3.5, logged delivery | each process logs its deliveries |
 //! | beb-deliver, rb-deliver, crb-deliver | [`node::Process`] delivers a message when its guarantee allows it |
 //!
 //! A process logs a message before sending, relaying or acknowledging it, and logs a delivery before reporting it, so it can
-//! resume after a restart. A process that has lost its disk announces this and withdraws, and the others stop waiting for its
-//! acknowledgements. `lamport-broadcast` then stalls, because it needs a timestamp from every process. With `links = "given"`
-//! there are no acknowledgements or retransmissions, which matches the message counts in the papers.
+//! resume after a restart. A process that has lost its disk announces this and leaves the protocol, and the others stop waiting
+//! for its acknowledgements. `lamport-broadcast` then stalls, because it needs a timestamp from every process. `links = "given"`
+//! assumes lossless links and turns off acknowledgements and retransmissions, which matches the message counts in the papers.
 //!
 //! For total order by consensus or by a sequencer, see the sibling modules.
 
@@ -67,7 +67,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::BestEffort,
         name: "best-effort-broadcast",
-        summary: "a process sends its message to all: every process has it, unless the sender crashes on the way",
+        summary: "the sender sends its message to all processes; some may miss it if the sender crashes",
         source: SOURCE,
         options: Options::LINK_OPTIONS,
         variants: &[Mistake::ForgetsDelivered.variant_info()],
@@ -76,7 +76,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::Reliable,
         name: "reliable-broadcast",
-        summary: "if one correct process delivers a message, all do: each relays it, at once or when its sender is suspected",
+        summary: "if one correct process delivers a message, all do; processes relay it at once or when they suspect its sender",
         source: SOURCE,
         options: Options::FIELDS,
         variants: &[Mistake::NoRelay.variant_info(), Mistake::ForgetsDelivered.variant_info()],
@@ -85,7 +85,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::Uniform,
         name: "uniform-broadcast",
-        summary: "if any process delivers a message, all correct ones do: it is delivered once a majority has it on disk",
+        summary: "if any process delivers a message, all correct ones do; delivery waits until a majority has it on disk",
         source: SOURCE,
         options: Options::LINK_OPTIONS,
         variants: &[Mistake::DeliversBeforeMajority.variant_info(), Mistake::ForgetsDelivered.variant_info()],
@@ -94,7 +94,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::Fifo,
         name: "fifo-broadcast",
-        summary: "reliable, and each sender's messages are delivered in the order in which it sent them",
+        summary: "reliable broadcast that delivers each sender's messages in the order in which they were sent",
         source: SOURCE,
         options: Options::FIELDS,
         variants: &[Mistake::FifoSkipsHoldBack.variant_info(), Mistake::ForgetsDelivered.variant_info()],
@@ -103,7 +103,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::Causal,
         name: "causal-broadcast",
-        summary: "reliable, and a message is delivered after everything that its sender had delivered before; by vector clocks",
+        summary: "reliable broadcast with vector clocks: a message is delivered after everything that its sender had delivered",
         source: SOURCE,
         options: Options::FIELDS,
         variants: &[Mistake::CausalIgnoresOtherSenders.variant_info(), Mistake::ForgetsDelivered.variant_info()],
@@ -112,7 +112,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
     ProtocolInfo {
         guarantee: Guarantee::Total,
         name: "lamport-broadcast",
-        summary: "all processes deliver in the order of Lamport timestamps: a message waits until every process has sent a later one",
+        summary: "total order by Lamport timestamps: a message is held back until every process has announced a later timestamp",
         source: "Lamport 1978; Hadzilacos and Toueg 1994; Défago, Schiper and Urbán 2004, §4.4",
         options: Options::LINK_OPTIONS,
         variants: &[Mistake::LamportSkipsWait.variant_info(), Mistake::ForgetsDelivered.variant_info()],
@@ -125,7 +125,7 @@ struct BroadcastProtocol<const INDEX: usize>;
 
 impl<const INDEX: usize> BroadcastProtocol<INDEX> {
     const INFO: ProtocolInfo = {
-        assert!(PROTOCOL_TABLE[INDEX].guarantee as usize == INDEX, "`BROADCASTS` is not in the order of `Guarantee`");
+        assert!(PROTOCOL_TABLE[INDEX].guarantee as usize == INDEX, "`PROTOCOL_TABLE` must be in the order of `Guarantee`");
         PROTOCOL_TABLE[INDEX]
     };
 }

@@ -1,5 +1,5 @@
-//! The actor's state, recovery and event dispatch. A process logs each broadcast, received message and delivery before it sends
-//! or reports anything that depends on it.
+//! The actor of the broadcast protocols: its state, recovery and event dispatch. A process logs each broadcast, received message
+//! and delivery before it sends or reports anything that depends on that record.
 
 use super::ack_tracker::AckTracker;
 use super::detector::FailureDetector;
@@ -8,6 +8,7 @@ use super::handlers::extend_digest;
 use super::hold_back_queue::HoldBackQueue;
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Guarantee, Mistake, Options, Relay};
+use crate::order::MessageId;
 use crate::order::checks::DeliveryMonitor;
 use crate::order::log::{Log, detect_lost_disk};
 use crate::order::request::{Request, Response};
@@ -17,24 +18,24 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
-/// A process of any of the six broadcast protocols. An `Update` is the id of a message: its origin and a counter.
+/// A process of any of the six broadcast protocols. The *origin* of a message is the process that broadcast it.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Process {
-    /// A process that has lost its disk withdraws from the protocol.
+    /// Once set, the process takes no further part in the protocol.
     pub(super) has_lost_disk: bool,
     pub(super) log: Log<AfterSync>,
     /// All messages in the log, durable or not.
-    pub(super) logged_messages: BTreeMap<Update, Envelope>,
+    pub(super) logged_messages: BTreeMap<MessageId, Envelope>,
     /// Logged messages that are not delivered yet.
     pub(super) hold_back_queue: HoldBackQueue,
     pub(super) ack_tracker: AckTracker,
     /// The durable deliveries in order.
-    pub(super) delivered: Vec<Update>,
+    pub(super) delivered: Vec<MessageId>,
     /// The digest of `delivered`.
     pub(super) digest: u64,
     /// This process's own broadcasts, used to recognise client retries.
-    message_by_operation: BTreeMap<OpId, Update>,
-    /// Operations that have not been answered yet.
+    message_by_operation: BTreeMap<OpId, MessageId>,
+    /// Client operations that have not been answered yet.
     pub(super) waiting_clients: BTreeSet<OpId>,
     /// The highest timestamp in the log, durable or not.
     pub(super) lamport_clock: u64,
@@ -53,12 +54,12 @@ pub struct Process {
 /// An action deferred until its log record is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
-    Broadcast(Update),
+    Broadcast(MessageId),
     /// Relay a new message, or acknowledge it to the given sender.
-    RelayOrAcknowledge(Update, NodeId),
+    RelayOrAcknowledge(MessageId, NodeId),
     /// Acknowledge a duplicate to the given sender.
-    Acknowledge(Update, NodeId),
-    Deliver(Update),
+    Acknowledge(MessageId, NodeId),
+    Deliver(MessageId),
     /// Reply to a client that retried its request after the message was delivered.
     Reply(OpId),
 }
@@ -75,7 +76,7 @@ impl Process {
     /// Updates and returns how many messages of a process have arrived without a gap.
     pub(super) fn update_contiguous_count(&mut self, origin: NodeId) -> u32 {
         let contiguous_count = self.contiguous_counts.entry(origin).or_default();
-        while self.logged_messages.contains_key(&Update { origin, number: *contiguous_count + 1 }) {
+        while self.logged_messages.contains_key(&MessageId { origin, number: *contiguous_count + 1 }) {
             *contiguous_count += 1;
         }
         *contiguous_count
@@ -102,13 +103,14 @@ impl Process {
                     self.record_delivery(ctx, &envelope);
                     ctx.fact(Fact::RecoveredDelivery { id: *id, channel: envelope.channel });
                 }
-                Record::Everywhere(id) => drop(held_by_all.insert(*id)),
+                Record::HeldByAll(id) => drop(held_by_all.insert(*id)),
                 Record::LostDisk => {}
             }
         }
         self.durable_timestamp = self.lamport_clock;
         self.durable_broadcast_count = self.contiguous_counts.get(&ctx.node()).copied().unwrap_or(0);
-        let not_held_by_all: Vec<Update> = self.logged_messages.keys().filter(|id| !held_by_all.contains(id)).copied().collect();
+        let not_held_by_all: Vec<MessageId> =
+            self.logged_messages.keys().filter(|id| !held_by_all.contains(id)).copied().collect();
         for id in not_held_by_all {
             self.track_holders(ctx, id);
             if self.must_retransmit(ctx, id.origin) {
@@ -117,7 +119,7 @@ impl Process {
         }
     }
 
-    /// Handles a client's broadcast request. A retry of a known operation only waits for the original message.
+    /// Handles a client's broadcast request. A retry is not broadcast again, but answered once the original is delivered.
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
         self.waiting_clients.insert(operation);
         if let Some(id) = self.message_by_operation.get(&operation) {
@@ -126,7 +128,7 @@ impl Process {
             }
             return self.make_progress(ctx);
         }
-        let id = Update { origin: ctx.node(), number: self.update_contiguous_count(ctx.node()) + 1 };
+        let id = MessageId { origin: ctx.node(), number: self.update_contiguous_count(ctx.node()) + 1 };
         let guarantee = ctx.options().guarantee;
         let timestamp = if guarantee == Guarantee::Total { self.lamport_clock + 1 } else { 0 };
         let vector_clock =
@@ -166,15 +168,10 @@ impl Actor for Process {
     type Monitor = DeliveryMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: "",
-            is_highlighted: false,
-            values: [
-                ("delivered", self.delivered.len() as u64),
-                ("held back", self.logged_messages.len().saturating_sub(self.delivered.len()) as u64),
-                ("", 0),
-            ],
-        }
+        let delivered_count = self.delivered.len() as u64;
+        let held_back_count = (self.logged_messages.len() as u64).saturating_sub(delivered_count);
+        let values = [("delivered", delivered_count), ("held back", held_back_count), ("", 0)];
+        StateSummary { role: "", is_highlighted: false, values }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Process {
@@ -208,7 +205,7 @@ impl Actor for Process {
             self.ack_tracker.recently_heard_from.insert(from);
         }
         match message {
-            Message::Data(envelope) | Message::Relay(envelope) | Message::DataAgain(envelope) => {
+            Message::Data(envelope) | Message::Relay(envelope) | Message::Retransmission(envelope) => {
                 self.handle_data(ctx, from, envelope)
             }
             Message::Ack(id) => self.record_holder(ctx, id, from),
@@ -259,8 +256,8 @@ impl Actor for Process {
             Guarantee::Uniform | Guarantee::Total => UpdateGuarantee::All,
             // A message may be lost if only crashed processes have delivered it.
             Guarantee::Reliable | Guarantee::Fifo | Guarantee::Causal => UpdateGuarantee::Surviving,
-            // Best effort guarantees nothing, but its convergence is measured rather than checked. `All` makes the metrics count
-            // every loss.
+            // Best effort has no agreement, so its convergence is only measured, not checked. `All` makes the metrics count every
+            // lost message.
             Guarantee::BestEffort => UpdateGuarantee::All,
         }
     }

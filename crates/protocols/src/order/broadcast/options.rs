@@ -1,4 +1,4 @@
-//! Options for retransmission and relaying, and the planted mistakes.
+//! Options of the broadcast protocols, and their planted mistakes (deliberate bugs that the checks must find).
 
 use crate::options::{Field, OptionError, Options as _, Values, Variants};
 use crate::order::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
@@ -7,23 +7,23 @@ use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// Follows from the protocol.
+    /// Determined by the protocol's name; a scenario cannot set it.
     #[option(computed, default = Guarantee::BestEffort)]
     pub guarantee: Guarantee,
-    /// Whether the protocol assumes that links can lose messages. If a link that is assumed lossless loses one, the properties
-    /// that depend on lossless links are not judged.
+    /// Whether the protocol tolerates message loss. If it assumes lossless links and a message is lost, the checks that rely on
+    /// that assumption are not judged.
     #[option(default = Links::Lossy)]
     pub links: Links,
-    /// How long a process waits for acknowledgements before it repeats a message.
+    /// How long a process waits for acknowledgements before it retransmits a message.
     #[option(name = "resend", default = "100ms")]
     pub resend_interval: Nanos,
-    /// Which processes relay messages, so that a message received by one process reaches all.
+    /// When a process relays the messages that it receives, so that they reach all processes.
     #[option(default = Relay::Eager)]
     pub relay: Relay,
-    /// Time between two heartbeats. Only with lazy relaying.
+    /// Interval between heartbeats. Applies only to lazy relaying.
     #[option(name = "heartbeat", default = "100ms")]
     pub heartbeat_interval: Nanos,
-    /// Number of missed heartbeats after which a process is suspected. Only with lazy relaying.
+    /// Number of missed heartbeats after which a process is suspected. Applies only to lazy relaying.
     #[option(name = "patience", default = 4, range = 1..=1000)]
     pub missed_heartbeats_max: u32,
     #[option(mistake)]
@@ -49,23 +49,23 @@ pub enum Guarantee {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Links {
-    /// Messages may be lost: receivers acknowledge them, and senders repeat them until then.
+    /// Links may lose messages, so senders retransmit them until they are acknowledged.
     #[choice("made")]
     Lossy,
-    /// Nothing is lost, as the papers assume: no acknowledgements, no retries.
+    /// Links are assumed lossless, as in the papers: no acknowledgements or retransmissions.
     #[choice("given")]
     Lossless,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Relay {
-    /// Every process, when it first receives a message.
+    /// Relay every message when it is first received.
     Eager,
-    /// A process that suspects the sender to have crashed, for messages that may not be everywhere yet.
+    /// Relay only after suspecting that the sender has crashed, and only messages that some process may lack.
     Lazy,
 }
 
-/// The planted mistakes. Each broadcast has [`Mistake::ForgetsDelivered`] and, except for best effort, one of its own.
+/// The planted mistakes. Every protocol has [`Mistake::ForgetsDelivered`], and all but best effort have one more.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// No process relays messages: some processes miss the last messages of a sender that crashed.
@@ -74,7 +74,7 @@ pub enum Mistake {
     /// A process delivers a message before a majority has it, so the message may be lost if that process crashes.
     #[variant(caught_by = AGREEMENT)]
     DeliversBeforeMajority,
-    /// Messages are delivered in the order of their arrival.
+    /// A process delivers messages in arrival order instead of holding back those that arrive early.
     #[variant("fifo-no-hold", caught_by = ORDERED)]
     FifoSkipsHoldBack,
     /// Only the sender's own entry of the vector clock is compared: a reply can be delivered before the message that it answers.
@@ -96,7 +96,7 @@ impl Mistake {
 }
 
 impl Options {
-    /// The options of protocols that have no `relay` option: `links` and `resend`.
+    /// The first two options, `links` and `resend`, for the protocols that have no `relay` option.
     pub(super) const LINK_OPTIONS: &'static [Field] = Options::FIELDS.split_at(2).0;
 
     /// Reads a protocol's options. Options that the protocol does not expose get their defaults.

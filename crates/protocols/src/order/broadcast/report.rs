@@ -1,9 +1,10 @@
-//! Reports deliveries, held-back messages, and the measured cost next to the closed-form cost.
+//! The report of a broadcast run: the final checks, held-back messages, and the measured cost next to the theoretical cost.
 
 use super::fact::Fact;
 use super::node::Process;
 use super::options::{Guarantee, Options, Relay};
 use crate::harness::CONVERGES;
+use crate::order::MessageId;
 use crate::order::checks::{self, AGREEMENT};
 use crate::order::costs::{self, MessageTimelines, metric};
 use crate::registry::concat_arrays;
@@ -13,10 +14,9 @@ use serde_json::{Value, json};
 
 /// Property BEB1 of best-effort broadcast (Cachin, Guerraoui and Rodrigues 2011, Module 3.1).
 pub(super) const VALIDITY: CheckInfo =
-    CheckInfo::new("validity", "every correct process delivers what a correct process broadcasts");
+    CheckInfo::new("validity", "every correct process delivers every message that a correct process broadcasts");
 
-const HELD_BACK: MetricInfo =
-    metric("broadcast.held", "", "Messages that had to wait for earlier ones before they could be delivered");
+const HELD_BACK: MetricInfo = metric("broadcast.held", "", "Messages that could not be delivered on arrival and were held back");
 
 pub(super) const METRICS: [MetricInfo; 8] = concat_arrays(costs::METRICS, [HELD_BACK]);
 
@@ -24,15 +24,16 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     checks::add_to_report(run, report);
     let options = run.options;
     if options.guarantee == Guarantee::BestEffort {
-        let has_correct_origin = |id: Update, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
+        let has_correct_origin = |id: MessageId, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
         let properties = [Property::Validity, Property::Agreement(Scope::All)];
         report.checks.push(Check {
             name: VALIDITY.name,
             verdict: checks::check_history(run, Scope::All, &properties, has_correct_origin),
         });
     }
-    let lost_messages = report.outcome.ledger.between_replicas().lost();
-    if options.assumes_lossless_links() && (lost_messages > 0 || !report.outcome.strikes.is_empty()) {
+    let has_lost_messages = report.outcome.ledger.between_replicas().lost() > 0;
+    let has_injected_faults = !report.outcome.strikes.is_empty();
+    if options.assumes_lossless_links() && (has_lost_messages || has_injected_faults) {
         // These checks assume that every message arrives, which nothing ensures without retransmission.
         let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY.name];
         for check in report.checks.iter_mut().filter(|check| liveness_checks.contains(&check.name)) {
@@ -42,7 +43,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     }
     let timelines = MessageTimelines::collect(run);
     timelines.add_metrics(run, &[], report);
-    let held_back_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::Held(_))).count();
+    let held_back_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::HeldBack(_))).count();
     report.metrics.push((HELD_BACK.name, held_back_count as f64));
     report.evidence = run.with_evidence(|| {
         json!({
@@ -63,9 +64,9 @@ fn describe_guarantee(options: &Options) -> &'static str {
         Guarantee::BestEffort => "if a correct process broadcasts a message, all correct processes deliver it",
         Guarantee::Reliable => "if a correct process delivers a message, all correct processes deliver it",
         Guarantee::Uniform => "if any process delivers a message, all correct processes deliver it",
-        Guarantee::Fifo => "reliable, in the order of each sender",
+        Guarantee::Fifo => "reliable, in FIFO order per sender",
         Guarantee::Causal => "reliable, in causal order",
-        Guarantee::Total => "all processes deliver the same messages in one order",
+        Guarantee::Total => "all processes deliver the same messages in the same order",
     }
 }
 

@@ -1,4 +1,5 @@
-//! The allocator on node 0, which issues consecutive ids, singly or in blocks.
+//! The id allocator, which runs on node 0 and issues consecutive ids, singly or in blocks. It reserves ids before issuing them,
+//! by raising a high-water mark on disk.
 
 use super::high_water_mark::HighWaterMark;
 use super::message::AllocationRequest;
@@ -15,25 +16,21 @@ pub(super) struct Grant {
     pub(super) first_id: u64,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Allocator {
     /// The highest id that has been granted, alone or as part of a block.
     highest_issued: u64,
     /// Requests that wait until more ids are reserved.
     queued_requests: VecDeque<(NodeId, AllocationRequest)>,
-    /// Each node's last block request and the first id granted for it, so that a retry gets the same block. This is lost on
-    /// restart, which may waste a block but never issues one twice.
+    /// Each node's last block request and the first id granted for it, so that a retry gets the same block. A restart clears
+    /// this map, which may waste a block but never issues one twice.
     last_block_grants: BTreeMap<NodeId, (AllocationRequest, u64)>,
 }
 
 impl Allocator {
     /// Creates the allocator after a restart. Any id up to the durable high-water mark may already have been issued.
     pub(super) fn recovered(high_water_mark: &HighWaterMark) -> Allocator {
-        Allocator {
-            highest_issued: high_water_mark.durable,
-            queued_requests: VecDeque::new(),
-            last_block_grants: BTreeMap::new(),
-        }
+        Allocator { highest_issued: high_water_mark.durable, ..Allocator::default() }
     }
 
     /// Number of ids that are reserved but not yet issued.

@@ -4,7 +4,6 @@
 use super::node::Ctx;
 use crate::order::log::Log;
 
-/// The bound, which only increases.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct HighWaterMark {
     /// Each record is a new high-water mark, which takes effect once it is durable.

@@ -1,11 +1,11 @@
-//! Client requests, timers, and the messages between nodes and the allocator.
+//! Client requests, messages and timers of the unique-id protocol. The allocator is the node that hands out ids and blocks.
 
 use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
     Generate,
-    /// Returns how many ids this node has issued to clients since it started.
+    /// Asks how many ids this node has issued to clients since it last started.
     IssuedCount,
 }
 
@@ -39,7 +39,7 @@ pub enum Message {
     #[kind("ask-block", request: AllocationRequest::Block { .. }, is_retry: false)]
     #[kind("ask-again", retry)]
     Allocate { request: AllocationRequest, is_retry: bool },
-    /// The answer to a request: the id, or the first one of the block.
+    /// The allocator's response: the granted id, or the first id of the granted block.
     #[kind("tell", 0: AllocationRequest::Id(_))]
     #[kind("tell-block")]
     Allocated(AllocationRequest, u64),
@@ -47,14 +47,14 @@ pub enum Message {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// Repeats requests that the allocator has not answered.
+    /// Retransmits requests that the allocator has not answered.
     Resend,
-    /// Ends the wait for the wall clock to catch up.
-    Clock,
+    /// Fires when the wall clock should have caught up with the last issued timestamp.
+    ClockCatchUp,
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: changes the allocated id.
+    /// Returns a copy with a wrong id, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         match self {
             Message::Allocate { .. } => None,

@@ -1,10 +1,10 @@
-//! Unique ids by three schemes:
+//! Unique id generation. The option `scheme` selects one of three schemes; `reserve`, `block` and `ahead` are their options.
 //!
-//! | `scheme` | cost of an id | order of ids | stopped by |
+//! | `scheme` | cost per id | order of ids | unavailable after |
 //! |---|---|---|---|
-//! | `counter-service`: node 0 counts | 2 messages, 1/`reserve` forced writes | order of issue | a crash of node 0 |
-//! | `blocks`: node 0 assigns ranges to nodes | 2/`block` messages, 1/`block` forced writes | per node | a crash of node 0, once a node has used up its block |
-//! | `snowflake`: clock, worker number and counter (Twitter 2010) | no message, a forced write every `ahead`/2 | roughly that of the clocks | a clock that steps back |
+//! | `counter-service`: node 0 issues every id | 2 messages, 1/`reserve` forced writes | increasing | a crash of node 0 |
+//! | `blocks`: node 0 assigns ranges to nodes | 2/`block` messages, 1/`block` forced writes | increasing per node | a crash of node 0, once a node has used up its block |
+//! | `snowflake`: clock, worker number and counter (Twitter 2010) | no message, a forced write every `ahead`/2 | roughly by time | a backward clock step |
 //!
 //! Allocating in blocks is also known as "hi/lo" (Ambler, "Mapping objects to relational databases", 2000). A crash wastes the
 //! rest of the current block.
@@ -15,7 +15,7 @@
 //! | Twitter Snowflake, `IdWorker.scala` | here |
 //! |---|---|
 //! | `timeGen`, 41 bits of milliseconds since `twepoch` | [`snowflake::to_timestamp_ms`] |
-//! | `workerId`, 10 bits, with the data centre | the node's number |
+//! | `workerId`, 10 bits, including the data centre id | the node id |
 //! | `sequence`, 12 bits | `last_sequence` of [`snowflake::SnowflakeGenerator`] |
 //! | "Clock moved backwards. Refusing to generate id" | the node waits: metric `ids.waited` |
 //! | `tilNextMillis` | the same wait |
@@ -42,15 +42,16 @@ use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::erased::<UniqueIds>();
 
-const IDS_RECEIVED: MetricInfo = metric("ids.given", "", "ids that clients received");
-const MESSAGES_PER_ID: MetricInfo = metric("ids.messages_per_id", "", "messages per id that a client received, without retries");
+const IDS_RECEIVED: MetricInfo = metric("ids.given", "", "number of ids that clients received");
+const MESSAGES_PER_ID: MetricInfo =
+    metric("ids.messages_per_id", "", "messages per id that a client received, excluding retries");
 const FORCED_WRITES_PER_ID: MetricInfo = metric("ids.forced_per_id", "", "forced writes per id that a client received");
 const IDS_WASTED: MetricInfo =
-    metric("ids.wasted", "", "ids that were reserved or issued, that no client received, and that cannot be issued any more");
+    metric("ids.wasted", "", "ids that were reserved or issued but never reached a client, and cannot be reused");
 const CLOCK_WAIT: MetricInfo =
-    metric("ids.waited", "s", "total time for which nodes could issue no ids because their clocks had stepped back");
+    metric("ids.waited", "s", "total time that nodes waited for their clocks to catch up before issuing ids");
 const OUT_OF_ORDER_SHARE: MetricInfo =
-    metric("ids.disorder", "ratio", "share of ids that are smaller than one received before they were requested");
+    metric("ids.disorder", "ratio", "share of ids that are lower than an id returned before they were requested");
 
 struct UniqueIds;
 
@@ -60,11 +61,11 @@ impl Declaration for UniqueIds {
 
     const NAME: &'static str = "unique-ids";
     const FAMILY: &'static str = "order";
-    const SUMMARY: &'static str = "unique ids from a counter, from blocks of a counter, or from clocks";
+    const SUMMARY: &'static str = "unique ids from a central counter, from preallocated blocks, or from clocks (Snowflake)";
     const SOURCE: &'static str =
         "Twitter, Announcing Snowflake, 2010 (IdWorker.scala); blocks: Ambler, Mapping Objects to Relational Databases, 2000";
     const CHECKS: &'static [CheckInfo] =
-        &[CheckInfo::new(ISSUED_ONCE, "at every step, no node issues an id that any node has issued before")];
+        &[CheckInfo::new(ISSUED_ONCE, "no id is ever issued twice, by the same node or by different nodes")];
     const METRICS: &'static [MetricInfo] =
         &[IDS_RECEIVED, MESSAGES_PER_ID, FORCED_WRITES_PER_ID, IDS_WASTED, CLOCK_WAIT, OUT_OF_ORDER_SHARE];
     const SCENARIOS: &'static [&'static str] = &["order/ids.toml", "order/ids-clock-step.toml", "order/ids-swarm.toml"];

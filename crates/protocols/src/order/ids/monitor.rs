@@ -1,4 +1,4 @@
-//! The facts that nodes emit, and a monitor that checks that no id is issued twice.
+//! The facts (events reported for checking) of the unique-id protocol, and a monitor that checks that no id is issued twice.
 
 use super::node::Node;
 use super::options::Options;
@@ -7,19 +7,20 @@ use quorate::prelude::*;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A node issued an id.
-    // The monitor stores the ids.
+    // `unkept`: only the monitor sees this fact, and the report reads the ids from there.
     #[fact("gave", unkept)]
     Issued(u64),
     /// The allocator reserved ids on disk.
     #[fact("set-aside")]
     Reserved(u64),
-    /// The clock of a node had stepped back and has caught up.
+    /// A node finished waiting for its clock to catch up.
     Waited(Nanos),
-    /// A node cannot read which ids it had issued, and issues no more.
-    StaysOut,
+    /// A node lost its disk, and with it the record of its ids, so it stops issuing ids.
+    #[fact("stays-out")]
+    LostDisk,
 }
 
-/// Property: no id is issued twice.
+/// The name of the check that no id is issued twice.
 pub const ISSUED_ONCE: &str = "given-once";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

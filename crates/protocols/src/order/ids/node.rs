@@ -1,4 +1,5 @@
-//! The actor: issues ids to clients, either locally or through the allocator. Node 0 is also the allocator.
+//! The actor of the unique-id protocol. It issues ids to clients, either locally or by asking the allocator on node 0. The names
+//! `counter-service`, `blocks` and `snowflake` below are the values of the option `scheme`.
 
 use super::allocator::{Allocator, Grant};
 use super::high_water_mark::HighWaterMark;
@@ -103,7 +104,7 @@ impl Node {
         }
     }
 
-    /// Serves waiting clients with the schemes that issue ids locally.
+    /// Serves the waiting clients, if the scheme issues ids locally.
     fn issue_ids(&mut self, ctx: &mut Ctx<'_>) {
         match ctx.options().scheme {
             Scheme::CounterService => {}
@@ -157,7 +158,7 @@ impl Node {
                     if self.clock_behind_since.is_none() {
                         self.clock_behind_since = Some(ctx.elapsed());
                     }
-                    ctx.set_timer(Timer::Clock, snowflake::nanos_until(wall_ns, millisecond));
+                    ctx.set_timer(Timer::ClockCatchUp, snowflake::nanos_until(wall_ns, millisecond));
                     return;
                 }
             }
@@ -189,10 +190,10 @@ impl Actor for Node {
 
     /// Each record is a high-water mark. Ids up to the last high-water mark may have been issued, so the node continues above it.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[u64]) {
-        let persists_ceiling = ctx.node() == ALLOCATOR || ctx.options().scheme == Scheme::Snowflake;
-        self.has_lost_disk = persists_ceiling && is_disk_lost(ctx);
+        let persists_high_water_mark = ctx.node() == ALLOCATOR || ctx.options().scheme == Scheme::Snowflake;
+        self.has_lost_disk = persists_high_water_mark && is_disk_lost(ctx);
         if self.has_lost_disk {
-            return ctx.fact(Fact::StaysOut);
+            return ctx.fact(Fact::LostDisk);
         }
         self.high_water_mark = HighWaterMark::recovered(records);
         self.generator = SnowflakeGenerator::recovered(&self.high_water_mark);
@@ -208,7 +209,7 @@ impl Actor for Node {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Clock => self.issue_ids(ctx),
+            Timer::ClockCatchUp => self.issue_ids(ctx),
             Timer::Resend => {
                 for (request, age_in_intervals) in &mut self.pending_requests {
                     *age_in_intervals += 1;

@@ -1,4 +1,4 @@
-//! Options and planted mistakes of the id schemes.
+//! Options of the unique-id protocol, and its planted mistakes (deliberate bugs that the checks must find).
 
 use super::monitor::ISSUED_ONCE;
 use super::snowflake::WORKERS_MAX;
@@ -9,7 +9,7 @@ use quorate::prelude::*;
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::validate_node_count)]
 pub struct Options {
-    /// Where ids come from.
+    /// How ids are generated.
     #[option(default = Scheme::CounterService)]
     pub scheme: Scheme,
     /// For `counter-service`: number of ids that node 0 reserves with one forced write. A crash loses the unused ids.
@@ -22,7 +22,7 @@ pub struct Options {
     /// clock has passed the reserved time.
     #[option(name = "ahead", default = "1s", range = "2ms"..="1h")]
     pub reserve_ahead: Nanos,
-    /// How long a node waits for the allocator before it asks again. The wait doubles each time, up to sixteen times this value.
+    /// How long a node waits for the allocator before it retries. The wait doubles with each retry, up to 16 times this value.
     #[option(name = "resend", default = "100ms")]
     pub resend_interval: Nanos,
     #[option(mistake)]
@@ -31,7 +31,7 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Scheme {
-    /// Node 0 counts, and all others ask it for each id.
+    /// Node 0 keeps a counter, and the other nodes request every id from it.
     CounterService,
     /// Node 0 assigns blocks of ids, and each node issues ids from its block.
     Blocks,
@@ -44,7 +44,7 @@ pub enum Mistake {
     /// The allocator issues ids that are not reserved on disk yet, and issues them again after a crash.
     #[variant("counter-not-forced", caught_by = ISSUED_ONCE)]
     IssuesBeforeDurable,
-    /// A restarted node reuses the numbers of its earlier requests, and gets the same blocks again.
+    /// A restarted node reuses the ids of its earlier requests, so the allocator grants it the same block again.
     #[variant(caught_by = ISSUED_ONCE)]
     BlockReused,
     /// A node keeps issuing ids from its clock after the clock has jumped back.
@@ -58,7 +58,7 @@ pub enum Mistake {
 impl Options {
     fn validate_node_count(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         if self.scheme == Scheme::Snowflake && job.setup.nodes > WORKERS_MAX {
-            let message = format!("there are only {WORKERS_MAX} worker numbers, but {} nodes", job.setup.nodes);
+            let message = format!("snowflake supports at most {WORKERS_MAX} nodes, but there are {}", job.setup.nodes);
             return Err(OptionError { field: "scheme", message });
         }
         Ok(())

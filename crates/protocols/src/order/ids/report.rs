@@ -1,4 +1,4 @@
-//! Reports the cost per id, wasted ids, waits for the clock, and ids issued out of order.
+//! The report of a unique-id run: the cost per id, wasted ids, time spent waiting for clocks, and ids issued out of order.
 
 use super::message::Response;
 use super::monitor::Fact;
@@ -29,7 +29,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let (messages, retries): (u64, u64) = (sent_count_for(MessagePurpose::Protocol), sent_count_for(MessagePurpose::Retry));
     let forced_writes = ledger.forced_writes;
     let scheme = run.options.scheme;
-    let reserved = match scheme {
+    let reserved_count = match scheme {
         // A high-water mark may have become durable just before a crash, and so be missing from the facts.
         Scheme::CounterService | Scheme::Blocks => {
             let reserved_in_facts = sum_facts(run, |fact| if let Fact::Reserved(count) = fact { Some(*count) } else { None });
@@ -41,14 +41,14 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     };
     let unissued_count: u64 =
         if scheme == Scheme::Snowflake { 0 } else { run.live().map(|(_, node)| node.unissued_count()).sum() };
-    let wasted = reserved.saturating_sub(received_count + unissued_count);
+    let wasted_count = reserved_count.saturating_sub(received_count + unissued_count);
     let clock_wait_ns: Nanos = sum_facts(run, |fact| if let Fact::Waited(duration) = fact { Some(*duration) } else { None });
     let out_of_order_count = count_out_of_order(&received);
     let per_id = |total: u64| (received_count > 0).then(|| total as f64 / received_count as f64);
     let out_of_order_share = per_id(out_of_order_count);
     report.metrics.extend([
         (IDS_RECEIVED.name, received_count as f64),
-        (IDS_WASTED.name, wasted as f64),
+        (IDS_WASTED.name, wasted_count as f64),
         (CLOCK_WAIT.name, clock_wait_ns as f64 / SECOND as f64),
     ]);
     let optional_metrics = [
@@ -58,15 +58,15 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     ];
     costs::add_optional_metrics(report, optional_metrics);
     let nodes_without_disk: Vec<u32> =
-        run.facts.iter().filter(|(_, _, fact)| *fact == Fact::StaysOut).map(|(_, node, _)| node.0).collect();
+        run.facts.iter().filter(|(_, _, fact)| *fact == Fact::LostDisk).map(|(_, node, _)| node.0).collect();
     report.evidence = run.with_evidence(|| {
         json!({
             "scheme": scheme.name(),
             "ids_told": received_count,
             "ids_given": run.monitor.issuer_by_id.len(),
-            "ids_set_aside": if scheme == Scheme::Snowflake { Value::Null } else { json!(reserved) },
+            "ids_set_aside": if scheme == Scheme::Snowflake { Value::Null } else { json!(reserved_count) },
             "ids_left_at_end": if scheme == Scheme::Snowflake { Value::Null } else { json!(unissued_count) },
-            "ids_wasted": wasted,
+            "ids_wasted": wasted_count,
             "less_than_one_told_before": out_of_order_count,
             "waited_for_clocks_sec": seconds(clock_wait_ns),
             "messages": messages,

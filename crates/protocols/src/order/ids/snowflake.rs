@@ -44,7 +44,7 @@ pub struct SnowflakeGenerator {
 pub(super) enum WaitReason {
     /// The clock must reach this millisecond first.
     Clock(u64),
-    /// A higher high-water mark must become durable first.
+    /// The high-water mark, the bound on timestamps that is kept on disk, must be raised first.
     Disk,
 }
 

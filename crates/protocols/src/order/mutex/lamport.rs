@@ -18,7 +18,7 @@ use serde_json::json;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Links deliver messages out of order, so that a reply overtakes an older request.
+    /// Links may reorder messages, so a reply can overtake an older request.
     #[variant("lamport-mutex-nofifo", caught_by = MUTUAL_EXCLUSION)]
     NoFifo,
     /// A node enters as soon as its own request is the oldest that it has seen, without waiting for replies.
@@ -64,7 +64,7 @@ impl MutexAlgorithm for Lamport {
     type Mistake = Mistake;
 
     const NAME: &'static str = "lamport-mutex";
-    const SUMMARY: &'static str = "mutual exclusion by a replicated queue of requests, ordered by logical clocks";
+    const SUMMARY: &'static str = "mutual exclusion with a replicated request queue, ordered by logical clocks";
     const SOURCE: &'static str =
         "Lamport, Time, clocks, and the ordering of events in a distributed system, CACM 21(7), 1978, pp. 561-562";
     const SCENARIOS: &'static [&'static str] = &[
@@ -137,7 +137,7 @@ impl MutexAlgorithm for Lamport {
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: advances the message's logical clock.
+    /// Returns a copy with a logical clock that is too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = *self;
         let (Message::Request(ref mut clock) | Message::Reply(ref mut clock) | Message::Release(ref mut clock)) = corrupted;

@@ -1,13 +1,13 @@
-//! Maekawa's mutual exclusion algorithm. Each node has one vote, and a node needs the votes of its whole quorum (`quorums`) to
-//! enter. Any two quorums intersect, so two nodes can never both hold all their votes. To prevent deadlock, a voter that receives
-//! a request older than the one it voted for asks for its vote back, and the holder returns the vote if it cannot win.
+//! Maekawa's mutual exclusion algorithm. Each node has one vote, and needs the votes of its whole quorum to enter the critical
+//! section. Any two quorums intersect, so two nodes can never both hold all their votes. To prevent deadlock, a voter that
+//! receives a request older than the one it voted for asks for its vote back, and the holder returns the vote if it cannot win.
 //!
 //! | Maekawa 1985, §3 | here |
 //! |---|---|
 //! | `REQUEST`, `LOCKED`, `FAILED`, `INQUIRE`, `RELINQUISH`, `RELEASE` | [`Message`](enum@Message) |
 //! | "locked for" | `voted_for` of the voter |
 //! | `WAITING QUEUE` | `waiting_requests` |
-//! | `S_i`, of K members | `quorums` |
+//! | the set `S_i` of K members | the module `quorums` |
 //!
 //! The published algorithm can deadlock: when an older request overtakes a voter's oldest waiting request, the voter does not
 //! send `FAILED` to the overtaken node. This implementation includes the fix from Sanders ("The information structure of
@@ -21,14 +21,14 @@ use serde_json::json;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Voters never ask for their votes back: nodes that each hold some votes wait for each other.
+    /// Voters never ask for their votes back, so nodes that each hold some of the votes deadlock.
     #[variant(caught_by = NO_STARVATION)]
     NoInquiry,
-    /// When an older request overtakes a waiting one, the overtaken node is not told and keeps its votes. The published algorithm
-    /// has this flaw.
+    /// When an older request overtakes a waiting one, the voter does not notify the overtaken node, which keeps its other votes.
+    /// The published algorithm has this flaw.
     #[variant("overtaken-untold", caught_by = NO_STARVATION)]
     OmitsFailed,
-    /// A quorum is a column of the grid without its row: quorums of different columns do not intersect.
+    /// A quorum is only a column of the grid instead of a row and a column, so two quorums may not intersect.
     #[variant(caught_by = MUTUAL_EXCLUSION)]
     ColumnsOnly,
 }
@@ -43,7 +43,7 @@ pub enum Message {
     Request(u64),
     /// Grants the vote.
     Locked,
-    /// Another request has priority.
+    /// Denies the vote for now, because another request has priority.
     Failed,
     /// Asks for the vote back, unless the receiver can still win. Contains the logical time of the request that has the vote.
     Inquire(u64),
@@ -78,8 +78,8 @@ struct VoterState {
     voted_for: Option<Timestamp>,
     /// Whether this voter has asked for the vote back.
     has_inquired: bool,
-    /// Requests waiting for the vote, oldest first. Invariant: each requester has been sent `Failed` or has returned the vote,
-    /// except that of the oldest request if it is older than `voted_for`.
+    /// Requests waiting for the vote, oldest first. Invariant: every waiting node has been sent `Failed` or has returned the
+    /// vote. The only exception is the first request, if it is older than `voted_for`.
     waiting_requests: BTreeSet<Timestamp>,
 }
 
@@ -98,8 +98,7 @@ impl VoterState {
                 self.has_inquired = true;
                 ctx.send(voted_for.node, Message::Inquire(voted_for.clock));
             }
-            // The previously oldest waiting request has been overtaken, and its node has not been sent `Failed` yet (Sanders
-            // 1987).
+            // Notify the node whose request was first in the queue until now, since it has not been sent `Failed` (Sanders 1987).
             let omits_failed = ctx.options.mistake == Some(Mistake::OmitsFailed);
             if let Some(overtaken) = oldest_waiting.filter(|oldest| *oldest < voted_for && !omits_failed) {
                 ctx.send(overtaken.node, Message::Failed);
@@ -139,7 +138,7 @@ impl Maekawa {
         }
     }
 
-    /// Returns the votes that voters have asked for, but only once some voter prefers another request.
+    /// Gives back the votes that voters have inquired about, but only once some voter prefers another request.
     fn relinquish_if_failed(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>) {
         if self.refusing_voters.is_empty() {
             return;
@@ -157,7 +156,8 @@ impl MutexAlgorithm for Maekawa {
     type Mistake = Mistake;
 
     const NAME: &'static str = "maekawa";
-    const SUMMARY: &'static str = "mutual exclusion by votes of a quorum of about 2√n nodes, with inquiries against deadlock";
+    const SUMMARY: &'static str =
+        "mutual exclusion by votes from a quorum of about 2√n nodes; voters recall votes to prevent deadlock";
     const SOURCE: &'static str = "Maekawa, A square root n algorithm for mutual exclusion in decentralized systems, ACM TOCS 3(2), 1985; Sanders, ACM TOCS 5(3), 1987";
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-maekawa.toml", "order/mutex-maekawa-crash.toml", "order/mutex-maekawa-swarm.toml"];
@@ -234,7 +234,7 @@ impl MutexAlgorithm for Maekawa {
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: advances the logical time of a request or an inquiry.
+    /// Returns a request or an inquiry with a logical time that is too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let advance = |clock: u64| clock.saturating_add(1 + choice % 1024);
         match *self {

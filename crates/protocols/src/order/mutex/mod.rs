@@ -1,22 +1,22 @@
-//! Distributed mutual exclusion: at most one node is in the critical section, and every request is eventually granted. Four
-//! algorithms without a coordinator:
+//! Distributed mutual exclusion: at most one node is in the critical section, and every request is eventually granted. This
+//! module implements four algorithms that need no coordinator:
 //!
 //! | algorithm | messages per entry | synchronization delay |
 //! |---|---|---|
-//! | [`lamport`] (1978): all nodes keep all requests in one order | 3(n-1) | T |
+//! | [`lamport`] (1978): every node keeps the same request queue | 3(n-1) | T |
 //! | [`ricart_agrawala`] (1981): a reply grants permission and may be deferred | 2(n-1) | T |
 //! | [`suzuki_kasami`] (1985): the holder of the token may enter | 0 or n | T |
-//! | [`maekawa`] (1985): votes of a quorum | about 3(K-1) to 5(K-1) | 2T |
+//! | [`maekawa`] (1985): a node needs the votes of a quorum | about 3(K-1) to 5(K-1) | 2T |
 //!
-//! T is the delay of a message and K the size of a quorum; a node's own vote costs nothing.
+//! The synchronization delay is the time from one node's exit to the next node's entry. T is the delay of a message, and K is the
+//! size of a quorum. A node's own vote costs no message.
 //!
-//! Each algorithm implements [`MutexAlgorithm`] and shares the rest. The actor in [`node`] serves requests one at a time and
-//! stays in the critical section for the time that the option `hold` sets. [`monitor`] checks every step, and `report` checks the
-//! history.
+//! Each algorithm implements [`MutexAlgorithm`]; the rest is shared. The actor in [`node`] serves client requests one at a time.
+//! [`monitor`] checks every step of a run, and `report` checks the whole history.
 //!
 //! All algorithms assume reliable links, and Lamport's also assumes FIFO links; [`quorate_harness::links`] provides both. They
-//! also assume that nodes do not crash. Here a restarted node withdraws, because it has forgotten the permissions that it
-//! granted. Other nodes may then wait forever, but mutual exclusion still holds.
+//! also assume that nodes do not crash. Here a restarted node leaves the protocol, because it has forgotten the permissions that
+//! it granted. Other nodes may then wait forever, but mutual exclusion still holds.
 
 pub mod lamport;
 pub mod maekawa;
@@ -48,7 +48,7 @@ pub const MAEKAWA: Protocol = Protocol::erased::<Node<maekawa::Maekawa>>();
 /// A mutual exclusion algorithm, which decides when a node may enter and which messages it sends. [`Node`] handles clients, links
 /// and timers.
 pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
-    /// The algorithm's messages, including the message kinds of the link layer.
+    /// The algorithm's messages. The enum also declares the message kinds of the link layer.
     type Message: Message;
     type Mistake: Variants + Clone + 'static;
 
@@ -117,9 +117,12 @@ pub struct Timestamp {
 const SECTIONS_DISJOINT: &str = "sections-apart";
 const NO_STARVATION: &str = "served";
 const ENTRY_COUNT: MetricInfo = metric("mutex.entries", "", "entries into the critical section");
-const MESSAGES_PER_ENTRY: MetricInfo =
-    metric("mutex.messages_per_entry", "", "messages of the algorithm per entry, without acknowledgements and retransmissions");
-const MEAN_WAIT: MetricInfo = metric("mutex.wait", "s", "mean time from a node's request until it enters");
+const MESSAGES_PER_ENTRY: MetricInfo = metric(
+    "mutex.messages_per_entry",
+    "",
+    "messages per entry into the critical section, excluding acknowledgements and retransmissions",
+);
+const MEAN_WAIT: MetricInfo = metric("mutex.wait", "s", "mean time from a node's request until it enters the critical section");
 const MEAN_SYNC_DELAY: MetricInfo =
     metric("mutex.sync_delay", "s", "mean time from one node's exit until the next waiting node enters (synchronization delay)");
 
@@ -133,10 +136,10 @@ impl<A: MutexAlgorithm> Declaration for Node<A> {
     const SOURCE: &'static str = A::SOURCE;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(MUTUAL_EXCLUSION, "at every step, at most one node is in the critical section"),
-        CheckInfo::new(SECTIONS_DISJOINT, "no two visits to the critical section overlap, judged from the history"),
+        CheckInfo::new(SECTIONS_DISJOINT, "no two critical sections overlap in the recorded history"),
         CheckInfo::new(
             NO_STARVATION,
-            "no node waits forever while the critical section is free; not judged when a node waits after another has crashed",
+            "no node waits forever while the critical section is free; not judged if a node is left waiting after a crash",
         ),
     ];
     const METRICS: &'static [MetricInfo] = &[ENTRY_COUNT, MESSAGES_PER_ENTRY, MEAN_WAIT, MEAN_SYNC_DELAY];
@@ -161,7 +164,7 @@ impl Object for CriticalSection {
     fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {
         Ok(match operation {
             ClientOperation::Update { .. } => Request::Enter,
-            ClientOperation::Read { .. } => Request::Entries,
+            ClientOperation::Read { .. } => Request::EntryCount,
             _ => return Err(unsupported_message(operation)),
         })
     }

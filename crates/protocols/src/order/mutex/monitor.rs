@@ -1,4 +1,4 @@
-//! The facts that nodes emit about the critical section, and a monitor that checks mutual exclusion.
+//! The facts (events reported for checking) about the critical section, and a monitor that checks mutual exclusion.
 
 use super::MutexAlgorithm;
 use super::node::Node;
@@ -15,10 +15,11 @@ pub enum Fact {
     /// A node left the critical section.
     Left,
     /// A node restarted after a crash and takes no further part.
-    StaysOut,
+    #[fact("stays-out")]
+    Withdrew,
 }
 
-/// Property: at most one node is in the critical section.
+/// The name of the check that at most one node is in the critical section.
 pub const MUTUAL_EXCLUSION: &str = "mutual-exclusion";
 
 /// Tracks the nodes in the critical section. A node that crashes inside stays in the set, because no other node can know that it
@@ -33,7 +34,7 @@ impl<A: MutexAlgorithm> Monitor<Node<A>> for MutualExclusionMonitor {
 
     fn fact(&mut self, _: &Options<A::Mistake>, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
-            Fact::Requested | Fact::StaysOut => {}
+            Fact::Requested | Fact::Withdrew => {}
             Fact::Left => {
                 self.occupants.remove(&node);
             }
@@ -41,7 +42,7 @@ impl<A: MutexAlgorithm> Monitor<Node<A>> for MutualExclusionMonitor {
                 let occupant = self.occupants.first().copied();
                 self.occupants.insert(node);
                 if let Some(occupant) = occupant {
-                    let evidence = format!("{node} entered while {occupant} was in");
+                    let evidence = format!("{node} entered the critical section while {occupant} was in it");
                     return Err(PropertyViolation { property: MUTUAL_EXCLUSION, evidence });
                 }
             }

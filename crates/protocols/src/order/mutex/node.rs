@@ -1,4 +1,4 @@
-//! The actor shared by all mutual exclusion algorithms. Serves client requests for the critical section one at a time.
+//! The actor shared by all mutual exclusion algorithms. It serves client requests for the critical section one at a time.
 
 use super::monitor::{Fact, MutualExclusionMonitor};
 use super::options::{self, Options};
@@ -11,23 +11,24 @@ type Ctx<'a, A> = Context<'a, Node<A>>;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Enters the critical section once.
+    /// Asks the node to enter the critical section once.
     Enter,
-    /// Returns how many times this node has entered the critical section.
-    Entries,
+    /// Asks how many times the node has entered the critical section.
+    EntryCount,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Response {
     /// The node has entered the critical section and left it again.
     Done,
-    Entries(u64),
+    EntryCount(u64),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
+    /// Ends the node's time in the critical section.
     Leave,
-    /// Sends unacknowledged messages again.
+    /// Retransmits unacknowledged messages.
     Resend,
 }
 
@@ -48,7 +49,7 @@ pub struct Node<A: MutexAlgorithm> {
     links: Links<A::Message>,
     algorithm: A,
     state: NodeState,
-    /// Pending `Enter` operations. The current request or critical section belongs to the first.
+    /// Pending `Enter` operations, oldest first. The first one is being served.
     pending_operations: VecDeque<OpId>,
     /// Completed operations, kept so that a client retry does not cause a second entry.
     completed_operations: BTreeSet<OpId>,
@@ -117,9 +118,9 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
     fn summary(&self) -> StateSummary {
         let role = match self.state {
             NodeState::Idle => "",
-            NodeState::Waiting => "waits to enter",
+            NodeState::Waiting => "waiting to enter",
             NodeState::InCriticalSection => "in the critical section",
-            NodeState::Withdrawn => "out",
+            NodeState::Withdrawn => "withdrawn",
         };
         StateSummary {
             role,
@@ -138,12 +139,11 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
         }
     }
 
-    /// The published algorithms assume no crashes. A restarted node has forgotten the permissions that it granted, so it
-    /// withdraws.
+    /// The published algorithms assume no crashes. A restarted node has forgotten which permissions it granted, so it withdraws.
     fn recover(&mut self, ctx: &mut Ctx<'_, A>, _: &[()]) {
         if ctx.restarts() > 0 {
             self.state = NodeState::Withdrawn;
-            ctx.fact(Fact::StaysOut);
+            ctx.fact(Fact::Withdrew);
         }
     }
 
@@ -170,7 +170,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
     fn request(&mut self, ctx: &mut Ctx<'_, A>, operation: OpId, request: Request) {
         match request {
             _ if self.state == NodeState::Withdrawn => {}
-            Request::Entries => ctx.reply(operation, Response::Entries(self.completed_operations.len() as u64)),
+            Request::EntryCount => ctx.reply(operation, Response::EntryCount(self.completed_operations.len() as u64)),
             Request::Enter if self.completed_operations.contains(&operation) => ctx.reply(operation, Response::Done),
             Request::Enter if self.pending_operations.contains(&operation) => {}
             Request::Enter => {

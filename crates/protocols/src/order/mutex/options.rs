@@ -9,12 +9,11 @@ pub struct Options<M: Variants + Clone + 'static> {
     /// How long a node stays in the critical section.
     #[option(name = "hold", default = "10ms")]
     pub hold_duration: Nanos,
-    /// Whether the protocol or the network ensures that messages arrive. Duplicates are dropped and order is restored in both
-    /// cases.
+    /// Whether the protocol tolerates message loss. With either value, it drops duplicates and restores the order of messages.
     #[option(default = Links::Lossy)]
     pub links: Links,
-    /// Time between two checks for unacknowledged messages. A message is repeated at the second, fourth and eighth check, then at
-    /// every sixteenth.
+    /// Interval between checks for unacknowledged messages. A message is retransmitted at the 2nd, 4th and 8th check, and then at
+    /// every 16th.
     #[option(name = "resend", default = "100ms")]
     pub resend_interval: Nanos,
     #[option(mistake)]
@@ -23,10 +22,10 @@ pub struct Options<M: Variants + Clone + 'static> {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Links {
-    /// The protocol: messages are acknowledged and repeated, so the network may lose them.
+    /// Links may lose messages, so senders retransmit them until they are acknowledged.
     #[choice("made")]
     Lossy,
-    /// The network: it loses nothing, and messages are not acknowledged.
+    /// Links are assumed lossless: no acknowledgements or retransmissions.
     #[choice("given")]
     Lossless,
 }

@@ -11,7 +11,7 @@ pub(super) fn row_and_column(node: NodeId, node_count: u32) -> Vec<NodeId> {
     (0..node_count).filter(|other| other % width == node.0 % width || other / width == node.0 / width).map(NodeId).collect()
 }
 
-/// Returns only the column of `node`, in ascending order. A planted mistake uses columns as quorums, although they are disjoint.
+/// Returns only the column of `node`, in ascending order. `Mistake::ColumnsOnly` uses these disjoint sets as quorums.
 pub(super) fn column(node: NodeId, node_count: u32) -> Vec<NodeId> {
     let width = grid_width(node_count);
     (0..node_count).filter(|other| other % width == node.0 % width).map(NodeId).collect()
@@ -31,9 +31,9 @@ mod tests {
         for node_count in 1..120 {
             let quorums: Vec<Vec<NodeId>> = (0..node_count).map(|node| row_and_column(NodeId(node), node_count)).collect();
             for (node, first) in (0..).map(NodeId).zip(&quorums) {
-                assert!(first.contains(&node), "{node} of {node_count}");
+                assert!(first.contains(&node), "{node} is not in its own quorum ({node_count} nodes)");
                 for second in &quorums {
-                    assert!(first.iter().any(|member| second.contains(member)), "{first:?} and {second:?} of {node_count}");
+                    assert!(first.iter().any(|member| second.contains(member)), "{first:?} and {second:?} are disjoint");
                 }
             }
         }

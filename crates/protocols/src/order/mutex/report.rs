@@ -11,18 +11,18 @@ use quorate_engine::outcome::StopReason;
 use quorate_engine::time::{SECOND, seconds};
 use serde_json::{Map, Value, json};
 
-/// Maximum number of nodes listed in the evidence.
+/// Maximum number of nodes listed in the report's JSON details.
 const NODES_SHOWN_MAX: usize = 100;
 /// Maximum number of nodes named in a verdict.
 const NODES_NAMED_MAX: usize = 5;
 
 /// How long the critical section may stay free while a node waits, counted from the last fault, before liveness is violated.
 const IDLE_TIME_MAX: Nanos = 5 * SECOND;
-/// The same limit in multiples of the `resend` option; the longer limit applies. It is generous because links back off for up to
-/// sixteen intervals and may then lose the retransmission too.
+/// A second such limit, in resend intervals; the longer of the two applies. It is generous because links back off for up to 16
+/// intervals and may then lose the retransmission too.
 const IDLE_TIME_MAX_IN_RESENDS: u64 = 50;
 
-/// The timeline of the critical section, reconstructed from the facts.
+/// The timeline of the critical section, reconstructed from the facts that the nodes reported.
 #[derive(Default)]
 struct Timeline {
     /// One element per entry into the critical section.
@@ -69,7 +69,7 @@ fn collect_timeline<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, end: Time) ->
                 }
                 (last_exit, idle_since) = (Some(time), time);
             }
-            Fact::StaysOut => {
+            Fact::Withdrew => {
                 timeline.waiting_since.remove(&node);
                 timeline.crashed.push(node);
             }
@@ -140,36 +140,36 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
         let waiting: Vec<(&NodeId, &Time)> = timeline.waiting_since.iter().filter(|(node, _)| !is_down(node)).collect();
         let Some((_, first_request)) = waiting.iter().min_by_key(|(_, requested_at)| **requested_at) else { return Verdict::Ok };
         return Verdict::NotJudged(format!(
-            "the algorithm does not promise progress once a node has crashed, as {} did; {} at the end, the first since {first_request}",
+            "{} crashed, and the algorithm does not promise progress after a crash; {} at the end, the earliest since {first_request}",
             format_nodes(&crashed),
             match waiting.len() {
-                1 => "1 node waits".to_string(),
-                count => format!("{count} nodes wait"),
+                1 => "1 node is waiting".to_string(),
+                count => format!("{count} nodes are waiting"),
             }
         ));
     }
-    let lost_messages = outcome.ledger.between_replicas().lost();
-    if lost_messages > 0 && run.options.links == Links::Lossless {
-        return Verdict::NotJudged(format!("the network was configured as lossless but lost {lost_messages} messages"));
+    let lost_count = outcome.ledger.between_replicas().lost();
+    if lost_count > 0 && run.options.links == Links::Lossless {
+        return Verdict::NotJudged(format!("the network was configured as lossless, but lost {lost_count} of its messages"));
     }
     let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
-    let last_fault =
+    let last_fault_at =
         applied_faults.flat_map(|fault| fault.applications.iter().map(|(time, _)| *time).chain(fault.first_applied)).max();
     let idle_ns_max = IDLE_TIME_MAX.max(IDLE_TIME_MAX_IN_RESENDS * run.options.resend_interval);
     for (node, requested_at) in &timeline.waiting_since {
-        let since = last_fault.unwrap_or(Time::ZERO).max(*requested_at);
+        let since = last_fault_at.unwrap_or(Time::ZERO).max(*requested_at);
         let idle_ns: Nanos = timeline.idle_intervals.iter().map(|(from, to)| to.0.saturating_sub(from.max(&since).0)).sum();
         let is_deadlocked =
             outcome.stop_reason == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
         if is_deadlocked {
             return Verdict::Violation(format!(
-                "{node} requested the critical section at {requested_at} and waits, but no event can happen any more"
+                "{node} requested the critical section at {requested_at} and is deadlocked: no events remain"
             ));
         }
         if idle_ns > idle_ns_max {
             let idle_seconds = seconds(idle_ns);
             let evidence = format!(
-                "{node} requested the critical section at {requested_at} and still waits at the end, although it was free for {idle_seconds} s after {since}"
+                "{node} requested the critical section at {requested_at} and is still waiting at the end, although the section was free for {idle_seconds} s after {since}"
             );
             return Verdict::Violation(evidence);
         }

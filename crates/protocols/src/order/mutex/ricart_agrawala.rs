@@ -3,7 +3,7 @@
 //! older request, defers its reply until it leaves. The resulting 2(n-1) messages are the minimum for a symmetric algorithm in
 //! which all nodes decide concurrently.
 //!
-//! | Ricart and Agrawala 1981, their program | here |
+//! | pseudocode in Ricart and Agrawala 1981 | here |
 //! |---|---|
 //! | `Our_Sequence_Number`, `Requesting_Critical_Section` | `own_request` |
 //! | `Highest_Sequence_Number` | `highest_sequence_number` |
@@ -23,7 +23,7 @@ pub enum Mistake {
     /// older.
     #[variant("answers-always", caught_by = MUTUAL_EXCLUSION)]
     RepliesWhileWaiting,
-    /// Two requests with equal sequence numbers have no tie-break: both nodes reply.
+    /// Ties between equal sequence numbers are not broken by node id, so both nodes reply and both enter.
     #[variant("ties", caught_by = MUTUAL_EXCLUSION)]
     NoTieBreak,
 }
@@ -68,7 +68,8 @@ impl MutexAlgorithm for RicartAgrawala {
     type Mistake = Mistake;
 
     const NAME: &'static str = "ricart-agrawala";
-    const SUMMARY: &'static str = "mutual exclusion by permission of all nodes; a node with an older request defers its reply";
+    const SUMMARY: &'static str =
+        "mutual exclusion with permission from all nodes; a node with an older request defers its reply";
     const SOURCE: &'static str =
         "Ricart and Agrawala, An optimal algorithm for mutual exclusion in computer networks, CACM 24(1), 1981";
     const SCENARIOS: &'static [&'static str] =
@@ -121,7 +122,7 @@ impl MutexAlgorithm for RicartAgrawala {
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: advances the sequence number of a request.
+    /// Returns a request with a sequence number that is too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         match self {
             Message::Request(clock) => Some(Message::Request(clock.saturating_add(1 + choice % 1024))),

@@ -2,7 +2,7 @@
 //! without sending messages. Other nodes do not know the holder, so they broadcast their requests. The token carries the last
 //! request served for each node and a queue of waiting nodes.
 //!
-//! | Suzuki and Kasami 1985, their program | here |
+//! | pseudocode in Suzuki and Kasami 1985 | here |
 //! |---|---|
 //! | `RN`, the largest request number received from each node | `highest_request_numbers` |
 //! | `LN`, the request of each node that was served last | [`Token::served`] |
@@ -22,12 +22,12 @@ pub enum Mistake {
     /// A node that passes the token on keeps a copy.
     #[variant(caught_by = MUTUAL_EXCLUSION)]
     TokenDoubled,
-    /// A node that leaves the critical section ignores new requests, so the token stays idle while other nodes wait.
+    /// A node that leaves the critical section does not queue the requests that arrived meanwhile, so the token sits idle.
     #[variant("forgetful", caught_by = NO_STARVATION)]
     IgnoresNewRequests,
 }
 
-/// The permission to enter.
+/// The permission to enter the critical section.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Token {
     /// The nodes that receive the token next, in order.
@@ -42,7 +42,7 @@ pub enum Message {
     /// Never constructed. Declares the link layer's message kinds, so that reports count them.
     #[kind(embedded)]
     Links(LinkKinds),
-    /// Requests the token. The requests of each node are numbered.
+    /// Requests the token. Contains the sender's sequence number for this request.
     Request(u64),
     Token(Token),
 }
@@ -78,7 +78,7 @@ impl MutexAlgorithm for SuzukiKasami {
     type Mistake = Mistake;
 
     const NAME: &'static str = "suzuki-kasami";
-    const SUMMARY: &'static str = "mutual exclusion by a token that a node requests from all others";
+    const SUMMARY: &'static str = "mutual exclusion with a single token; a node broadcasts a request to obtain it";
     const SOURCE: &'static str = "Suzuki and Kasami, A distributed mutual exclusion algorithm, ACM TOCS 3(4), 1985";
     const SCENARIOS: &'static [&'static str] =
         &["order/mutex-suzuki-kasami.toml", "order/mutex-suzuki-kasami-crash.toml", "order/mutex-suzuki-kasami-swarm.toml"];
@@ -146,8 +146,7 @@ impl MutexAlgorithm for SuzukiKasami {
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: advances a request number, or all the served request numbers in a
-    /// token.
+    /// Returns a copy with request numbers that are too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let advance = |number: &mut u64| *number = number.saturating_add(1 + choice % 1024);
         let mut corrupted = self.clone();

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// because the sender advances its window only past acknowledged messages.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DedupWindow {
-    /// Delivery time of each sequence number, on the elapsed clock. Holds at most one window of numbers.
+    /// Delivery time of each sequence number, in ns on the node's monotonic clock. Holds at most one window of numbers.
     delivered_at: BTreeMap<u32, u64>,
     /// Expiry queue of (delivery time, sequence number), oldest first. May contain numbers that have already left `delivered_at`.
     expiry_queue: VecDeque<(u64, u32)>,
@@ -38,7 +38,7 @@ impl DedupWindow {
         {
             self.expiry_queue.pop_front();
             self.delivered_at.remove(&number);
-            // Reset the high-water mark too, or numbers below the window would still count as delivered.
+            // Reset `highest_number` too, or numbers below the window would still count as delivered.
             if self.delivered_at.is_empty() {
                 self.highest_number = 0;
             }

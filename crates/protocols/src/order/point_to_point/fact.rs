@@ -1,26 +1,28 @@
-//! The facts that nodes emit. The shared broadcast monitor, [`crate::order::checks::DeliveryMonitor`], checks them by treating a
-//! point-to-point message as a broadcast on a channel that only the receiver subscribes to.
+//! The facts (events reported for checking) of point-to-point delivery. The shared [`crate::order::checks::DeliveryMonitor`]
+//! checks them by treating each message as a broadcast on a channel that only its receiver subscribes to.
 
 use super::node::Node;
 use super::options::{Guarantee, Options};
+use crate::order::MessageId;
 use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, Guarantees, Order};
 use quorate::prelude::*;
 
 /// `to` is the receiver of the message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A message is sent.
-    Sent { id: Update, to: NodeId },
-    /// A message is delivered.
-    Delivered { id: Update, to: NodeId },
-    /// After a restart, the log contains this delivery.
+    /// A node sent a client's message.
+    Sent { id: MessageId, to: NodeId },
+    /// A node delivered a message.
+    Delivered { id: MessageId, to: NodeId },
+    /// A restarted node found this delivery in its log.
     #[fact(unnamed)]
-    RecoveredDelivery { id: Update, to: NodeId },
-    /// A duplicate arrived and is dropped.
+    RecoveredDelivery { id: MessageId, to: NodeId },
+    /// A node recognised a duplicate and dropped it.
     #[fact("turned-away")]
-    DuplicateDropped(Update),
-    /// A sender learned that its message was delivered.
-    Confirmed(Update),
+    DuplicateDropped(MessageId),
+    /// A sender received the acknowledgement of its message.
+    #[fact("confirmed")]
+    Acknowledged(MessageId),
 }
 
 impl BroadcastActor for Node {
@@ -35,7 +37,7 @@ impl BroadcastActor for Node {
             Fact::RecoveredDelivery { id, to } => {
                 Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel: to.0, sequence_number: None }))
             }
-            Fact::DuplicateDropped(_) | Fact::Confirmed(_) => None,
+            Fact::DuplicateDropped(_) | Fact::Acknowledged(_) => None,
         }
     }
 

@@ -1,12 +1,13 @@
 //! Messages, log records and the timer of point-to-point delivery.
 
+use crate::order::MessageId;
 use quorate::prelude::*;
 
 /// A client's message in transit to a receiver.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
     /// Globally unique message id.
-    pub id: Update,
+    pub id: MessageId,
     /// The 1-based sequence number for this sender and receiver. Always 0 with fire and forget.
     pub number: u32,
     pub value: u64,
@@ -18,10 +19,10 @@ pub enum Message {
     /// The first transmission of a message.
     #[kind("letter")]
     Data(Envelope),
-    /// Repeats a message that was not acknowledged.
+    /// A retransmission of an unacknowledged message.
     #[kind("again", retry)]
-    DataAgain(Envelope),
-    /// The message with this number is delivered.
+    Retransmission(Envelope),
+    /// Acknowledges the delivery of the message with this sequence number.
     Ack(u32),
 }
 
@@ -29,24 +30,24 @@ pub enum Message {
 pub enum Record {
     /// (client operation, receiver, message): this node is about to send the message.
     Sent(OpId, NodeId, Envelope),
-    /// (message, time on the elapsed clock): this node delivered the message.
+    /// (message, time on the monotonic clock): this node delivered the message.
     Delivered(Envelope, u64),
     /// (receiver, sequence number): the message was acknowledged and need not be retransmitted.
-    Confirmed(NodeId, u32),
-    /// Marks that this node lost its disk and has withdrawn.
+    Acknowledged(NodeId, u32),
+    /// This node lost its disk and has left the protocol.
     LostDisk,
 }
 
-/// Repeats unacknowledged messages.
+/// Retransmits unacknowledged messages.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Resend;
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: changes the payload.
+    /// Returns a copy with a wrong payload, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = *self;
         match &mut corrupted {
-            Message::Data(envelope) | Message::DataAgain(envelope) => {
+            Message::Data(envelope) | Message::Retransmission(envelope) => {
                 envelope.value = envelope.value.wrapping_add(1 + choice % 1024)
             }
             Message::Ack(_) => return None,

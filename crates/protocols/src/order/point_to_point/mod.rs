@@ -1,5 +1,5 @@
 //! Point-to-point delivery with a choice of three guarantees: fire and forget, at least once, or exactly once. Each message has
-//! one receiver, which the key of the client's request selects.
+//! one receiver, selected by the key in the client's request.
 //!
 //! Over lossy links, a sender that gets no acknowledgement cannot tell whether the message or the acknowledgement was lost. It
 //! can give up (at most once, unless the network duplicates the message) or retransmit until acknowledged (at least once). For
@@ -38,9 +38,9 @@ impl Declaration for Node {
 
     const NAME: &'static str = "delivery";
     const FAMILY: &'static str = "order";
-    const SUMMARY: &'static str = "messages from one node to another: fire and forget, at least once, or exactly once";
+    const SUMMARY: &'static str = "point-to-point messages: fire and forget, at least once, or exactly once";
     const SOURCE: &'static str = "Cachin, Guerraoui and Rodrigues 2011, §2.4";
-    const CHECKS: &'static [CheckInfo] = &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, report::ARRIVES];
+    const CHECKS: &'static [CheckInfo] = &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, report::ARRIVAL_CHECK];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &["order/delivery.toml", "order/delivery-cost.toml", "order/delivery-swarm.toml"];
 

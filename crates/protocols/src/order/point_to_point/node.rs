@@ -1,9 +1,10 @@
-//! The actor. Every node both sends messages for its clients and receives messages from other nodes.
+//! The actor of point-to-point delivery. Every node both sends messages for its clients and receives messages from other nodes.
 
 use super::dedup_window::DedupWindow;
 use super::fact::Fact;
 use super::message::{Envelope, Message, Record, Resend};
 use super::options::Options;
+use crate::order::MessageId;
 use crate::order::checks::DeliveryMonitor;
 use crate::order::log::{self, Log};
 use crate::order::request::{Request, Response};
@@ -14,7 +15,7 @@ type Ctx<'a> = Context<'a, Node>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Node {
-    /// A node that has lost its disk withdraws from the protocol.
+    /// Once set, the node takes no further part in the protocol.
     pub(super) has_lost_disk: bool,
     log: Log<AfterSync>,
     /// Outgoing messages per receiver.
@@ -63,9 +64,9 @@ enum SendState {
     Logging,
     /// Durable, but not sent: the window is full.
     Queued,
-    /// Sent during the current retry interval.
+    /// Sent during the current resend interval.
     RecentlySent,
-    /// Sent before the current retry interval, so the next timer tick retransmits the message.
+    /// Sent before the current resend interval, so the next timer tick retransmits the message.
     Overdue,
 }
 
@@ -80,7 +81,7 @@ impl Node {
         if !ctx.options().uses_acks() {
             self.fire_and_forget_count += 1;
             // `fire_and_forget_count` is not logged and resets on restart, so the restart count keeps the id unique.
-            let id = Update { origin: me, number: ctx.restarts() << 20 | self.fire_and_forget_count };
+            let id = MessageId { origin: me, number: ctx.restarts() << 20 | self.fire_and_forget_count };
             ctx.fact(Fact::Sent { id, to });
             ctx.send(to, Message::Data(Envelope { id, number: 0, value }));
             return ctx.reply(operation, Response::Delivered);
@@ -93,7 +94,7 @@ impl Node {
         }
         let number = self.send_queues.entry(to).or_default().last_sequence_number + 1;
         // Sequence numbers are per receiver, so mix in the receiver to make the id unique.
-        let envelope = Envelope { id: Update { origin: me, number: number * ctx.nodes() + to.0 }, number, value };
+        let envelope = Envelope { id: MessageId { origin: me, number: number * ctx.nodes() + to.0 }, number, value };
         self.enqueue(operation, to, envelope);
         self.log.append_and_defer(ctx, Record::Sent(operation, to, envelope), AfterSync::Send(to, envelope));
     }
@@ -153,13 +154,13 @@ impl Node {
     /// Replies to the client and sends any messages that now fit in the window.
     fn handle_ack(&mut self, ctx: &mut Ctx<'_>, from: NodeId, number: u32) {
         let Some(outgoing) = self.remove_acked(from, number) else { return };
-        self.log.append_unforced(ctx, Record::Confirmed(from, number));
-        ctx.fact(Fact::Confirmed(outgoing.envelope.id));
+        self.log.append_unforced(ctx, Record::Acknowledged(from, number));
+        ctx.fact(Fact::Acknowledged(outgoing.envelope.id));
         ctx.reply(outgoing.operation, Response::Delivered);
         self.fill_window(ctx, from);
     }
 
-    /// Runs the actions whose records are durable, and sets the timer for retries.
+    /// Runs the actions whose records are durable, and sets the resend timer if it is needed.
     fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(action) = self.log.pop_ready_action() {
             match action {
@@ -198,11 +199,8 @@ impl Actor for Node {
     type Monitor = DeliveryMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: "",
-            is_highlighted: false,
-            values: [("delivered", self.delivered_values.len() as u64), ("", 0), ("", 0)],
-        }
+        let values = [("delivered", self.delivered_values.len() as u64), ("", 0), ("", 0)];
+        StateSummary { role: "", is_highlighted: false, values }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
@@ -215,7 +213,7 @@ impl Actor for Node {
             return;
         }
         self.log = Log::recovered(records.len());
-        let (window_size, deduplicates) = (ctx.options().window_size, ctx.options().dedup_ttl().is_some());
+        let (window_size, is_deduplicating) = (ctx.options().window_size, ctx.options().dedup_ttl().is_some());
         for record in records {
             match *record {
                 Record::Sent(operation, to, envelope) => {
@@ -223,17 +221,14 @@ impl Actor for Node {
                     ctx.fact(Fact::Sent { id: envelope.id, to });
                 }
                 Record::Delivered(envelope, delivered_at) => {
-                    if deduplicates {
-                        self.dedup_windows.entry(envelope.id.origin).or_default().insert(
-                            envelope.number,
-                            delivered_at,
-                            window_size,
-                        );
+                    if is_deduplicating {
+                        let dedup_window = self.dedup_windows.entry(envelope.id.origin).or_default();
+                        dedup_window.insert(envelope.number, delivered_at, window_size);
                     }
                     self.delivered_values.push(envelope.value);
                     ctx.fact(Fact::RecoveredDelivery { id: envelope.id, to: ctx.node() });
                 }
-                Record::Confirmed(to, number) => drop(self.remove_acked(to, number)),
+                Record::Acknowledged(to, number) => drop(self.remove_acked(to, number)),
                 Record::LostDisk => {}
             }
         }
@@ -249,13 +244,13 @@ impl Actor for Node {
             return;
         }
         match message {
-            Message::Data(envelope) | Message::DataAgain(envelope) => self.handle_data(ctx, from, envelope),
+            Message::Data(envelope) | Message::Retransmission(envelope) => self.handle_data(ctx, from, envelope),
             Message::Ack(number) => self.handle_ack(ctx, from, number),
         }
         self.run_durable_actions(ctx);
     }
 
-    /// Retransmits the messages that were not acknowledged for a whole retry interval.
+    /// Retransmits the messages that were not acknowledged for a whole resend interval.
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         self.is_resend_timer_set = false;
         let window_size = ctx.options().window_size;
@@ -264,7 +259,7 @@ impl Actor for Node {
             for (_, outgoing) in queue.unacked.range_mut(window_start..window_start.saturating_add(window_size)) {
                 match outgoing.state {
                     SendState::RecentlySent => outgoing.state = SendState::Overdue,
-                    SendState::Overdue => ctx.send(*to, Message::DataAgain(outgoing.envelope)),
+                    SendState::Overdue => ctx.send(*to, Message::Retransmission(outgoing.envelope)),
                     SendState::Logging | SendState::Queued => {}
                 }
             }

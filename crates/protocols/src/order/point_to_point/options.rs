@@ -1,4 +1,4 @@
-//! Options: the delivery guarantee, retransmission, and deduplication.
+//! Options of point-to-point delivery, and its planted mistakes (deliberate bugs that the checks must find).
 
 use crate::order::checks::NO_DUPLICATION;
 use quorate::prelude::*;
@@ -8,15 +8,15 @@ pub struct Options {
     /// The delivery guarantee.
     #[option(default = Guarantee::ExactlyOnce)]
     pub guarantee: Guarantee,
-    /// How long a sender waits for an acknowledgement before it repeats a message.
+    /// How long a sender waits for an acknowledgement before it retransmits a message.
     #[option(name = "resend", default = "200ms")]
     pub resend_interval: Nanos,
-    /// Maximum number of unacknowledged messages to one receiver; further messages wait. A receiver remembers the same number of
-    /// messages per sender.
+    /// Maximum number of unacknowledged messages in flight to one receiver; further messages are queued. This is also how many
+    /// sequence numbers a receiver keeps per sender to detect duplicates.
     #[option(name = "window", default = 64, range = 1..=65_536)]
     pub window_size: u32,
-    /// How long a receiver remembers a delivered message. This must be longer than retries and delayed messages can keep
-    /// arriving.
+    /// How long a receiver remembers a delivered message to detect duplicates. Must be longer than any retransmission or delayed
+    /// copy can take to arrive.
     #[option(name = "remember", default = "24h", range = "1ms"..="8760h")]
     pub dedup_retention: Nanos,
     #[option(mistake)]
@@ -27,18 +27,18 @@ pub struct Options {
 pub enum Guarantee {
     /// Fire and forget: a message is sent once.
     FireAndForget,
-    /// At least once: a message is repeated until the receiver acknowledges it.
+    /// At least once: a message is retransmitted until the receiver acknowledges it.
     Acknowledged,
-    /// Exactly once: the receiver also remembers what it has delivered.
+    /// Exactly once: messages are retransmitted, and the receiver drops duplicates.
     ExactlyOnce,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// The receiver remembers nothing and delivers every duplicate.
+    /// The receiver does not deduplicate, and delivers every copy of a message.
     #[variant(caught_by = NO_DUPLICATION)]
     NoDedup,
-    /// The receiver forgets deliveries after half of the first retry interval, before the last duplicate arrives.
+    /// The receiver forgets a delivery after half a resend interval, before the last duplicate arrives.
     #[variant("expiry", caught_by = NO_DUPLICATION)]
     ExpiresEarly,
 }

@@ -1,33 +1,34 @@
-//! Reports deliveries, losses, duplicates and the cost per message.
+//! The report of a point-to-point run: deliveries, losses, duplicates and the cost per message.
 
 use super::dedup_window::DedupWindow;
 use super::fact::Fact;
 use super::node::Node;
 use super::options::Guarantee;
+use crate::order::MessageId;
 use crate::order::costs::metric;
 use crate::order::{checks, costs};
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
-pub(super) const ARRIVES: CheckInfo = CheckInfo::new(
+pub(super) const ARRIVAL_CHECK: CheckInfo = CheckInfo::new(
     "arrives",
-    "every message that a sender reports as delivered was delivered; at the end every message between nodes that stayed up was delivered",
+    "every acknowledged message was delivered, and so was every message whose sender and receiver are up at the end",
 );
 
 const SENT: MetricInfo = metric("delivery.sent", "", "Messages that nodes sent for their clients");
-const ARRIVED: MetricInfo = metric("delivery.arrived", "", "Messages of clients that were delivered");
-const LOST: MetricInfo = metric("delivery.lost", "", "Messages of clients that were not delivered by the end");
-const DUPLICATES: MetricInfo = metric("delivery.duplicates", "", "Deliveries beyond the first of each message");
+const ARRIVED: MetricInfo = metric("delivery.arrived", "", "Client messages that were delivered");
+const LOST: MetricInfo = metric("delivery.lost", "", "Client messages still undelivered at the end of the run");
+const DUPLICATES: MetricInfo = metric("delivery.duplicates", "", "Repeated deliveries of the same message");
 const DUPLICATES_DROPPED: MetricInfo = metric("delivery.turned_away", "", "Duplicates that the receiver recognised and dropped");
-const PACKETS_PER_MESSAGE: MetricInfo = metric("delivery.messages", "", "Messages between nodes per client message");
-const BYTES_PER_MESSAGE: MetricInfo = metric("delivery.bytes", "bytes", "Bytes between nodes per client message");
+const PACKETS_PER_MESSAGE: MetricInfo = metric("delivery.messages", "", "Network messages per client message");
+const BYTES_PER_MESSAGE: MetricInfo = metric("delivery.bytes", "bytes", "Bytes sent per client message");
 const FORCED_WRITES_PER_MESSAGE: MetricInfo = metric("delivery.forced_writes", "", "Forced writes per client message");
 const DELAYS_UNTIL_ACK: MetricInfo =
-    metric("delivery.delays", "", "Message delays until the sender has finished with a message; 0 where it waits for no answer");
+    metric("delivery.delays", "", "Message delays until the sender receives the acknowledgement; 0 with fire and forget");
 const RELATIVE_COST: MetricInfo =
-    metric("delivery.relative_cost", "", "Messages and forced writes per client message; fire and forget has 1 and 0");
+    metric("delivery.relative_cost", "", "Network messages plus forced writes per client message; 1 with fire and forget");
 const DEDUP_ENTRIES: MetricInfo =
-    metric("delivery.remembered", "", "Deliveries that all nodes together still remember at the end");
+    metric("delivery.remembered", "", "Entries in the deduplication windows of all nodes at the end");
 
 pub(super) const METRICS: &[MetricInfo] = &[
     SENT,
@@ -45,10 +46,10 @@ pub(super) const METRICS: &[MetricInfo] = &[
 
 const MESSAGES_SHOWN_MAX: usize = 10;
 
-/// What happened to one message, reconstructed from the facts.
+/// What happened to one message, reconstructed from the facts that the nodes reported.
 struct MessageTimeline {
     to: NodeId,
-    /// Causal depth, in message delays, at which the message was sent.
+    /// The causal depth of the send: the length of the message chain that led to it.
     sent_depth: u16,
     delivery_count: u64,
     /// Causal depth at which the sender received the acknowledgement.
@@ -58,7 +59,7 @@ struct MessageTimeline {
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     checks::add_to_report(run, report);
     let timelines = collect_timelines(run);
-    report.checks.push(Check { name: ARRIVES.name, verdict: check_arrives(run, &timelines) });
+    report.checks.push(Check { name: ARRIVAL_CHECK.name, verdict: check_arrival(run, &timelines) });
     let ledger = &report.outcome.ledger;
     let traffic = ledger.between_replicas();
     let count_messages =
@@ -93,10 +94,10 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     if !delays.is_empty() {
         report.metrics.push((DELAYS_UNTIL_ACK.name, delays.iter().sum::<f64>() / delays.len() as f64));
     }
-    let unacked: usize = run.live().map(|(_, node)| node.unacked_count()).sum();
+    let unacked_count: usize = run.live().map(|(_, node)| node.unacked_count()).sum();
     let list_messages = |condition: fn(&MessageTimeline) -> bool| {
         let selected = timelines.iter().filter(|(_, timeline)| condition(timeline)).take(MESSAGES_SHOWN_MAX);
-        let describe = |(id, MessageTimeline { to, delivery_count, .. }): (&Update, &MessageTimeline)| json!({ "message": id.to_string(), "to": to.to_string(), "deliveries": delivery_count });
+        let describe = |(id, MessageTimeline { to, delivery_count, .. }): (&MessageId, &MessageTimeline)| json!({ "message": id.to_string(), "to": to.to_string(), "deliveries": delivery_count });
         selected.map(describe).collect::<Vec<Value>>()
     };
     report.evidence = run.with_evidence(|| {
@@ -112,7 +113,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
                 "delivered_more_than_once": count_messages(|timeline| timeline.delivery_count > 1),
                 "confirmed": count_messages(|timeline| timeline.acked_depth.is_some()),
                 "turned_away": dropped_duplicates,
-                "tried_still": unacked,
+                "tried_still": unacked_count,
             },
             "never_delivered": list_messages(|timeline| timeline.delivery_count == 0),
             "delivered_again": list_messages(|timeline| timeline.delivery_count > 1),
@@ -124,8 +125,8 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 }
 
 /// Reconstructs the timeline of each message from the facts.
-fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<Update, MessageTimeline> {
-    let mut timelines: BTreeMap<Update, MessageTimeline> = BTreeMap::new();
+fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTimeline> {
+    let mut timelines: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
     for ((_, _, fact), depth) in run.facts.iter().zip(run.depths) {
         match *fact {
             Fact::Sent { id, to } => {
@@ -134,11 +135,11 @@ fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<Update, MessageTimelin
             Fact::Delivered { id, .. } => {
                 timelines.entry(id).and_modify(|timeline| timeline.delivery_count += 1);
             }
-            // A replayed delivery is no duplicate, but may be the only report of a delivery that a crash cut off.
+            // A replayed delivery is not a duplicate. It counts only if a crash prevented the original from being reported.
             Fact::RecoveredDelivery { id, .. } => {
                 timelines.entry(id).and_modify(|timeline| timeline.delivery_count = timeline.delivery_count.max(1));
             }
-            Fact::Confirmed(id) => {
+            Fact::Acknowledged(id) => {
                 timelines.entry(id).and_modify(|timeline| timeline.acked_depth = timeline.acked_depth.or(Some(*depth)));
             }
             Fact::DuplicateDropped(_) => {}
@@ -148,7 +149,7 @@ fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<Update, MessageTimelin
 }
 
 /// Checks that a message was delivered if it was acknowledged, or if its sender and receiver are both up at the end.
-fn check_arrives(run: &RunView<'_, Node>, timelines: &BTreeMap<Update, MessageTimeline>) -> Verdict {
+fn check_arrival(run: &RunView<'_, Node>, timelines: &BTreeMap<MessageId, MessageTimeline>) -> Verdict {
     if !run.options.uses_acks() {
         return Verdict::NotJudged("the sender never learns whether a message arrived".to_string());
     }
@@ -156,7 +157,7 @@ fn check_arrives(run: &RunView<'_, Node>, timelines: &BTreeMap<Update, MessageTi
     for (id, MessageTimeline { to, acked_depth, .. }) in timelines.iter().filter(|(_, timeline)| timeline.delivery_count == 0) {
         let from = id.origin;
         if acked_depth.is_some() {
-            return Verdict::Violation(format!("{from} was told that {id} is delivered, but {to} never delivered it"));
+            return Verdict::Violation(format!("{from} received an acknowledgement for {id}, but {to} never delivered it"));
         }
         if is_up(from) && is_up(*to) {
             return Verdict::Violation(format!("{from} sent {id} to {to} and both are up, but it was never delivered"));

@@ -1,13 +1,15 @@
-//! The data path of the ring: broadcasts messages, accepts their sequence numbers, and delivers them.
+//! The data path of the token ring: broadcasts messages, accepts their sequence numbers, and delivers them. Each token has its
+//! own *epoch*. A message is *stable* once a majority has accepted it, which makes its sequence number final.
 
-use super::message::{Entry, Envelope, Message, NumberedMessage, Place, Record};
+use super::message::{Entry, Envelope, Message, NumberedMessage, Record, TokenPosition};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
-use super::options::{Form, Mistake};
+use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
+use crate::order::MessageId;
 use crate::order::request::Response;
 use crate::order::sequencer::epoch::Epoch;
-use quorate_engine::{Update, Wire};
+use quorate_engine::Wire;
 
 impl Process {
     /// Stores a message under its sequence number, and logs the entry if it is new.
@@ -24,13 +26,13 @@ impl Process {
         }
     }
 
-    /// Starts to broadcast one of this process's messages, which has become durable. With a moving sequencer the message is sent
+    /// Starts to broadcast one of this process's messages once it is durable. With a moving sequencer the message is sent
     /// to all processes now; otherwise it waits for the token.
     pub(super) fn start_broadcast(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         ctx.accept(envelope.operation, envelope.id);
         ctx.fact(Fact::Broadcast(envelope.id));
         self.undelivered.insert(envelope.id, envelope);
-        if ctx.options().form == Form::MovingSequencer {
+        if ctx.options().sequencing == SequencingMode::MovingSequencer {
             ctx.broadcast(Message::Data(envelope));
         }
         self.process_held_token(ctx);
@@ -50,47 +52,54 @@ impl Process {
         self.process_held_token(ctx);
     }
 
-    /// Returns whether a message from `place.epoch` should be handled. If so, records the token position and the stable sequence
-    /// number that the message carries.
-    fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, place: Place, stable: u64) -> bool {
-        if place.epoch < self.promised_epoch {
+    /// Returns whether a message from `position.epoch` should be handled. If so, records the token position and the stable
+    /// sequence number that the message carries.
+    fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition, stable_upto: u64) -> bool {
+        if position.epoch < self.promised_epoch {
             return false;
         }
-        self.adopt_epoch(ctx, place.epoch);
-        self.observe_token(ctx, place);
-        self.total_order.mark_stable(place.epoch, stable);
+        self.adopt_epoch(ctx, position.epoch);
+        self.observe_token(ctx, position);
+        self.total_order.mark_stable(position.epoch, stable_upto);
         true
     }
 
     /// Accepts a message with its sequence number. A stable message is final, so it is accepted even from an outdated epoch.
     pub(super) fn handle_numbered(&mut self, ctx: &mut Ctx<'_>, message: NumberedMessage) {
-        let NumberedMessage { place, stable, entry } = message;
-        let is_current_epoch = self.check_message_epoch(ctx, place, stable);
+        let NumberedMessage { position, stable_upto, entry } = message;
+        let is_current_epoch = self.check_message_epoch(ctx, position, stable_upto);
         let stability = Stability::of(&entry);
         if is_current_epoch || stability == Stability::Stable {
             self.numbers_awaiting_body.remove(&entry.number);
-            self.accept_message(ctx, entry.number, place.epoch, entry.envelope, stability);
+            self.accept_message(ctx, entry.number, position.epoch, entry.envelope, stability);
         }
         self.run_durable_actions(ctx);
     }
 
     /// Moving sequencer only: handles a sequence number, which may arrive before the message body.
-    pub(super) fn handle_sequence_number(&mut self, ctx: &mut Ctx<'_>, place: Place, stable: u64, number: u64, id: Update) {
-        if !self.check_message_epoch(ctx, place, stable) {
+    pub(super) fn handle_sequence_number(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        position: TokenPosition,
+        stable_upto: u64,
+        number: u64,
+        id: MessageId,
+    ) {
+        if !self.check_message_epoch(ctx, position, stable_upto) {
             return;
         }
         match self.undelivered.get(&id).copied() {
-            Some(envelope) => self.accept_message(ctx, number, place.epoch, envelope, Stability::Tentative),
+            Some(envelope) => self.accept_message(ctx, number, position.epoch, envelope, Stability::Tentative),
             None if self.total_order.is_delivered(id) => {}
-            None => drop(self.numbers_awaiting_body.insert(number, (place.epoch, id))),
+            None => drop(self.numbers_awaiting_body.insert(number, (position.epoch, id))),
         }
         self.run_durable_actions(ctx);
     }
 
     /// Wraps an entry for sending, piggybacking the token's last known position and the stable sequence number.
     pub(super) fn to_numbered_message(&self, entry: Entry) -> NumberedMessage {
-        let place = Place { epoch: self.promised_epoch, hop: self.last_seen_place.hop };
-        NumberedMessage { place, stable: self.total_order.highest_stable(), entry }
+        let position = TokenPosition { epoch: self.promised_epoch, hop: self.last_seen_position.hop };
+        NumberedMessage { position, stable_upto: self.total_order.highest_stable(), entry }
     }
 
     /// Delivers the messages that are ready. Each delivery is logged before it is reported.

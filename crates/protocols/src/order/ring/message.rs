@@ -1,5 +1,7 @@
-//! The token, messages, log records and timers of the ring protocols.
+//! The token, messages, log records and timers of the ring protocols. Each token has its own *epoch*. To replace a lost token, a
+//! process *seals* the old epochs at a majority, as in phase 1 of Paxos. A message is *stable* once a majority has accepted it.
 
+use crate::order::MessageId;
 use crate::order::sequencer::epoch::{self, Epoch};
 use quorate::prelude::*;
 use std::rc::Rc;
@@ -7,7 +9,7 @@ use std::rc::Rc;
 /// An application message with its id and the client operation that requested it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
-    pub id: Update,
+    pub id: MessageId,
     pub operation: OpId,
     /// The channel that the client named. All channels share one order.
     pub channel: u32,
@@ -18,7 +20,7 @@ pub type Entry = epoch::Entry<Envelope>;
 
 /// The token's logical position: its epoch and hop count. Later positions compare greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, Wire)]
-pub struct Place {
+pub struct TokenPosition {
     /// Identifies the token from its creation until it is lost.
     pub epoch: Epoch,
     /// Number of times the token has been passed in this epoch.
@@ -35,15 +37,15 @@ pub struct Member {
 /// The right to assign sequence numbers, and the state that travels with it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Token {
-    pub place: Place,
+    pub position: TokenPosition,
     /// The next sequence number to assign.
     pub next_number: u64,
-    /// The first number that this token assigned. Lower numbers come from earlier tokens.
+    /// The first sequence number assigned in this token's epoch. Lower numbers come from earlier tokens.
     pub first_number: u64,
     /// A majority has accepted every message up to this number, so none of them can be replaced.
-    pub stable: u64,
+    pub stable_upto: u64,
     /// Number of rotations, counted at the first member of the ring.
-    pub rounds: u64,
+    pub rotation_count: u64,
     /// The members, sorted by node id. The token visits them in this order.
     pub ring: Vec<Member>,
     /// Indexed by node: the sequence number up to which the node has durably accepted every message of this epoch.
@@ -53,92 +55,93 @@ pub struct Token {
 }
 
 impl Token {
-    pub(super) fn new(epoch: Epoch, first_number: u64, stable: u64, ring: Vec<Member>, node_count: u32) -> Token {
-        let (place, accepted) = (Place { epoch, hop: 0 }, vec![0; node_count as usize]);
-        Token { place, next_number: first_number, first_number, stable, rounds: 0, ring, accepted, missing: Vec::new() }
+    pub(super) fn new(epoch: Epoch, first_number: u64, stable_upto: u64, ring: Vec<Member>, node_count: u32) -> Token {
+        let (position, next_number) = (TokenPosition { epoch, hop: 0 }, first_number);
+        let (accepted, missing) = (vec![0; node_count as usize], Vec::new());
+        Token { position, next_number, first_number, stable_upto, rotation_count: 0, ring, accepted, missing }
     }
 }
 
-/// A sequenced message, with the sender's knowledge of the token piggybacked.
+/// A message with its sequence number. It also carries what the sender knows about the token.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct NumberedMessage {
-    /// The token's latest position that the sender knows.
-    pub place: Place,
+    /// The latest token position known to the sender.
+    pub position: TokenPosition,
     /// Highest number that the sender knows to be stable.
-    pub stable: u64,
+    pub stable_upto: u64,
     pub entry: Entry,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::corrupt)]
 pub enum Message {
-    /// Moving sequencer: broadcasts a message that needs a number.
+    /// Moving sequencer only: a message that has no sequence number yet.
     #[kind("posted")]
     Data(Envelope),
-    /// Broadcasts a message to which the sender has just assigned a number.
+    /// A message to which the sender has just assigned a sequence number.
     Numbered(NumberedMessage),
-    /// Moving sequencer: broadcasts the number of a message that was sent to all processes.
+    /// Moving sequencer only: the sequence number of a message that was already broadcast as `Data`.
     #[kind("number")]
     SequenceNumber {
-        place: Place,
+        position: TokenPosition,
         /// Highest number that the sender knows to be stable.
-        stable: u64,
+        stable_upto: u64,
         number: u64,
-        id: Update,
+        id: MessageId,
     },
     Token(Token),
     #[kind("taken")]
-    TokenAck(Place),
-    #[kind(retry)]
-    TokenAgain(Token),
+    TokenAck(TokenPosition),
+    #[kind("token-again", retry)]
+    TokenRetransmission(Token),
     #[kind("posted-again", retry)]
-    DataAgain(Envelope),
-    /// Sends a message to a process that lacks it.
-    #[kind(retry)]
-    NumberedAgain(NumberedMessage),
-    /// The creator of a new token broadcasts a message that a majority may have accepted.
+    DataRetransmission(Envelope),
+    /// Retransmits a numbered message to a process that lacks it.
+    #[kind("numbered-again", retry)]
+    NumberedRetransmission(NumberedMessage),
+    /// A message that a majority may have accepted in an earlier epoch, rebroadcast by the creator of a new token.
     #[kind(recovery)]
     Recovered(NumberedMessage),
     /// Rejects a token or a `Seal`.
     #[kind("refused", recovery)]
     Rejected {
-        /// The place of the rejected token.
-        place: Place,
+        /// The position of the rejected token.
+        position: TokenPosition,
         /// The sender rejects tokens of earlier epochs.
         promised: Epoch,
     },
-    /// Asks to become a member of the ring, after a restart or if the token no longer visits the sender.
+    /// Asks to rejoin the ring, after a restart or because the token no longer visits the sender.
     #[kind(recovery)]
     Join {
-        /// How often the sender was restarted.
+        /// The sender's restart count.
         restarts: u32,
         /// The sender rejects tokens of earlier epochs.
         promised: Epoch,
     },
-    /// Asks whether a process has seen the token after this place.
+    /// Asks whether a process has seen the token beyond this position.
     #[kind(recovery)]
-    Probe(Place),
-    /// Answers `Probe`: the sender has not seen the token after this place.
+    Probe(TokenPosition),
+    /// Answers `Probe`: the sender has not seen the token beyond this position.
     #[kind("quiet", recovery)]
-    TokenNotSeen(Place),
-    /// Answers `Probe`: the sender has recently seen the token after this place.
+    TokenNotSeen(TokenPosition),
+    /// Answers `Probe`: the sender has recently seen the token beyond this position.
     #[kind("lively", recovery)]
-    TokenSeen(Place),
-    /// Asks a process to accept nothing more from earlier tokens, and to report its messages.
+    TokenSeen(TokenPosition),
+    /// Asks the receiver to promise to reject earlier tokens, and to report the messages that it has accepted.
     #[kind(recovery)]
     Seal {
-        /// The epoch of the token that is to be created.
+        /// The epoch of the new token.
         epoch: Epoch,
         /// The sender has all stable messages up to this number, and needs only later ones.
         delivered_upto: u64,
     },
-    /// Answers `Seal`: the sender accepts nothing more from earlier tokens.
+    /// Answers `Seal`: the sender promises to reject earlier tokens.
     #[kind(recovery)]
     Sealed {
         epoch: Epoch,
-        /// How often the sender was restarted.
+        /// The sender's restart count.
         restarts: u32,
-        /// The messages that the sender has accepted after the number in `Seal`.
+        /// The sender's accepted messages with numbers above the `delivered_upto` of the `Seal`.
         entries: Rc<[Entry]>,
     },
 }
@@ -147,19 +150,20 @@ impl Message {
     /// Without message loss, a broadcast uses only the first three message kinds: `Data`, `Numbered` and `SequenceNumber`.
     pub(super) const FAULT_FREE_KIND_COUNT: usize = 3;
 
-    /// Returns the message as a Byzantine node would send it: changes a payload, a sequence number, or the token's next sequence
-    /// number.
+    /// Returns a copy with a wrong payload or sequence number, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         let increment = 1 + choice % 1024;
         match &mut corrupted {
-            Message::Data(envelope) | Message::DataAgain(envelope) => envelope.value = envelope.value.wrapping_add(increment),
-            Message::Numbered(numbered) | Message::NumberedAgain(numbered) | Message::Recovered(numbered) => {
+            Message::Data(envelope) | Message::DataRetransmission(envelope) => {
+                envelope.value = envelope.value.wrapping_add(increment)
+            }
+            Message::Numbered(numbered) | Message::NumberedRetransmission(numbered) | Message::Recovered(numbered) => {
                 let value = &mut numbered.entry.envelope.value;
                 *value = value.wrapping_add(increment);
             }
             Message::SequenceNumber { number, .. } => *number += increment,
-            Message::Token(token) | Message::TokenAgain(token) => token.next_number += increment,
+            Message::Token(token) | Message::TokenRetransmission(token) => token.next_number += increment,
             _ => return None,
         }
         Some(corrupted)
@@ -176,22 +180,22 @@ pub enum Record {
     Delivered(u64),
     /// This process has promised to reject tokens of earlier epochs.
     Promised(Epoch),
-    /// Without regeneration: this process has received the token.
+    /// Only with `regeneration = "none"`: this process has received the token.
     TokenReceived { hop: u64, next_number: u64 },
-    /// Without regeneration: this process passes the token.
+    /// Only with `regeneration = "none"`: this process is about to pass the token on.
     TokenPassed { hop: u64, next_number: u64 },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// Passes the token on from a holder without messages.
-    Pace,
+    /// Fires when a holder with nothing to sequence should pass the token on.
+    PassIdleToken,
     /// Sends the token again if it was not acknowledged.
     ResendToken,
-    /// Ends the time within which the token must be seen.
+    /// Fires when the token has not been seen for too long.
     TokenTimeout,
     /// Starts an attempt to create a new token.
-    Attempt,
-    /// Repeats a `Probe` or a `Seal` to processes that have not answered.
-    ResendQuestion,
+    Regenerate,
+    /// Retransmits a `Probe` or a `Seal` to the processes that have not answered.
+    ResendProbeOrSeal,
 }

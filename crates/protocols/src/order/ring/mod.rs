@@ -10,26 +10,27 @@
 //! | paper | here |
 //! |---|---|
 //! | Totem: `token.seq` | [`message::Token::next_number`] minus 1 |
-//! | Totem: `token.aru`, all received up to | [`message::Token::stable`]: by a majority instead of all |
+//! | Totem: `token.aru`, all received up to | [`message::Token::stable_upto`], which needs only a majority |
 //! | Totem: `token.rtr`, retransmission requests | [`message::Token::missing`] |
-//! | Totem: the token's hop count | [`message::Place::hop`] |
-//! | Totem: safe delivery; agreed delivery | `regeneration = "quorum"`; `"none"` |
+//! | Totem: the token's hop count | [`message::TokenPosition::hop`] |
+//! | Totem: safe delivery; agreed delivery | `regeneration = "quorum"`; `regeneration = "none"` |
 //! | Totem: ring identifier; Chang and Maxemchuk: version of the token list | [`Epoch`](super::sequencer::epoch::Epoch) |
-//! | Totem: membership protocol; Chang and Maxemchuk: reformation phase | `regeneration` |
+//! | Totem: membership protocol; Chang and Maxemchuk: reformation phase | the module `regeneration` |
 //! | Chang and Maxemchuk: token site, token list | the token's holder; [`message::Token::ring`] |
 //! | Chang and Maxemchuk: acknowledgement with timestamp | [`message::Message::SequenceNumber`] |
 //!
 //! Processes crash and recover with their disks; links lose and duplicate messages. The token is presumed lost when its holder
-//! crashes or is unreachable. An unreachable process may still hold the token, so a new token must fence off the old one: as in
-//! Paxos, its creator seals a majority and continues after everything that a majority may have accepted. A message is therefore
-//! delivered only once a majority has accepted it, and all earlier messages, in the same epoch.
+//! crashes or is unreachable. An unreachable process may still hold the token, so a new token must fence off the old one. As in
+//! Paxos, each token has an epoch, and its creator makes a majority promise to reject earlier epochs. It then continues after
+//! everything that a majority may have accepted. A message is therefore delivered only once a majority has accepted it, and all
+//! earlier messages, in the same epoch.
 //!
 //! With `regeneration = "none"` no new token is created: processes log the token, and the ring stops while the holder is down.
 //! Messages are then delivered as soon as they and all earlier ones have arrived. If the holder loses its disk, the ring stops
 //! forever.
 //!
-//! Not implemented: Totem's extended virtual synchrony, in which both sides of a partition continue, its flow control over the
-//! whole ring, multiple rings, and groups; Chang and Maxemchuk's token that travels in acknowledgements.
+//! Not implemented from Totem: extended virtual synchrony (both sides of a partition continue), ring-wide flow control, multiple
+//! rings, and groups. Not implemented from Chang and Maxemchuk: passing the token inside acknowledgements.
 
 mod data_path;
 pub mod message;
@@ -48,19 +49,18 @@ use crate::order::costs::metric;
 use crate::registry::{Job, concat_arrays};
 use monitor::ASSIGNED_ONCE;
 use node::Process;
-use options::{Form, Options};
+use options::{Options, SequencingMode};
 use quorate::prelude::*;
 
 pub const TOKEN_RING: Protocol = Protocol::erased::<TokenRing>();
 pub const MOVING_SEQUENCER: Protocol = Protocol::erased::<MovingSequencer>();
 
 const TOKEN_WAIT: MetricInfo =
-    metric("ring.wait", "s", "mean time from a message's write to its sender's disk until it has a sequence number");
-const ROTATION_TIME: MetricInfo =
-    metric("ring.rotation", "s", "mean time that the token takes to go round the ring, without regenerations");
+    metric("ring.wait", "s", "mean time from when a sender has logged a message until the message gets a sequence number");
+const ROTATION_TIME: MetricInfo = metric("ring.rotation", "s", "mean time of one rotation of the token, excluding regenerations");
 const REGENERATIONS: MetricInfo = metric("ring.regenerations", "", "number of times that a lost token was replaced");
 const MESSAGES_PER_BROADCAST: MetricInfo =
-    metric("ring.messages", "", "messages per broadcast, without the token, its acknowledgements and retransmissions");
+    metric("ring.messages", "", "messages per broadcast, excluding the token, its acknowledgements and retransmissions");
 const TOKEN_HOPS: MetricInfo = metric("ring.token_hops", "", "number of times that a process received the token");
 const BUSIEST_SHARE: MetricInfo = metric(
     "ring.busiest_share",
@@ -76,11 +76,11 @@ impl Declaration for TokenRing {
 
     const NAME: &'static str = "token-ring";
     const FAMILY: &'static str = "order";
-    const SUMMARY: &'static str = "total order by a token on a ring: its holder numbers and broadcasts its own messages";
+    const SUMMARY: &'static str = "total order by a token ring: the token holder sequences and broadcasts its own messages";
     const SOURCE: &'static str = "Amir et al. 1995 (Totem); Défago, Schiper and Urbán 2004, §4.3";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &concat_arrays::<CheckInfo, 1, 4, 5>(
-        [CheckInfo::new(ASSIGNED_ONCE, "at every step, no token has assigned one sequence number to two messages")],
+        [CheckInfo::new(ASSIGNED_ONCE, "no token ever assigns the same sequence number to two messages")],
         checks::CHECKS,
     );
     const METRICS: &'static [MetricInfo] =
@@ -102,7 +102,7 @@ impl Declaration for MovingSequencer {
     const NAME: &'static str = "moving-sequencer";
     const FAMILY: &'static str = TokenRing::FAMILY;
     const SUMMARY: &'static str =
-        "total order by a moving sequencer: messages go to all, and the token's holder numbers those without a number";
+        "total order by a moving sequencer: messages are broadcast at once, and the token holder assigns their sequence numbers";
     const SOURCE: &'static str = "Chang and Maxemchuk 1984; Défago, Schiper and Urbán 2004, §4.2";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = TokenRing::CHECKS;
@@ -110,7 +110,7 @@ impl Declaration for MovingSequencer {
     const SCENARIOS: &'static [&'static str] = &["order/moving-sequencer.toml", "order/moving-sequencer-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        Ok(Options { form: Form::MovingSequencer, ..TokenRing::options(job)? })
+        Ok(Options { sequencing: SequencingMode::MovingSequencer, ..TokenRing::options(job)? })
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {

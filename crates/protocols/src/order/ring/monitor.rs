@@ -1,40 +1,40 @@
-//! The facts that processes emit, and a monitor that checks the broadcast properties and that no token assigns a sequence number
-//! twice.
+//! The facts (events reported for checking) of the ring protocols, and a monitor that checks the broadcast properties and that no
+//! token assigns a sequence number twice. An *epoch* identifies one token.
 
 use super::node::Process;
 use super::options::Options;
+use crate::order::MessageId;
 use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, DeliveryMonitor, NO_CREATION, NO_DUPLICATION, ORDERED};
 use crate::order::sequencer::epoch::Epoch;
 use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A message of this process is on its disk and waits for a sequence number.
-    Broadcast(Update),
-    /// A message received its sequence number.
-    // The holder of the token states this once it has logged the number.
-    Numbered { epoch: Epoch, number: u64, id: Update },
-    /// A message is delivered.
-    Delivered { number: u64, id: Update },
-    /// After a restart, the log contains this delivery.
+    /// A process logged its own message, which now waits for a sequence number.
+    Broadcast(MessageId),
+    /// The token holder assigned a sequence number to a message and logged it.
+    Numbered { epoch: Epoch, number: u64, id: MessageId },
+    /// A process delivered a message.
+    Delivered { number: u64, id: MessageId },
+    /// A restarted process found this delivery in its log.
     #[fact(unnamed)]
-    RecoveredDelivery { number: u64, id: Update },
-    /// This process received the token.
-    // There are too many facts about the token's movement to keep them; the monitor only counts the hops.
+    RecoveredDelivery { number: u64, id: MessageId },
+    /// A process received the token.
+    // `unkept`: these facts are too frequent to store for the report, so the monitor counts them.
     #[fact("took-token", leads = 0, unkept)]
     TokenReceived(Epoch),
     /// The next process did not acknowledge the token, so the token may be lost.
     #[fact(unnamed, steps_down, unkept)]
     TokenUnacknowledged,
-    /// The token reached the first process of its ring, which it has done this many times.
+    /// The token reached the first member of the ring, and has now completed `rotation_count` rotations.
     #[fact(unnamed)]
-    Rotated { epoch: Epoch, rounds: u64 },
-    /// The token was lost, and this process created a new one.
+    Rotated { epoch: Epoch, rotation_count: u64 },
+    /// A process created a new token to replace a lost one.
     Regenerated {
         epoch: Epoch,
         /// The first number that the token assigns.
         first_number: u64,
-        /// Number of recovered messages that were not known to be stable.
+        /// Number of recovered messages that were not known to be accepted by a majority.
         unstable: u64,
     },
 }
@@ -58,7 +58,7 @@ impl BroadcastActor for Process {
     }
 }
 
-/// Property: a token assigns each number to one message only.
+/// The name of the check that a token assigns each sequence number to only one message.
 pub const ASSIGNED_ONCE: &str = "numbered-once";
 
 /// Extends the shared broadcast monitor with the check [`ASSIGNED_ONCE`].
@@ -66,10 +66,10 @@ pub const ASSIGNED_ONCE: &str = "numbered-once";
 pub struct RingMonitor {
     delivery_monitor: DeliveryMonitor,
     /// The first message to which each (epoch, sequence number) was assigned.
-    pub(super) id_by_epoch_and_number: BTreeMap<(Epoch, u64), Update>,
+    pub(super) id_by_epoch_and_number: BTreeMap<(Epoch, u64), MessageId>,
     /// How many numbers each process assigned.
     pub(super) assigned_counts: BTreeMap<NodeId, u64>,
-    /// Total number of token passes received.
+    /// Number of times that any process received the token.
     pub(super) hop_count: u64,
 }
 
@@ -90,7 +90,7 @@ impl Monitor<Process> for RingMonitor {
                 if first_id == *id {
                     return Ok(());
                 }
-                let evidence = format!("{id} gets number {number}, which the same token gave to {first_id}");
+                let evidence = format!("one token assigned number {number} to both {first_id} and {id}");
                 Err(PropertyViolation { property: ASSIGNED_ONCE, evidence })
             }
             Fact::TokenReceived(_) => {

@@ -1,13 +1,15 @@
-//! The actor's state, recovery and event dispatch. `data_path` broadcasts and delivers messages, `token` circulates the token,
-//! and `regeneration` replaces a lost token.
+//! The actor of the ring protocols: its state, recovery and event dispatch. The module `data_path` broadcasts and delivers
+//! messages, `token` circulates the token, and `regeneration` replaces a lost token. Each token has its own *epoch*, and `Seal`
+//! asks a process to promise to reject earlier epochs.
 
 use super::data_path::extend_digest;
-use super::message::{Envelope, Member, Message, Place, Record, Timer};
+use super::message::{Envelope, Member, Message, Record, Timer, TokenPosition};
 use super::monitor::{Fact, RingMonitor};
-use super::options::{Form, Options};
+use super::options::{Options, SequencingMode};
 use super::regeneration::Regeneration;
 use super::token::{HeldToken, PassedToken};
 use super::total_order::{Stability, TotalOrder};
+use crate::order::MessageId;
 use crate::order::log::{Log, is_disk_lost};
 use crate::order::request::{Request, Response};
 use crate::order::sequencer::epoch::Epoch;
@@ -16,7 +18,7 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
-/// A member of the ring. An `Update` is the id of a message.
+/// A member of the ring.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Process {
     pub(super) log: Log<AfterSync>,
@@ -26,9 +28,9 @@ pub struct Process {
     pub(super) message_number_by_operation: BTreeMap<OpId, u32>,
     /// Undelivered messages that this process may have to sequence: its own durable messages and, with a moving sequencer, those
     /// received from others.
-    pub(super) undelivered: BTreeMap<Update, Envelope>,
+    pub(super) undelivered: BTreeMap<MessageId, Envelope>,
     /// Moving sequencer only: sequence numbers that are waiting for their message bodies.
-    pub(super) numbers_awaiting_body: BTreeMap<u64, (Epoch, Update)>,
+    pub(super) numbers_awaiting_body: BTreeMap<u64, (Epoch, MessageId)>,
     pub(super) total_order: TotalOrder,
     /// The durable deliveries. Index `i` holds sequence number `i + 1`.
     pub(super) delivered: Vec<Envelope>,
@@ -37,16 +39,16 @@ pub struct Process {
     /// The highest promised epoch. Messages from earlier tokens are rejected.
     pub(super) promised_epoch: Epoch,
     /// The token's latest known position (epoch and hop count).
-    pub(super) last_seen_place: Place,
+    pub(super) last_seen_position: TokenPosition,
     /// The token's position when this process last received it. Used to detect duplicates; reset by a restart.
-    pub(super) last_received_place: Option<Place>,
+    pub(super) last_received_position: Option<TokenPosition>,
     /// The token, while this process has it.
     pub(super) held_token: Option<HeldToken>,
     /// The token that was sent on and is awaiting acknowledgement.
     pub(super) passed_token: Option<PassedToken>,
     /// Pending requests to join the ring: the requester's (restart count, promised epoch).
     pub(super) join_requests: BTreeMap<NodeId, (u32, Epoch)>,
-    /// Whether the token was seen within the last `token-timeout`.
+    /// Whether the token was seen within the last `Options::token_timeout`.
     pub(super) saw_token_recently: bool,
     pub(super) regeneration: Option<Regeneration>,
     /// The token's `next_number` at its previous visit. A lower number that is still missing a rotation later is presumed lost.
@@ -61,7 +63,7 @@ pub(super) enum AfterSync {
     MarkDurable(u64, Epoch),
     ReportDelivery(u64, Envelope),
     /// Broadcast the sequence numbers assigned during this visit of the token, then pass the token on.
-    BroadcastNumbers(Place),
+    BroadcastNumbers(TokenPosition),
     SendSeal(Epoch),
     /// Reply with `Sealed` and the entries that the requester has not delivered.
     AnswerSeal {
@@ -71,8 +73,8 @@ pub(super) enum AfterSync {
     },
     StartToken(Epoch),
     /// Acknowledge the token to its sender.
-    AcknowledgeToken(NodeId, Place),
-    SendToken(Place),
+    AcknowledgeToken(NodeId, TokenPosition),
+    SendToken(TokenPosition),
 }
 
 impl Process {
@@ -83,7 +85,7 @@ impl Process {
         }
         self.promised_epoch = epoch;
         if self.held_token.take().is_some() {
-            ctx.cancel_timer(Timer::Pace);
+            ctx.cancel_timer(Timer::PassIdleToken);
         }
         if self.passed_token.take().is_some() {
             ctx.cancel_timer(Timer::ResendToken);
@@ -103,12 +105,12 @@ impl Process {
                 AfterSync::StartBroadcast(envelope) => self.start_broadcast(ctx, envelope),
                 AfterSync::MarkDurable(number, epoch) => self.total_order.mark_durable(number, epoch),
                 AfterSync::ReportDelivery(number, envelope) => self.report_delivery(ctx, number, envelope),
-                AfterSync::BroadcastNumbers(place) => self.broadcast_numbers(ctx, place),
+                AfterSync::BroadcastNumbers(position) => self.broadcast_numbers(ctx, position),
                 AfterSync::SendSeal(epoch) => self.send_seal(ctx, epoch),
                 AfterSync::AnswerSeal { to, epoch, delivered_upto } => self.answer_seal(ctx, to, epoch, delivered_upto),
                 AfterSync::StartToken(epoch) => self.start_token(ctx, epoch),
-                AfterSync::AcknowledgeToken(from, place) => self.acknowledge_token(ctx, from, place),
-                AfterSync::SendToken(place) => self.send_logged_token(ctx, place),
+                AfterSync::AcknowledgeToken(from, position) => self.acknowledge_token(ctx, from, position),
+                AfterSync::SendToken(position) => self.send_logged_token(ctx, position),
             }
         }
         self.deliver_ready(ctx);
@@ -141,10 +143,10 @@ impl Process {
         token_record
     }
 
-    /// Repeats the facts and broadcasts that the crash may have cut off.
+    /// Repeats the facts (reports to the monitor) and the broadcasts that the crash may have prevented.
     fn reannounce_after_restart(&self, ctx: &mut Ctx<'_>) {
         for (operation, number) in &self.message_number_by_operation {
-            let id = Update { origin: ctx.node(), number: *number };
+            let id = MessageId { origin: ctx.node(), number: *number };
             ctx.accept(*operation, id);
             ctx.fact(Fact::Broadcast(id));
         }
@@ -152,8 +154,8 @@ impl Process {
             ctx.fact(Fact::RecoveredDelivery { number, id: envelope.id });
         }
         ctx.publish(self.digest);
-        if ctx.options().form == Form::MovingSequencer {
-            self.undelivered.values().for_each(|envelope| ctx.broadcast(Message::DataAgain(*envelope)));
+        if ctx.options().sequencing == SequencingMode::MovingSequencer {
+            self.undelivered.values().for_each(|envelope| ctx.broadcast(Message::DataRetransmission(*envelope)));
         }
     }
 }
@@ -187,7 +189,7 @@ impl Actor for Process {
         }
         self.log = Log::recovered(records.len());
         let token_record = self.restore(records, ctx);
-        self.last_seen_place.epoch = self.promised_epoch;
+        self.last_seen_position.epoch = self.promised_epoch;
         self.reannounce_after_restart(ctx);
         self.join_ring(ctx, token_record);
         self.run_durable_actions(ctx);
@@ -198,21 +200,23 @@ impl Actor for Process {
             return;
         }
         match message {
-            Message::Data(envelope) | Message::DataAgain(envelope) => self.handle_data(ctx, envelope),
-            Message::Numbered(message) | Message::NumberedAgain(message) | Message::Recovered(message) => {
+            Message::Data(envelope) | Message::DataRetransmission(envelope) => self.handle_data(ctx, envelope),
+            Message::Numbered(message) | Message::NumberedRetransmission(message) | Message::Recovered(message) => {
                 self.handle_numbered(ctx, message);
             }
-            Message::SequenceNumber { place, stable, number, id } => self.handle_sequence_number(ctx, place, stable, number, id),
-            Message::Token(token) | Message::TokenAgain(token) => self.handle_token(ctx, from, token),
-            Message::TokenAck(place) => self.handle_token_ack(ctx, place),
-            Message::Rejected { place, promised } => self.handle_rejected(ctx, place, promised),
+            Message::SequenceNumber { position, stable_upto, number, id } => {
+                self.handle_sequence_number(ctx, position, stable_upto, number, id)
+            }
+            Message::Token(token) | Message::TokenRetransmission(token) => self.handle_token(ctx, from, token),
+            Message::TokenAck(position) => self.handle_token_ack(ctx, position),
+            Message::Rejected { position, promised } => self.handle_rejected(ctx, position, promised),
             Message::Join { restarts, promised } => {
                 self.join_requests.insert(from, (restarts, promised));
                 self.process_held_token(ctx);
             }
-            Message::Probe(place) => self.handle_probe(ctx, from, place),
-            Message::TokenNotSeen(place) => self.handle_token_not_seen(ctx, from, place),
-            Message::TokenSeen(place) => self.handle_token_seen(ctx, from, place),
+            Message::Probe(position) => self.handle_probe(ctx, from, position),
+            Message::TokenNotSeen(position) => self.handle_token_not_seen(ctx, from, position),
+            Message::TokenSeen(position) => self.handle_token_seen(ctx, from, position),
             Message::Seal { epoch, delivered_upto } => self.handle_seal(ctx, from, epoch, delivered_upto),
             Message::Sealed { epoch, restarts, entries } => {
                 self.handle_sealed(ctx, Member { node: from, restarts }, epoch, entries);
@@ -223,15 +227,15 @@ impl Actor for Process {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Pace => self.pass_token(ctx),
+            Timer::PassIdleToken => self.pass_token(ctx),
             Timer::ResendToken => self.resend_token(ctx),
             Timer::TokenTimeout => {
                 self.saw_token_recently = false;
                 // The random delay keeps processes from starting attempts at the same moment.
-                ctx.set_timer_within(Timer::Attempt, 0, ctx.options().token_timeout);
+                ctx.set_timer_within(Timer::Regenerate, 0, ctx.options().token_timeout);
             }
-            Timer::Attempt => self.handle_attempt_timer(ctx),
-            Timer::ResendQuestion => self.handle_resend_timer(ctx),
+            Timer::Regenerate => self.handle_regenerate_timer(ctx),
+            Timer::ResendProbeOrSeal => self.resend_probe_or_seal(ctx),
         }
         self.run_durable_actions(ctx);
     }
@@ -254,7 +258,7 @@ impl Actor for Process {
                 let next_number = self.message_number_by_operation.len() as u32 + 1;
                 // A client retry reuses the message number of the original request.
                 let number = *self.message_number_by_operation.entry(operation).or_insert(next_number);
-                let id = Update { origin: ctx.node(), number };
+                let id = MessageId { origin: ctx.node(), number };
                 if number == next_number {
                     let envelope = Envelope { id, operation, channel, value };
                     self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::StartBroadcast(envelope));

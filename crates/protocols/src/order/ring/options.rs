@@ -1,4 +1,4 @@
-//! Options and planted mistakes of the ring protocols.
+//! Options of the ring protocols, and their planted mistakes (deliberate bugs that the checks must find).
 
 use super::monitor::ASSIGNED_ONCE;
 use crate::order::checks::ORDERED;
@@ -6,9 +6,9 @@ use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    #[option(computed, default = Form::Privilege)]
-    pub form: Form,
-    /// What happens when the token is lost.
+    #[option(computed, default = SequencingMode::PrivilegeBased)]
+    pub sequencing: SequencingMode,
+    /// Whether a lost token is replaced.
     #[option(default = RegenerationPolicy::Quorum)]
     pub regeneration: RegenerationPolicy,
     /// How long a process keeps the token when it has no messages to sequence. With 0ns it passes the token on at once.
@@ -17,7 +17,7 @@ pub struct Options {
     /// Maximum number of sequence numbers that a process assigns before it passes the token on (Totem's flow control).
     #[option(name = "window", default = 16, range = 1..=10_000)]
     pub numbers_per_visit_max: u64,
-    /// How long to wait for an answer before the token, a probe or a seal is sent again.
+    /// How long a process waits for a reply before it retransmits the token or a request to regenerate the token.
     #[option(default = "100ms")]
     pub ack_timeout: Nanos,
     /// How many times the token is sent to an unresponsive process before that process is removed from the ring.
@@ -33,24 +33,24 @@ pub struct Options {
 
 /// Selects which process assigns a message's sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Form {
+pub enum SequencingMode {
     /// Privilege-based: the token holder sequences only its own messages.
-    Privilege,
+    PrivilegeBased,
     /// The token holder sequences all messages that it has received.
     MovingSequencer,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum RegenerationPolicy {
-    /// A majority is sealed and a new token made; messages are delivered once a majority has accepted them.
+    /// A majority agrees to replace a lost token. A message is delivered once a majority has accepted it.
     Quorum,
-    /// The token is never lost: holders log it and resume after a restart; messages are delivered as soon as they are numbered.
+    /// The token is never replaced: its holder logs it and resumes after a restart. A message is delivered once it is numbered.
     None,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Token passes are not counted: a process accepts an old copy of the token.
+    /// A process ignores the token's hop count, and so accepts an old copy of the token.
     #[variant("token-doubled", caught_by = ASSIGNED_ONCE)]
     AcceptsDuplicateToken,
     /// A new token continues from the last sequence number that its creator accepted, even if a majority has accepted higher
@@ -60,7 +60,7 @@ pub enum Mistake {
     /// A message is delivered as soon as it is numbered, before a majority has accepted it.
     #[variant(caught_by = ORDERED)]
     DeliversUnstable,
-    /// A process delivers stable messages although earlier ones are missing.
+    /// A process delivers a message even though earlier ones are missing.
     #[variant("drops-gap", caught_by = ORDERED)]
     SkipsGaps,
 }

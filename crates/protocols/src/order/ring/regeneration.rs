@@ -1,10 +1,10 @@
 //! Replaces a lost token. A process that has not seen the token for too long, or cannot pass it on, probes all other processes.
 //! If a majority has not seen the token either, the process runs phase 1 of Paxos for all sequence numbers at once: a majority
-//! promises to reject older tokens and reports its accepted entries (Lamport, "The part-time parliament", ACM TOCS 1998). Chang
-//! and Maxemchuk's reformation phase also needs a majority. Unlike Totem's membership protocol, this protocol does not let both
-//! sides of a partition continue.
+//! promises to reject tokens of earlier epochs (`Seal`) and reports its accepted entries (Lamport, "The part-time parliament",
+//! ACM TOCS 1998). Chang and Maxemchuk's reformation phase also needs a majority. Unlike Totem's membership protocol, this
+//! protocol does not let both sides of a partition continue.
 
-use super::message::{Entry, Member, Message, Place, Record, Timer, Token};
+use super::message::{Entry, Member, Message, Record, Timer, Token, TokenPosition};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
@@ -19,7 +19,7 @@ pub(super) enum Regeneration {
     /// Checks that the token is really lost, so that a process that was cut off does not replace a live token.
     Probing {
         /// The token's last known position.
-        place: Place,
+        position: TokenPosition,
         /// The processes that have seen no later position.
         not_seen_by: BTreeSet<NodeId>,
     },
@@ -36,7 +36,7 @@ pub(super) struct Promise {
     entries: Rc<[Entry]>,
 }
 
-/// Whose promises are needed to create a token.
+/// The promises that are needed to create a token.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Quorum {
     All,
@@ -44,16 +44,16 @@ enum Quorum {
 }
 
 impl Process {
-    /// Records that the token was seen at `place`. Cancels any probe and resets the token-loss timeout.
-    pub(super) fn observe_token(&mut self, ctx: &mut Ctx<'_>, place: Place) {
-        if place < self.last_seen_place {
+    /// Records that the token was seen at `position`. Cancels any probe and resets the token-loss timeout.
+    pub(super) fn observe_token(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition) {
+        if position < self.last_seen_position {
             return;
         }
-        self.last_seen_place = place;
+        self.last_seen_position = position;
         if !ctx.options().regenerates_token() {
             return;
         }
-        self.handle_token_ack(ctx, place);
+        self.handle_token_ack(ctx, position);
         self.saw_token_recently = true;
         self.regeneration.take_if(|attempt| matches!(attempt, Regeneration::Probing { .. }));
         self.reset_token_timeout(ctx);
@@ -62,11 +62,11 @@ impl Process {
     /// Restarts the token-loss timeout and cancels the scheduled regeneration attempt.
     pub(super) fn reset_token_timeout(&mut self, ctx: &mut Ctx<'_>) {
         ctx.set_timer(Timer::TokenTimeout, ctx.options().token_timeout);
-        ctx.cancel_timer(Timer::Attempt);
+        ctx.cancel_timer(Timer::Regenerate);
     }
 
     /// Starts an attempt to create a new token, unless this process has the token.
-    pub(super) fn handle_attempt_timer(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn handle_regenerate_timer(&mut self, ctx: &mut Ctx<'_>) {
         if self.held_token.is_some() {
             self.reset_token_timeout(ctx);
         } else {
@@ -77,8 +77,8 @@ impl Process {
     /// Asks all processes whether they have seen the token.
     pub(super) fn start_probe(&mut self, ctx: &mut Ctx<'_>) {
         self.regeneration =
-            Some(Regeneration::Probing { place: self.last_seen_place, not_seen_by: BTreeSet::from([ctx.node()]) });
-        ctx.broadcast(Message::Probe(self.last_seen_place));
+            Some(Regeneration::Probing { position: self.last_seen_position, not_seen_by: BTreeSet::from([ctx.node()]) });
+        ctx.broadcast(Message::Probe(self.last_seen_position));
         self.set_attempt_timers(ctx);
         self.start_epoch_if_lost(ctx);
     }
@@ -86,36 +86,38 @@ impl Process {
     /// Sets one timer to resend the `Probe` or `Seal`, and another to start over if too few processes reply.
     fn set_attempt_timers(&mut self, ctx: &mut Ctx<'_>) {
         let options = ctx.options();
-        ctx.set_timer(Timer::ResendQuestion, options.ack_timeout);
-        ctx.set_timer_within(Timer::Attempt, options.token_timeout, 2 * options.token_timeout);
+        ctx.set_timer(Timer::ResendProbeOrSeal, options.ack_timeout);
+        ctx.set_timer_within(Timer::Regenerate, options.token_timeout, 2 * options.token_timeout);
     }
 
-    /// Replies whether this process holds the token or has recently seen it beyond `place`.
-    pub(super) fn handle_probe(&mut self, ctx: &mut Ctx<'_>, from: NodeId, place: Place) {
-        let has_seen_later = self.saw_token_recently && self.last_seen_place > place;
-        let answer =
-            if self.held_token.is_some() || has_seen_later { Message::TokenSeen(place) } else { Message::TokenNotSeen(place) };
+    /// Replies whether this process holds the token or has recently seen it beyond `position`.
+    pub(super) fn handle_probe(&mut self, ctx: &mut Ctx<'_>, from: NodeId, position: TokenPosition) {
+        let has_seen_later = self.saw_token_recently && self.last_seen_position > position;
+        let answer = if self.held_token.is_some() || has_seen_later {
+            Message::TokenSeen(position)
+        } else {
+            Message::TokenNotSeen(position)
+        };
         ctx.send(from, answer);
     }
 
-    /// Counts a negative reply to the current probe.
-    pub(super) fn handle_token_not_seen(&mut self, ctx: &mut Ctx<'_>, from: NodeId, probed_place: Place) {
-        if let Some(Regeneration::Probing { place, not_seen_by }) = &mut self.regeneration
-            && *place == probed_place
+    /// Counts a `TokenNotSeen` reply to the current probe.
+    pub(super) fn handle_token_not_seen(&mut self, ctx: &mut Ctx<'_>, from: NodeId, probed_position: TokenPosition) {
+        if let Some(Regeneration::Probing { position, not_seen_by }) = &mut self.regeneration
+            && *position == probed_position
         {
             not_seen_by.insert(from);
             self.start_epoch_if_lost(ctx);
         }
     }
 
-    /// Handles a positive reply to the current probe. The token is alive but bypasses this process, so ask to rejoin the ring.
-    pub(super) fn handle_token_seen(&mut self, ctx: &mut Ctx<'_>, from: NodeId, probed_place: Place) {
-        let is_this_probe =
-            |attempt: &mut Regeneration| matches!(attempt, Regeneration::Probing { place, .. } if *place == probed_place);
+    /// Handles a `TokenSeen` reply to the current probe. The token is alive but bypasses this process, which asks to rejoin.
+    pub(super) fn handle_token_seen(&mut self, ctx: &mut Ctx<'_>, from: NodeId, probed_position: TokenPosition) {
+        let is_this_probe = |attempt: &mut Regeneration| matches!(attempt, Regeneration::Probing { position, .. } if *position == probed_position);
         if self.regeneration.take_if(is_this_probe).is_some() {
             ctx.send(from, Message::Join { restarts: ctx.restarts(), promised: self.promised_epoch });
             let options = ctx.options();
-            ctx.set_timer_within(Timer::Attempt, options.ack_timeout, options.token_timeout + options.ack_timeout);
+            ctx.set_timer_within(Timer::Regenerate, options.ack_timeout, options.token_timeout + options.ack_timeout);
         }
     }
 
@@ -135,7 +137,7 @@ impl Process {
         self.adopt_epoch(ctx, epoch);
         self.regeneration = Some(Regeneration::Sealing { epoch, promises: BTreeMap::new() });
         self.log.append_and_defer(ctx, Record::Promised(epoch), AfterSync::SendSeal(epoch));
-        self.observe_token(ctx, Place { epoch, hop: 0 });
+        self.observe_token(ctx, TokenPosition { epoch, hop: 0 });
         self.set_attempt_timers(ctx);
     }
 
@@ -151,15 +153,15 @@ impl Process {
 
     /// Handles `Seal`: promises the epoch, unless this process has promised a later one.
     pub(super) fn handle_seal(&mut self, ctx: &mut Ctx<'_>, from: NodeId, epoch: Epoch, delivered_upto: u64) {
-        let place = Place { epoch, hop: 0 };
+        let position = TokenPosition { epoch, hop: 0 };
         if epoch < self.promised_epoch {
-            return ctx.send(from, Message::Rejected { place, promised: self.promised_epoch });
+            return ctx.send(from, Message::Rejected { position, promised: self.promised_epoch });
         }
         if epoch > self.promised_epoch {
             self.adopt_epoch(ctx, epoch);
             self.log.append(ctx, Record::Promised(epoch));
         }
-        self.observe_token(ctx, place);
+        self.observe_token(ctx, position);
         self.log.defer_until_durable(AfterSync::AnswerSeal { to: from, epoch, delivered_upto });
     }
 
@@ -172,12 +174,12 @@ impl Process {
     }
 
     /// Handles `Rejected`: a receiver has promised a later epoch, or has restarted and is no longer a member of the ring.
-    pub(super) fn handle_rejected(&mut self, ctx: &mut Ctx<'_>, place: Place, promised: Epoch) {
-        let is_own_pass_rejected = self.passed_token.take_if(|passed_token| passed_token.token.place == place).is_some();
+    pub(super) fn handle_rejected(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition, promised: Epoch) {
+        let is_own_pass_rejected = self.passed_token.take_if(|passed_token| passed_token.token.position == position).is_some();
         if is_own_pass_rejected {
             ctx.cancel_timer(Timer::ResendToken);
         }
-        // Promising a later epoch aborts any attempt in progress; `Timer::Attempt` will retry.
+        // Promising a later epoch aborts any attempt in progress; `Timer::Regenerate` will retry.
         self.adopt_epoch(ctx, promised);
         if is_own_pass_rejected {
             self.start_probe(ctx);
@@ -194,8 +196,8 @@ impl Process {
         }
     }
 
-    /// Creates the token if `quorum` has promised. Processes that have not promised are left out of the ring, so a majority is
-    /// accepted only after a timeout.
+    /// Creates the token if `quorum` has promised. Processes that have not promised are left out of the ring, so callers settle
+    /// for a majority only after a timeout.
     fn create_token_if_sealed(&mut self, ctx: &mut Ctx<'_>, quorum: Quorum) {
         let Some(Regeneration::Sealing { epoch, promises }) = &self.regeneration else { return };
         let has_majority = promises.contains_key(&ctx.node()) && promises.len() as u32 >= majority(ctx.nodes());
@@ -205,14 +207,14 @@ impl Process {
         }
     }
 
-    /// Handles `Timer::ResendQuestion`: creates the token if a majority has promised, and otherwise resends the `Probe` or `Seal`
-    /// to the processes that have not replied.
-    pub(super) fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
+    /// Handles `Timer::ResendProbeOrSeal`: creates the token if a majority has promised, and otherwise resends the `Probe` or
+    /// `Seal` to the processes that have not replied.
+    pub(super) fn resend_probe_or_seal(&mut self, ctx: &mut Ctx<'_>) {
         self.create_token_if_sealed(ctx, Quorum::Majority);
         let others = ctx.others().iter();
         let (unanswered, request): (Vec<NodeId>, Message) = match &self.regeneration {
-            Some(Regeneration::Probing { place, not_seen_by }) => {
-                (others.filter(|node| !not_seen_by.contains(node)).collect(), Message::Probe(*place))
+            Some(Regeneration::Probing { position, not_seen_by }) => {
+                (others.filter(|node| !not_seen_by.contains(node)).collect(), Message::Probe(*position))
             }
             Some(Regeneration::Sealing { epoch, promises }) => {
                 let seal = Message::Seal { epoch: *epoch, delivered_upto: self.total_order.delivered_upto };
@@ -221,24 +223,24 @@ impl Process {
             Some(Regeneration::Logging { .. }) | None => return,
         };
         ctx.multicast(unanswered, request);
-        ctx.set_timer(Timer::ResendQuestion, ctx.options().ack_timeout);
+        ctx.set_timer(Timer::ResendProbeOrSeal, ctx.options().ack_timeout);
     }
 
     /// Creates a token. Messages that a majority may have accepted keep their numbers, and are accepted again in the new epoch.
     fn create_token(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch, promises: &BTreeMap<NodeId, Promise>) {
         let delivered_upto = self.total_order.delivered_upto;
         let own_entries = self.total_order.entries_after(delivered_upto);
-        // The planted mistake ignores the entries of all other processes.
+        // `Mistake::RegeneratesFromOwn` ignores the entries of all other processes.
         let promises_used = promises.values().filter(|_| ctx.options().mistake != Some(Mistake::RegeneratesFromOwn));
         let recovered =
             self.total_order.recover_order(promises_used.flat_map(|promise| promise.entries.iter()).chain(&own_entries));
-        let stable =
+        let stable_upto =
             delivered_upto + recovered.iter().take_while(|entry| Stability::of(entry) == Stability::Stable).count() as u64;
         for entry in &recovered {
             self.accept_message(ctx, entry.number, epoch, entry.envelope, Stability::of(entry));
         }
         let ring = promises.iter().map(|(node, promise)| Member { node: *node, restarts: promise.restarts }).collect();
-        let token = Token::new(epoch, delivered_upto + recovered.len() as u64 + 1, stable, ring, ctx.nodes());
+        let token = Token::new(epoch, delivered_upto + recovered.len() as u64 + 1, stable_upto, ring, ctx.nodes());
         self.regeneration = Some(Regeneration::Logging { token, recovered });
         self.log.defer_until_durable(AfterSync::StartToken(epoch));
     }
@@ -246,17 +248,17 @@ impl Process {
     /// Broadcasts the recovered messages and starts circulating the new token. Called once the messages are durable.
     pub(super) fn start_token(&mut self, ctx: &mut Ctx<'_>, epoch: Epoch) {
         let is_this_epoch =
-            |attempt: &mut Regeneration| matches!(attempt, Regeneration::Logging { token, .. } if token.place.epoch == epoch);
+            |attempt: &mut Regeneration| matches!(attempt, Regeneration::Logging { token, .. } if token.position.epoch == epoch);
         let Some(Regeneration::Logging { token, recovered }) = self.regeneration.take_if(is_this_epoch) else { return };
         let unstable = recovered.iter().filter(|entry| Stability::of(entry) == Stability::Tentative).count() as u64;
         ctx.fact(Fact::Regenerated { epoch, first_number: token.next_number, unstable });
-        self.total_order.mark_stable(epoch, token.stable);
+        self.total_order.mark_stable(epoch, token.stable_upto);
         for entry in recovered {
             let entry = Entry { epoch: entry.epoch.map(|_| epoch), ..entry };
             ctx.broadcast(Message::Recovered(self.to_numbered_message(entry)));
         }
-        self.last_received_place = Some(token.place);
-        self.observe_token(ctx, token.place);
+        self.last_received_position = Some(token.position);
+        self.observe_token(ctx, token.position);
         self.hold_token(ctx, token);
     }
 }

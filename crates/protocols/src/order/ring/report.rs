@@ -1,10 +1,11 @@
-//! Reports the wait for the token, messages per broadcast, sequence numbers assigned per process, and token regenerations.
+//! The report of a ring run: the wait for the token, messages per broadcast, sequence numbers per process, and regenerations.
 
 use super::message::Message;
 use super::monitor::Fact;
 use super::node::Process;
-use super::options::Form;
+use super::options::SequencingMode;
 use super::{BUSIEST_SHARE, MESSAGES_PER_BROADCAST, REGENERATIONS, ROTATION_TIME, TOKEN_HOPS, TOKEN_WAIT};
+use crate::order::MessageId;
 use crate::order::sequencer::epoch::Epoch;
 use crate::order::{checks, costs, request};
 use quorate::prelude::*;
@@ -13,13 +14,13 @@ use serde_json::{Value, json};
 
 const TOKENS_SHOWN_MAX: usize = 20;
 
-/// When messages were broadcast and sequenced, and when tokens rotated. Collected from the facts.
+/// When messages were broadcast and sequenced, and when tokens rotated. Collected from the facts that the processes reported.
 #[derive(Default)]
 struct Timeline {
     /// When each message became durable at its sender.
-    durable_at: BTreeMap<Update, Time>,
+    durable_at: BTreeMap<MessageId, Time>,
     /// Per message: (time at which it was first sequenced, number of times it was sequenced).
-    sequenced: BTreeMap<Update, (Time, u64)>,
+    sequenced: BTreeMap<MessageId, (Time, u64)>,
     /// Per token epoch: samples of (arrival time at the ring's first member, rotation count).
     rotations: BTreeMap<Epoch, Vec<(Time, u64)>>,
     /// One JSON description per regenerated token, for the report's evidence.
@@ -57,7 +58,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let busiest_share = run.monitor.assigned_counts.values().max().map(|count| *count as f64 / assigned_total as f64);
     let sent_count: u64 =
         report.outcome.ledger.by_kind().take(Message::FAULT_FREE_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
-    let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&Update>>().len();
+    let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&MessageId>>().len();
     let messages_per_broadcast = (sequenced_count > 0).then(|| sent_count as f64 / sequenced_count as f64);
     let optional_metrics = [
         (TOKEN_WAIT.name, mean(&token_waits_sec)),
@@ -70,11 +71,11 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         .metrics
         .extend([(REGENERATIONS.name, timeline.regenerations.len() as f64), (TOKEN_HOPS.name, run.monitor.hop_count as f64)]);
     let delivered_count = |(_, process): (u32, &Process)| process.delivered.len();
-    let last_place = run.live().map(|(_, process)| process.last_seen_place).max();
+    let last_position = run.live().map(|(_, process)| process.last_seen_position).max();
     report.evidence = run.with_evidence(|| json!({
-        "order": match run.options.form {
-            Form::Privilege => "privilege-based: the token holder sequences its own messages",
-            Form::MovingSequencer => "moving sequencer: the token holder sequences all messages that it has received",
+        "order": match run.options.sequencing {
+            SequencingMode::PrivilegeBased => "privilege-based: the token holder sequences its own messages",
+            SequencingMode::MovingSequencer => "moving sequencer: the token holder sequences all messages that it has received",
         },
         "delivery": if run.options.waits_for_majority() { "when a majority has it" } else { "when it has a number" },
         "messages": {
@@ -90,7 +91,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
             "hops": run.monitor.hop_count,
             "rotation_sec": mean_rotation_sec,
             "generations": timeline.rotations.len(),
-            "last": last_place.map(|place| json!({ "round": place.epoch.round, "made_by": place.epoch.node.0, "hop": place.hop })),
+            "last": last_position.map(|position| json!({ "round": position.epoch.round, "made_by": position.epoch.node.0, "hop": position.hop })),
             "made_anew": timeline.regenerations.iter().take(TOKENS_SHOWN_MAX).collect::<Vec<_>>(),
         },
         "numbers_given": run.monitor.assigned_counts.iter().map(|(node, count)| (node.to_string(), json!(count))).collect::<serde_json::Map<_, _>>(),
@@ -104,7 +105,7 @@ fn collect_timeline(run: &RunView<'_, Process>) -> Timeline {
         match *fact {
             Fact::Broadcast(id) => drop(timeline.durable_at.entry(id).or_insert(*time)),
             Fact::Numbered { id, .. } => timeline.sequenced.entry(id).or_insert((*time, 0)).1 += 1,
-            Fact::Rotated { epoch, rounds } => timeline.rotations.entry(epoch).or_default().push((*time, rounds)),
+            Fact::Rotated { epoch, rotation_count } => timeline.rotations.entry(epoch).or_default().push((*time, rotation_count)),
             Fact::Regenerated { epoch, first_number, unstable } => timeline.regenerations.push(json!({
                 "at_sec": seconds(time.0),
                 "by": node.0,

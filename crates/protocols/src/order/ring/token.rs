@@ -1,9 +1,10 @@
-//! Receiving, using and passing the token (Amir et al. 1995, §4; Chang and Maxemchuk 1984).
+//! Receives, uses and passes the token (Amir et al., "The Totem single-ring ordering and membership protocol", 1995, §4; Chang
+//! and Maxemchuk 1984). With *regeneration*, a lost token is replaced by one of a later epoch. Without it, every pass is logged.
 
-use super::message::{Envelope, Member, Message, Place, Record, Timer, Token};
+use super::message::{Envelope, Member, Message, Record, Timer, Token, TokenPosition};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
-use super::options::{Form, Mistake};
+use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
 use crate::order::sequencer::epoch::Epoch;
 use quorate_engine::NodeId;
@@ -11,7 +12,7 @@ use quorate_engine::NodeId;
 /// Maximum number of retransmission requests that a process adds per token visit. Totem also keeps this list short.
 const RETRANSMIT_REQUESTS_MAX: usize = 32;
 
-/// Only every n-th rotation is emitted as a fact, to limit the number of facts.
+/// Only every n-th rotation is reported, which keeps the run's list of facts (reported events) short.
 const ROTATIONS_PER_FACT: u64 = 8;
 
 /// The token while this process holds it.
@@ -41,7 +42,7 @@ pub(super) struct PassedToken {
 }
 
 impl Process {
-    /// Joins the ring at startup. `token_record` is the last token record in the log, and tells whether this process was holding
+    /// Joins the ring at startup. `token_record` is the last token record in the log. It shows whether this process was holding
     /// or passing the token when it crashed.
     pub(super) fn join_ring(&mut self, ctx: &mut Ctx<'_>, token_record: Option<Record>) {
         let regenerates_token = ctx.options().regenerates_token();
@@ -55,17 +56,17 @@ impl Process {
         let mut token = Token::new(Epoch::default(), 1, 0, ring, ctx.nodes());
         match token_record {
             Some(Record::TokenReceived { hop, next_number }) => {
-                token.place.hop = hop;
+                token.position.hop = hop;
                 // Continue after the numbers that this process assigned before the crash. No other process has assigned any
                 // since.
                 let last_assigned = self.total_order.entries_after(next_number - 1).last().map(|entry| entry.number);
                 token.next_number = last_assigned.map_or(next_number, |number| number + 1);
-                self.last_received_place = Some(token.place);
+                self.last_received_position = Some(token.position);
                 self.hold_token(ctx, token);
             }
             Some(Record::TokenPassed { hop, next_number }) => {
-                (token.place.hop, token.next_number) = (hop, next_number);
-                self.last_received_place = Some(Place { hop: hop - 1, ..token.place });
+                (token.position.hop, token.next_number) = (hop, next_number);
+                self.last_received_position = Some(TokenPosition { hop: hop - 1, ..token.position });
                 self.send_token(ctx, token);
             }
             // Node 0 holds the initial token. Without regeneration, every pass is logged first, so a restarted node 0 with no
@@ -79,62 +80,63 @@ impl Process {
 
     /// Handles the token, or a retransmitted copy of it.
     pub(super) fn handle_token(&mut self, ctx: &mut Ctx<'_>, from: NodeId, token: Token) {
-        let (place, regenerates_token) = (token.place, ctx.options().regenerates_token());
+        let (position, regenerates_token) = (token.position, ctx.options().regenerates_token());
         let this_process = Member { node: ctx.node(), restarts: ctx.restarts() };
-        if place.epoch < self.promised_epoch || (regenerates_token && !token.ring.contains(&this_process)) {
-            return ctx.send(from, Message::Rejected { place, promised: self.promised_epoch });
+        if position.epoch < self.promised_epoch || (regenerates_token && !token.ring.contains(&this_process)) {
+            return ctx.send(from, Message::Rejected { position, promised: self.promised_epoch });
         }
         let is_duplicate = if ctx.options().mistake == Some(Mistake::AcceptsDuplicateToken) {
             self.held_token.is_some() || self.passed_token.is_some()
         } else {
-            self.last_received_place.is_some_and(|last_received_place| last_received_place >= place)
+            self.last_received_position.is_some_and(|last_received_position| last_received_position >= position)
         };
         if !is_duplicate {
-            self.adopt_epoch(ctx, place.epoch);
+            self.adopt_epoch(ctx, position.epoch);
             return self.receive_token(ctx, from, token);
         }
         // Acknowledge the duplicate, unless the receipt is still being logged: the sender must keep the token until then.
-        if regenerates_token || self.held_token.as_ref().is_none_or(|held| held.token.place != place || !held.is_waiting_for_disk)
+        if regenerates_token
+            || self.held_token.as_ref().is_none_or(|held| held.token.position != position || !held.is_waiting_for_disk)
         {
-            ctx.send(from, Message::TokenAck(place));
+            ctx.send(from, Message::TokenAck(position));
         }
     }
 
     /// Accepts the token. Without regeneration, the receipt is logged before the token is used and acknowledged.
     fn receive_token(&mut self, ctx: &mut Ctx<'_>, from: NodeId, token: Token) {
-        let place = token.place;
-        self.last_received_place = Some(place);
-        self.observe_token(ctx, place);
+        let position = token.position;
+        self.last_received_position = Some(position);
+        self.observe_token(ctx, position);
         if ctx.options().regenerates_token() {
             if from != ctx.node() {
-                ctx.send(from, Message::TokenAck(place));
+                ctx.send(from, Message::TokenAck(position));
             }
             self.hold_token(ctx, token);
         } else {
-            let record = Record::TokenReceived { hop: place.hop, next_number: token.next_number };
-            self.log.append_and_defer(ctx, record, AfterSync::AcknowledgeToken(from, place));
+            let record = Record::TokenReceived { hop: position.hop, next_number: token.next_number };
+            self.log.append_and_defer(ctx, record, AfterSync::AcknowledgeToken(from, position));
             self.held_token = Some(HeldToken { is_waiting_for_disk: true, ..HeldToken::new(token) });
         }
     }
 
     /// Without regeneration: acknowledges and uses the token once its receipt is durable.
-    pub(super) fn acknowledge_token(&mut self, ctx: &mut Ctx<'_>, from: NodeId, place: Place) {
+    pub(super) fn acknowledge_token(&mut self, ctx: &mut Ctx<'_>, from: NodeId, position: TokenPosition) {
         if from != ctx.node() {
-            ctx.send(from, Message::TokenAck(place));
+            ctx.send(from, Message::TokenAck(position));
         }
-        if let Some(held) = self.held_token.take_if(|held| held.token.place == place) {
+        if let Some(held) = self.held_token.take_if(|held| held.token.position == position) {
             self.hold_token(ctx, held.token);
         }
     }
 
     /// Becomes the holder of the token, and counts a rotation if this process is the ring's first member.
     pub(super) fn hold_token(&mut self, ctx: &mut Ctx<'_>, mut token: Token) {
-        let epoch = token.place.epoch;
+        let epoch = token.position.epoch;
         ctx.fact(Fact::TokenReceived(epoch));
         if token.ring.first().is_some_and(|first| first.node == ctx.node()) {
-            token.rounds += 1;
-            if token.rounds % ROTATIONS_PER_FACT == 1 {
-                ctx.fact(Fact::Rotated { epoch, rounds: token.rounds });
+            token.rotation_count += 1;
+            if token.rotation_count % ROTATIONS_PER_FACT == 1 {
+                ctx.fact(Fact::Rotated { epoch, rotation_count: token.rotation_count });
             }
         }
         self.held_token = Some(HeldToken::new(token));
@@ -153,17 +155,18 @@ impl Process {
             self.handle_retransmissions(ctx, &mut held.token);
         }
         let numbers = self.assign_numbers(ctx, &mut held.token);
-        let (place, is_only_member, has_assigned_numbers) = (held.token.place, held.token.ring.len() < 2, !numbers.is_empty());
+        let (position, is_only_member, has_assigned_numbers) =
+            (held.token.position, held.token.ring.len() < 2, !numbers.is_empty());
         let is_idle = !has_assigned_numbers && (ctx.options().idle_hold_time > 0 || is_only_member);
         let becomes_idle = is_idle && !held.is_idle;
         self.held_token =
             Some(HeldToken { unsynced_numbers: numbers, is_waiting_for_disk: has_assigned_numbers, is_idle, token: held.token });
         if has_assigned_numbers {
-            self.log.defer_until_durable(AfterSync::BroadcastNumbers(place));
+            self.log.defer_until_durable(AfterSync::BroadcastNumbers(position));
         } else if !is_idle {
             self.pass_token(ctx);
         } else if becomes_idle && !is_only_member {
-            ctx.set_timer(Timer::Pace, ctx.options().idle_hold_time);
+            ctx.set_timer(Timer::PassIdleToken, ctx.options().idle_hold_time);
         }
     }
 
@@ -171,7 +174,7 @@ impl Process {
     /// this token, returns that epoch instead.
     fn admit_members(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Option<Epoch> {
         for (node, (restarts, promised)) in std::mem::take(&mut self.join_requests) {
-            if promised > token.place.epoch {
+            if promised > token.position.epoch {
                 return Some(promised);
             }
             match token.ring.binary_search_by_key(&node, |member| member.node) {
@@ -190,29 +193,29 @@ impl Process {
         None
     }
 
-    /// Advances the token's stable sequence number to what a majority has accepted (Totem requires all members), and delivers up
-    /// to it.
+    /// Advances the token's stable sequence number to the highest one that a majority has accepted, and delivers up to it. Totem
+    /// requires all members instead of a majority.
     fn update_stable(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
         if !ctx.options().regenerates_token() {
             return;
         }
-        let epoch = token.place.epoch;
+        let epoch = token.position.epoch;
         token.accepted[ctx.node().index()] = self.total_order.durable_upto(epoch);
         let mut accepted_upto = token.accepted.clone();
         accepted_upto.sort_unstable_by(|left, right| right.cmp(left));
         // The median is the highest sequence number that a majority has accepted.
-        token.stable = token.stable.max(accepted_upto[accepted_upto.len() / 2]);
-        self.total_order.mark_stable(epoch, token.stable);
+        token.stable_upto = token.stable_upto.max(accepted_upto[accepted_upto.len() / 2]);
+        self.total_order.mark_stable(epoch, token.stable_upto);
         self.deliver_ready(ctx);
     }
 
-    /// Serves the retransmission requests on the token, and adds requests for the messages that are missing locally.
+    /// Serves the retransmission requests that the token carries, and adds requests for the messages that are missing locally.
     fn handle_retransmissions(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) {
-        let (me, epoch) = (ctx.node(), token.place.epoch);
+        let (me, epoch) = (ctx.node(), token.position.epoch);
         for (node, number) in std::mem::take(&mut token.missing) {
             match self.total_order.entry(number, epoch) {
                 _ if node == me => {}
-                Some(entry) => ctx.send(node, Message::NumberedAgain(self.to_numbered_message(entry))),
+                Some(entry) => ctx.send(node, Message::NumberedRetransmission(self.to_numbered_message(entry))),
                 None => token.missing.push((node, number)),
             }
         }
@@ -224,14 +227,14 @@ impl Process {
     /// Assigns sequence numbers to the waiting messages and returns the numbers. Assigns none while the local order has a gap
     /// that could hide an earlier number for one of those messages.
     fn assign_numbers(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Vec<u64> {
-        let (options, epoch) = (ctx.options(), token.place.epoch);
-        // The local order must be complete below this sequence number.
-        let complete_below = match options.form {
+        let (options, epoch) = (ctx.options(), token.position.epoch);
+        // The local order must have no gap below this sequence number.
+        let required_prefix_end = match options.sequencing {
             // In this epoch only this process can have sequenced its own messages, so only earlier epochs matter.
-            Form::Privilege => token.first_number,
-            Form::MovingSequencer => token.next_number,
+            SequencingMode::PrivilegeBased => token.first_number,
+            SequencingMode::MovingSequencer => token.next_number,
         };
-        if self.undelivered.is_empty() || self.total_order.missing_numbers(epoch, complete_below).next().is_some() {
+        if self.undelivered.is_empty() || self.total_order.missing_numbers(epoch, required_prefix_end).next().is_some() {
             return Vec::new();
         }
         let sequenced_ids = self.total_order.undelivered_ids(epoch);
@@ -239,26 +242,28 @@ impl Process {
             |message: &&Envelope| !sequenced_ids.contains(&message.id) && !self.total_order.is_delivered(message.id);
         let unsequenced: Vec<Envelope> =
             self.undelivered.values().filter(needs_number).take(options.numbers_per_visit_max as usize).copied().collect();
-        let first = token.next_number;
+        let first_number = token.next_number;
         for envelope in unsequenced {
             self.accept_message(ctx, token.next_number, epoch, envelope, Stability::Tentative);
             token.next_number += 1;
         }
-        (first..token.next_number).collect()
+        (first_number..token.next_number).collect()
     }
 
     /// Broadcasts the assigned sequence numbers once they are durable, then passes the token on.
-    pub(super) fn broadcast_numbers(&mut self, ctx: &mut Ctx<'_>, place: Place) {
-        let Some(mut held) = self.held_token.take_if(|held| held.token.place == place) else { return };
+    pub(super) fn broadcast_numbers(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition) {
+        let Some(mut held) = self.held_token.take_if(|held| held.token.position == position) else { return };
         held.is_waiting_for_disk = false;
         for number in std::mem::take(&mut held.unsynced_numbers) {
-            let Some(entry) = self.total_order.entry(number, place.epoch) else { continue };
+            let Some(entry) = self.total_order.entry(number, position.epoch) else { continue };
             let Envelope { id, operation, .. } = entry.envelope;
             ctx.add_cause(operation);
-            ctx.fact(Fact::Numbered { epoch: place.epoch, number, id });
-            ctx.broadcast(match ctx.options().form {
-                Form::Privilege => Message::Numbered(self.to_numbered_message(entry)),
-                Form::MovingSequencer => Message::SequenceNumber { place, stable: self.total_order.highest_stable(), number, id },
+            ctx.fact(Fact::Numbered { epoch: position.epoch, number, id });
+            ctx.broadcast(match ctx.options().sequencing {
+                SequencingMode::PrivilegeBased => Message::Numbered(self.to_numbered_message(entry)),
+                SequencingMode::MovingSequencer => {
+                    Message::SequenceNumber { position, stable_upto: self.total_order.highest_stable(), number, id }
+                }
             });
         }
         self.update_stable(ctx, &mut held.token);
@@ -273,19 +278,19 @@ impl Process {
         else {
             return;
         };
-        ctx.cancel_timer(Timer::Pace);
-        token.place.hop += 1;
+        ctx.cancel_timer(Timer::PassIdleToken);
+        token.position.hop += 1;
         if ctx.options().regenerates_token() {
             return self.send_token(ctx, token);
         }
-        let record = Record::TokenPassed { hop: token.place.hop, next_number: token.next_number };
-        self.log.append_and_defer(ctx, record, AfterSync::SendToken(token.place));
+        let record = Record::TokenPassed { hop: token.position.hop, next_number: token.next_number };
+        self.log.append_and_defer(ctx, record, AfterSync::SendToken(token.position));
         self.held_token = Some(HeldToken { is_waiting_for_disk: true, ..HeldToken::new(token) });
     }
 
     /// Without regeneration: sends the token once its `TokenPassed` record is durable.
-    pub(super) fn send_logged_token(&mut self, ctx: &mut Ctx<'_>, place: Place) {
-        if let Some(held) = self.held_token.take_if(|held| held.token.place == place) {
+    pub(super) fn send_logged_token(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition) {
+        if let Some(held) = self.held_token.take_if(|held| held.token.position == position) {
             self.send_token(ctx, held.token);
         }
     }
@@ -309,13 +314,13 @@ impl Process {
             return self.start_probe(ctx);
         }
         passed_token.send_attempts += 1;
-        ctx.send(passed_token.to, Message::TokenAgain(passed_token.token.clone()));
+        ctx.send(passed_token.to, Message::TokenRetransmission(passed_token.token.clone()));
         ctx.set_timer(Timer::ResendToken, ctx.options().ack_timeout);
     }
 
-    /// Stops retransmitting the token. Called for `TokenAck` and for any other evidence that the token reached `place`.
-    pub(super) fn handle_token_ack(&mut self, ctx: &mut Ctx<'_>, place: Place) {
-        if self.passed_token.take_if(|passed_token| passed_token.token.place <= place).is_some() {
+    /// Stops retransmitting the token. Called for `TokenAck` and for any other evidence that the token reached `position`.
+    pub(super) fn handle_token_ack(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition) {
+        if self.passed_token.take_if(|passed_token| passed_token.token.position <= position).is_some() {
             ctx.cancel_timer(Timer::ResendToken);
         }
     }

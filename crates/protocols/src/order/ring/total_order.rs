@@ -6,6 +6,7 @@
 //! majorities intersect.
 
 use super::message::{Entry, Envelope};
+use crate::order::MessageId;
 use crate::order::sequencer::epoch::{Epoch, recover_order};
 use quorate::prelude::*;
 
@@ -25,14 +26,14 @@ impl Stability {
 
 /// A message stored under a sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Accepted {
+struct AcceptedMessage {
     epoch: Epoch,
     envelope: Envelope,
     is_stable: bool,
     is_durable: bool,
 }
 
-impl Accepted {
+impl AcceptedMessage {
     /// Whether the message keeps its sequence number in `epoch`: the message is stable or was accepted in `epoch`.
     fn is_valid_in(&self, epoch: Epoch) -> bool {
         self.is_stable || self.epoch == epoch
@@ -41,11 +42,11 @@ impl Accepted {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct TotalOrder {
-    accepted: BTreeMap<u64, Accepted>,
+    accepted: BTreeMap<u64, AcceptedMessage>,
     /// Every message up to this number is delivered, or its delivery is being logged.
     pub(super) delivered_upto: u64,
     /// Ids of the messages up to `delivered_upto`.
-    delivered_ids: BTreeSet<Update>,
+    delivered_ids: BTreeSet<MessageId>,
     /// The latest epoch for which this process has learned a stable sequence number.
     stable_epoch: Epoch,
     /// Messages accepted in `stable_epoch` are stable up to this sequence number.
@@ -59,11 +60,11 @@ impl TotalOrder {
     }
 
     /// Whether the message is delivered, or its delivery is being logged.
-    pub(super) fn is_delivered(&self, id: Update) -> bool {
+    pub(super) fn is_delivered(&self, id: MessageId) -> bool {
         self.delivered_ids.contains(&id)
     }
 
-    /// Stores a message under its number. Returns whether it must be logged.
+    /// Stores a message under its sequence number. Returns whether the entry is new, and so must be logged.
     pub(super) fn store(&mut self, number: u64, epoch: Epoch, envelope: Envelope, stability: Stability) -> bool {
         if number <= self.delivered_upto {
             return false;
@@ -81,7 +82,7 @@ impl TotalOrder {
             Some(accepted) if !is_stable && accepted.epoch >= epoch => return false,
             _ => {}
         }
-        self.accepted.insert(number, Accepted { epoch, envelope, is_stable, is_durable: false });
+        self.accepted.insert(number, AcceptedMessage { epoch, envelope, is_stable, is_durable: false });
         true
     }
 
@@ -104,7 +105,7 @@ impl TotalOrder {
     }
 
     /// Converts a stored message to its wire form, in which a stable message carries no epoch.
-    fn to_entry(&self, number: u64, accepted: &Accepted) -> Entry {
+    fn to_entry(&self, number: u64, accepted: &AcceptedMessage) -> Entry {
         let is_stable = accepted.is_stable || number <= self.delivered_upto;
         Entry { number, epoch: (!is_stable).then_some(accepted.epoch), envelope: accepted.envelope }
     }
@@ -115,20 +116,20 @@ impl TotalOrder {
         entry.epoch.is_none_or(|accepted_in| accepted_in == epoch).then_some(entry)
     }
 
-    /// All stored messages after this number.
+    /// All stored messages with sequence numbers above `number`.
     pub(super) fn entries_after(&self, number: u64) -> Vec<Entry> {
         self.accepted.range(number + 1..).map(|(number, accepted)| self.to_entry(*number, accepted)).collect()
     }
 
-    /// The undelivered messages that are stable or were accepted in this epoch.
-    pub(super) fn undelivered_ids(&self, epoch: Epoch) -> BTreeSet<Update> {
+    /// The ids of the undelivered messages that are stable or were accepted in `epoch`.
+    pub(super) fn undelivered_ids(&self, epoch: Epoch) -> BTreeSet<MessageId> {
         let undelivered = self.accepted.range(self.delivered_upto + 1..).map(|(_, accepted)| accepted);
         undelivered.filter(|accepted| accepted.is_valid_in(epoch)).map(|accepted| accepted.envelope.id).collect()
     }
 
-    /// The highest sequence number up to which every message of `epoch`'s order is durable locally.
+    /// The highest sequence number up to which every message is delivered, or is durable locally and valid in `epoch`.
     pub(super) fn durable_upto(&self, epoch: Epoch) -> u64 {
-        let is_durable = |accepted: &Accepted| accepted.is_durable && accepted.is_valid_in(epoch);
+        let is_durable = |accepted: &AcceptedMessage| accepted.is_durable && accepted.is_valid_in(epoch);
         let mut upto = self.delivered_upto;
         while self.accepted.get(&(upto + 1)).is_some_and(is_durable) {
             upto += 1;
@@ -141,10 +142,10 @@ impl TotalOrder {
         (self.delivered_upto + 1..end).filter(move |number| self.entry(*number, epoch).is_none())
     }
 
-    /// Returns the next message to deliver, with its number. If `waits_for_stable`, only stable messages are ready. If
-    /// `skips_gaps` (a planted mistake), missing sequence numbers are ignored.
-    pub(super) fn next_delivery(&self, epoch: Epoch, waits_for_stable: bool, skips_gaps: bool) -> Option<(u64, Envelope)> {
-        let is_ready = |accepted: &Accepted| accepted.is_stable || (!waits_for_stable && accepted.epoch == epoch);
+    /// Returns the next message to deliver, with its number. With `requires_stable`, only stable messages are ready. With
+    /// `skips_gaps` (a deliberate bug), missing sequence numbers are ignored.
+    pub(super) fn next_delivery(&self, epoch: Epoch, requires_stable: bool, skips_gaps: bool) -> Option<(u64, Envelope)> {
+        let is_ready = |accepted: &AcceptedMessage| accepted.is_stable || (!requires_stable && accepted.epoch == epoch);
         let mut ready = self.accepted.range(self.delivered_upto + 1..).filter(|(_, accepted)| is_ready(accepted));
         let (number, accepted) = ready.next()?;
         (*number == self.delivered_upto + 1 || skips_gaps).then_some((*number, accepted.envelope))
@@ -158,7 +159,7 @@ impl TotalOrder {
         Some(envelope)
     }
 
-    /// The entries after the locally delivered prefix that a new token must preserve.
+    /// Computes which of the `accepted` entries after the locally delivered prefix a new token must preserve.
     pub(super) fn recover_order<'a>(&self, accepted: impl Iterator<Item = &'a Entry>) -> Vec<Entry> {
         recover_order(self.delivered_upto, self.delivered_ids.clone(), accepted, |envelope| envelope.id)
     }
@@ -170,7 +171,7 @@ mod tests {
     use quorate_engine::OpId;
 
     fn envelope(number: u32) -> Envelope {
-        let id = Update { origin: NodeId(0), number };
+        let id = MessageId { origin: NodeId(0), number };
         Envelope { id, operation: OpId(number), channel: 0, value: u64::from(number) }
     }
 
@@ -179,8 +180,8 @@ mod tests {
     }
 
     fn next_stable_delivery(order: &TotalOrder, epoch: Epoch) -> Option<(u64, Envelope)> {
-        let (waits_for_stable, skips_gaps) = (true, false);
-        order.next_delivery(epoch, waits_for_stable, skips_gaps)
+        let (requires_stable, skips_gaps) = (true, false);
+        order.next_delivery(epoch, requires_stable, skips_gaps)
     }
 
     #[test]

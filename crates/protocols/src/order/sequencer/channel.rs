@@ -1,22 +1,24 @@
-//! The state that a process keeps for one channel: its epoch, its role, and the accepted and delivered messages.
+//! The state that a process keeps for one channel, which is an independently ordered stream of messages. An *epoch* is the term
+//! of one sequencer. A message is *accepted* once it is stored under a sequence number, and *stable* once a majority stores it.
 
 use super::epoch::Epoch;
 use super::message::{Entry, Envelope, Progress};
+use crate::order::MessageId;
 use quorate::prelude::*;
 
-/// One process's view of a channel. An `Update` is the id of a message.
+/// One process's view of a channel.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Channel {
     /// The current epoch; `epoch.node` is the sequencer. Messages from earlier epochs are rejected.
     pub(super) epoch: Epoch,
     /// Delivered (sequence number, message) pairs in ascending order. The last few may not be durable yet.
     pub(super) deliveries: Vec<(u64, Envelope)>,
-    /// Length of the prefix of `deliveries` that is durable and has been reported as facts.
+    /// Length of the prefix of `deliveries` that is durable and has been reported to the monitor.
     pub(super) durable_delivery_count: usize,
     /// Messages accepted but not yet delivered, by sequence number.
-    pub(super) accepted: BTreeMap<u64, Accepted>,
+    pub(super) accepted: BTreeMap<u64, AcceptedMessage>,
     /// The sequence number of every delivered or accepted message.
-    pub(super) number_by_id: BTreeMap<Update, u64>,
+    pub(super) number_by_id: BTreeMap<MessageId, u64>,
     /// The commit point: a majority stores every message up to this sequence number.
     pub(super) stable_upto: u64,
     /// The highest sequence number known to have been assigned in this epoch.
@@ -26,9 +28,9 @@ pub(super) struct Channel {
     /// Highest sequence number that was locally durable without gaps when the sequencer's last heartbeat arrived.
     pub(super) durable_at_last_heartbeat: u64,
     /// Message bodies that are waiting for their sequence numbers.
-    pub(super) unsequenced_bodies: BTreeMap<Update, Envelope>,
+    pub(super) unsequenced_bodies: BTreeMap<MessageId, Envelope>,
     /// Sequence numbers that are waiting for their message bodies.
-    pub(super) numbers_awaiting_body: BTreeMap<u64, Update>,
+    pub(super) numbers_awaiting_body: BTreeMap<u64, MessageId>,
     /// Heartbeat intervals since the last message from the sequencer.
     pub(super) missed_heartbeats: u32,
     pub(super) role: Role,
@@ -36,7 +38,7 @@ pub(super) struct Channel {
 
 /// A message that has a sequence number but is not delivered yet.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Accepted {
+pub(super) struct AcceptedMessage {
     pub(super) epoch: Epoch,
     pub(super) envelope: Envelope,
     pub(super) is_durable: bool,
@@ -69,11 +71,11 @@ pub(super) struct SequencerState {
     pub(super) next_number: u64,
     /// The highest sequence number that each replica has acknowledged (cumulative).
     pub(super) acked_upto: BTreeMap<NodeId, u64>,
-    /// Messages that wait for the batch to fill, and their ids.
+    /// Messages waiting for the batch to fill. `batch_ids` holds their ids.
     pub(super) batch: Vec<Envelope>,
-    pub(super) batch_ids: BTreeSet<Update>,
+    pub(super) batch_ids: BTreeSet<MessageId>,
     /// Sequence numbers granted to senders whose messages have not arrived yet.
-    pub(super) open_grants: BTreeMap<Update, u64>,
+    pub(super) open_grants: BTreeMap<MessageId, u64>,
     /// The first sequence number whose message was missing at the last heartbeat.
     pub(super) stalled_number: u64,
     /// For how many heartbeat intervals that message has been missing.
@@ -93,7 +95,7 @@ impl SequencerState {
     }
 
     /// Reserves `number` for the message `id`.
-    pub(super) fn record_grant(&mut self, id: Update, number: u64) {
+    pub(super) fn record_grant(&mut self, id: MessageId, number: u64) {
         self.open_grants.insert(id, number);
         self.next_number = self.next_number.max(number + 1);
     }
@@ -124,7 +126,7 @@ impl Channel {
         self.contiguous_upto(|accepted| accepted.epoch == epoch && accepted.is_durable)
     }
 
-    fn contiguous_upto(&self, is_included: impl Fn(&Accepted) -> bool) -> u64 {
+    fn contiguous_upto(&self, is_included: impl Fn(&AcceptedMessage) -> bool) -> u64 {
         let mut upto = self.last_delivered();
         while self.accepted.get(&(upto + 1)).is_some_and(&is_included) {
             upto += 1;
@@ -132,7 +134,7 @@ impl Channel {
         upto
     }
 
-    /// Builds the progress report for this channel. `channel` is the channel's own index.
+    /// Builds the progress report for this channel, whose index is `channel`.
     pub(super) fn progress(&self, channel: u32) -> Progress {
         Progress { channel, epoch: self.epoch, last: self.durable_upto(self.epoch), stable: self.stable_upto }
     }
@@ -143,7 +145,7 @@ impl Channel {
     }
 
     /// Stores an accepted message, replacing any message that an earlier epoch put at the same sequence number.
-    pub(super) fn insert_accepted(&mut self, number: u64, accepted: Accepted) {
+    pub(super) fn insert_accepted(&mut self, number: u64, accepted: AcceptedMessage) {
         self.discard_accepted(number);
         self.number_by_id.insert(accepted.envelope.id, number);
         self.unsequenced_bodies.remove(&accepted.envelope.id);
@@ -173,7 +175,7 @@ impl Channel {
 
     /// Moves accepted messages to `deliveries` in sequence order while `may_deliver` allows. Returns whether any message was
     /// moved.
-    pub(super) fn deliver_accepted(&mut self, on_gap: OnGap, may_deliver: impl Fn(u64, &Accepted) -> bool) -> bool {
+    pub(super) fn deliver_accepted(&mut self, on_gap: OnGap, may_deliver: impl Fn(u64, &AcceptedMessage) -> bool) -> bool {
         let length_before = self.deliveries.len();
         while let Some((number, accepted)) = self.accepted.first_key_value().map(|(number, accepted)| (*number, *accepted)) {
             if (number != self.last_delivered() + 1 && on_gap == OnGap::Stop) || !may_deliver(number, &accepted) {

@@ -1,9 +1,11 @@
-//! Epochs, and recovery of the message order when a new epoch starts. Shared with [`crate::order::ring`].
+//! Epochs, and recovery of the message order when a new epoch starts. Shared with [`crate::order::ring`]. A message is *stable*
+//! once a majority has accepted it under its sequence number.
 
+use crate::order::MessageId;
 use quorate::prelude::*;
 
-/// The period in which one sequencer, or one token, assigns numbers. A later epoch supersedes all earlier ones. The term is
-/// CORFU's (Balakrishnan et al., "CORFU", NSDI 2012).
+/// The period in which one sequencer, or one token, assigns sequence numbers. A later epoch supersedes all earlier ones. The name
+/// comes from CORFU (Balakrishnan et al., NSDI 2012).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Epoch {
     /// One more than the highest round that `node` had seen.
@@ -19,7 +21,7 @@ impl Default for Epoch {
     }
 }
 
-/// Encodes the epoch as a leader term, preserving the order of epochs.
+/// Encodes the epoch as one order-preserving number, which the simulator uses as the leader's term.
 impl From<Epoch> for u128 {
     fn from(Epoch { round, node }: Epoch) -> u128 {
         u128::from(round) << 32 | u128::from(node.0)
@@ -40,13 +42,13 @@ pub struct Entry<E> {
 /// and `reported` are the entries of a majority. As in Paxos, each sequence number keeps its stable message, or else the message
 /// accepted in the latest epoch.
 ///
-/// The result ends at the first gap, because nothing after a gap can be stable. It also ends at a message that already has a
-/// lower number, because the higher number cannot be stable. Senders retransmit the omitted messages.
+/// The result ends at the first gap, because nothing after a gap can be stable. It also ends before a message that already has a
+/// lower number, because its second number cannot be stable. Senders retransmit the omitted messages.
 pub fn recover_order<'a, E: Copy + 'a>(
     delivered_upto: u64,
-    mut delivered_ids: BTreeSet<Update>,
+    mut delivered_ids: BTreeSet<MessageId>,
     reported: impl Iterator<Item = &'a Entry<E>>,
-    id_of: fn(&E) -> Update,
+    id_of: fn(&E) -> MessageId,
 ) -> Vec<Entry<E>> {
     let mut winner_by_number: BTreeMap<u64, Entry<E>> = BTreeMap::new();
     for entry in reported.filter(|entry| entry.number > delivered_upto) {
@@ -73,7 +75,7 @@ mod tests {
             envelope: *message,
         });
         let entries: Vec<Entry<u32>> = entries.collect();
-        let id = |message: &u32| Update { origin: NodeId(0), number: *message };
+        let id = |message: &u32| MessageId { origin: NodeId(0), number: *message };
         let order = recover_order(delivered_upto, BTreeSet::new(), entries.iter(), id);
         let messages: Vec<u32> = order.iter().map(|entry| entry.envelope).collect();
         assert_eq!(messages, expected, "wrong order recovered from {accepted:?} after number {delivered_upto}");

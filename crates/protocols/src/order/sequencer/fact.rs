@@ -1,4 +1,4 @@
-//! The facts that processes emit, and their translation into events for the broadcast monitor.
+//! The facts (events reported for checking) of the sequencer protocols, and their translation for the shared broadcast monitor.
 
 use super::epoch::Epoch;
 use super::message::Envelope;
@@ -9,18 +9,19 @@ use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A node starts to sequence a channel.
-    // Each channel has epochs of its own. The sequencer with the latest epoch of all channels counts as the leader.
-    #[fact(leads = epoch)]
-    Sequences { channel: u32, epoch: Epoch },
-    /// A node stops accepting messages of a channel's old sequencer.
-    Seals { channel: u32, epoch: Epoch },
+    /// A node became the sequencer of a channel.
+    // Epochs are per channel. The sequencer with the latest epoch across all channels counts as the leader.
+    #[fact("sequences", leads = epoch)]
+    BecameSequencer { channel: u32, epoch: Epoch },
+    /// A node promised to reject messages from a channel's earlier sequencers.
+    #[fact("seals")]
+    SealedEpoch { channel: u32, epoch: Epoch },
     /// A node delivered a message.
     Delivered { number: u64, envelope: Envelope },
-    /// This process is about to send a message of its own for the first time.
+    /// A process is about to send one of its own messages for the first time.
     #[fact(unnamed)]
     Broadcast(Envelope),
-    /// After a restart, the log contains this delivery.
+    /// A restarted process found this delivery in its log.
     #[fact(unnamed)]
     RecoveredDelivery { number: u64, envelope: Envelope },
 }
@@ -35,7 +36,7 @@ impl BroadcastActor for Process {
             Fact::RecoveredDelivery { number, envelope: Envelope { id, channel, .. } } => {
                 Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: Some(number) }))
             }
-            Fact::Sequences { .. } | Fact::Seals { .. } => None,
+            Fact::BecameSequencer { .. } | Fact::SealedEpoch { .. } => None,
         }
     }
 

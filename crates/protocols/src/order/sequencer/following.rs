@@ -1,14 +1,16 @@
-//! The receiver role, which every process plays: accepts sequence numbers, requests missing messages, and delivers in order.
+//! The receiver role, which every process plays: accepts sequenced messages, requests missing ones, and delivers in order. An
+//! *epoch* is the term of one sequencer, and a message is *stable* once a majority stores it.
 
-use super::channel::{Accepted, OnGap};
+use super::channel::{AcceptedMessage, OnGap};
 use super::epoch::Epoch;
 use super::message::{Envelope, Message, Progress, Record};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
-use quorate_engine::{NodeId, Update};
+use crate::order::MessageId;
+use quorate_engine::NodeId;
 
 impl Process {
-    /// Returns whether a message from `epoch` should be handled. Adopts a later epoch; answers an earlier one with
+    /// Returns whether a message from `epoch` should be handled. Adopts a later epoch, and rejects an earlier one with
     /// `OutdatedEpoch`.
     pub(super) fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch) -> bool {
         let channel_state = self.channel_mut(channel);
@@ -29,7 +31,7 @@ impl Process {
     }
 
     /// Accepts `messages` under consecutive sequence numbers starting at `first`.
-    pub(super) fn handle_order(
+    pub(super) fn handle_sequenced(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
@@ -53,14 +55,14 @@ impl Process {
     }
 
     /// Matches sequence numbers, starting at `first`, with the message bodies that their senders broadcast separately.
-    pub(super) fn handle_numbers(
+    pub(super) fn handle_sequence_numbers(
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
         channel: u32,
         epoch: Epoch,
         first: u64,
-        ids: &[Update],
+        ids: &[MessageId],
     ) {
         if !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
@@ -99,7 +101,15 @@ impl Process {
     }
 
     /// Broadcasts one of this process's messages under the sequence number that the sequencer granted.
-    pub(super) fn handle_grant(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch, number: u64, id: Update) {
+    pub(super) fn handle_grant(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        from: NodeId,
+        channel: u32,
+        epoch: Epoch,
+        number: u64,
+        id: MessageId,
+    ) {
         let own_message = self.own_undelivered.get(&id).map(|own| own.envelope);
         let stored_message = || self.channels[channel as usize].message_at(number).filter(|envelope| envelope.id == id);
         let Some(envelope) = own_message.or_else(stored_message) else { return };
@@ -108,7 +118,7 @@ impl Process {
         }
         // The sequencer repeats a grant if it has not received the message.
         let is_retry = !self.channel_mut(channel).can_accept(number, epoch);
-        let order = Message::Order { channel, epoch, first: number, messages: [envelope].into(), is_retry };
+        let order = Message::Sequenced { channel, epoch, first: number, messages: [envelope].into(), is_retry };
         Process::send_to_channel(ctx, channel, order);
         if !is_retry {
             self.accept_message(ctx, number, epoch, envelope);
@@ -185,7 +195,7 @@ impl Process {
         let needs_majority = allows_takeover && mistake != Some(Mistake::DeliversUnstable);
         let channel_state = self.channel_mut(channel);
         let stable = channel_state.stable_upto;
-        let may_deliver = |number: u64, accepted: &Accepted| {
+        let may_deliver = |number: u64, accepted: &AcceptedMessage| {
             if needs_majority {
                 number <= stable && accepted.epoch == epoch
             } else {
@@ -200,11 +210,8 @@ impl Process {
         let (delivery_count, upto) = (channel_state.deliveries.len(), channel_state.last_delivered());
         // Without takeovers, recovery can redo the delivery from the `Accepted` record, so no further record is needed.
         if allows_takeover {
-            self.log.append_and_defer(
-                ctx,
-                Record::Delivered { channel, upto },
-                AfterSync::ReportDeliveries { channel, delivery_count },
-            );
+            let report = AfterSync::ReportDeliveries { channel, delivery_count };
+            self.log.append_and_defer(ctx, Record::Delivered { channel, upto }, report);
             self.log.force_if_needed(ctx);
         } else {
             self.report_deliveries(ctx, channel, delivery_count);

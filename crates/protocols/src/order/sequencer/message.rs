@@ -1,13 +1,15 @@
-//! Messages, log records and timers of the sequencer protocols.
+//! Messages, log records and timers of the sequencer protocols. An *epoch* is the term of one sequencer. A new sequencer *seals*
+//! the earlier epochs by making a majority promise to reject them.
 
 use super::epoch::{self, Epoch};
+use crate::order::MessageId;
 use quorate::prelude::*;
 use std::rc::Rc;
 
 /// An application message with its id and channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
-    pub id: Update,
+    pub id: MessageId,
     pub channel: u32,
     pub value: u64,
 }
@@ -36,7 +38,7 @@ pub enum Message {
         #[wire(skip)]
         is_retry: bool,
     },
-    /// A message from its sender to all nodes, without a number. The sequencer sends the number in `Numbers`.
+    /// A message that its sender broadcasts without a sequence number. The sequencer sends the number in `SequenceNumbers`.
     #[kind("body")]
     #[kind("body-again", retry, is_retry: true)]
     Body {
@@ -44,21 +46,21 @@ pub enum Message {
         #[wire(skip)]
         is_retry: bool,
     },
-    /// Asks the sequencer for the number of a message.
+    /// Asks the sequencer to reserve a sequence number for a message.
     #[kind("ask")]
     #[kind("ask-again", retry, is_retry: true)]
     RequestNumber {
         channel: u32,
-        id: Update,
+        id: MessageId,
         #[wire(skip)]
         is_retry: bool,
     },
-    /// Tells a sender the number of its message.
-    Grant { channel: u32, epoch: Epoch, number: u64, id: Update },
-    /// Messages with consecutive numbers.
+    /// Answers `RequestNumber` with the reserved sequence number.
+    Grant { channel: u32, epoch: Epoch, number: u64, id: MessageId },
+    /// Messages with consecutive sequence numbers.
     #[kind("order")]
     #[kind("order-again", retry, is_retry: true)]
-    Order {
+    Sequenced {
         channel: u32,
         epoch: Epoch,
         /// The number of the first message.
@@ -67,40 +69,41 @@ pub enum Message {
         #[wire(skip)]
         is_retry: bool,
     },
-    /// Consecutive numbers for messages that their senders broadcast.
-    Numbers {
+    /// Assigns consecutive sequence numbers to messages that were broadcast as `Body`.
+    #[kind("numbers")]
+    SequenceNumbers {
         channel: u32,
         epoch: Epoch,
         /// The number of the first message.
         first: u64,
-        ids: Rc<[Update]>,
+        ids: Rc<[MessageId]>,
     },
-    /// Tells the sequencer that all messages up to this number are durable here.
+    /// Tells the sequencer that the sender has all messages up to number `upto` on disk.
     Ack { channel: u32, epoch: Epoch, upto: u64 },
     /// Announces that a majority stores all messages up to [`Progress::stable`].
     Stable(Progress),
     /// Requests the messages with the numbers `first` to `upto` from the sequencer.
     #[kind("missing", retry)]
     RequestMissing { channel: u32, first: u64, upto: u64 },
-    /// Asks a node to accept nothing more of earlier epochs, and to report its entries.
+    /// Asks the receiver to promise to reject earlier epochs, and to report its entries.
     #[kind(recovery)]
     Seal {
         channel: u32,
-        /// The epoch that is to begin.
+        /// The new epoch.
         epoch: Epoch,
         /// The sender has delivered all messages up to this number, and needs only later entries.
         delivered_upto: u64,
     },
-    /// The response to `Seal`: the sender promises to accept nothing of earlier epochs.
+    /// Answers `Seal`: the sender promises to reject earlier epochs.
     #[kind(recovery)]
     Sealed {
         channel: u32,
-        /// The epoch that is to begin.
+        /// The new epoch.
         epoch: Epoch,
-        /// The entries after the number in `Seal`.
+        /// The sender's entries with numbers above the `delivered_upto` of the `Seal`.
         entries: Rc<[Entry]>,
     },
-    /// Rejects a message of an earlier epoch.
+    /// Rejects a message from an earlier epoch.
     #[kind("refused", recovery)]
     OutdatedEpoch {
         channel: u32,
@@ -113,14 +116,13 @@ pub enum Message {
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: changes a payload or a sequence number, or overstates how many
-    /// messages are stored.
+    /// Returns a copy with a wrong payload, sequence number or acknowledgement, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         match &mut corrupted {
             Message::Submit { envelope, .. } | Message::Body { envelope, .. } => envelope.value ^= 1 + choice % 1024,
             Message::Grant { number, .. } => *number += 1 + choice % 4,
-            Message::Order { first, .. } | Message::Numbers { first, .. } => *first += 1 + choice % 4,
+            Message::Sequenced { first, .. } | Message::SequenceNumbers { first, .. } => *first += 1 + choice % 4,
             Message::Ack { upto, .. } => *upto += 1 + choice % 4,
             Message::Stable(progress) => progress.stable += 1 + choice % 4,
             _ => return None,
@@ -138,17 +140,17 @@ pub enum Record {
     /// This process has accepted the message under the entry's sequence number.
     Accepted(Entry),
     /// The sequencer has granted this number to the sender of the message.
-    Granted { channel: u32, number: u64, id: Update },
+    Granted { channel: u32, number: u64, id: MessageId },
     /// All messages up to this number are delivered.
     Delivered { channel: u32, upto: u64 },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// Sends a heartbeat and checks the sequencers.
+    /// Sends a heartbeat and checks for failed sequencers.
     Heartbeat,
-    /// Sends undelivered messages of this process again.
+    /// Resubmits this process's undelivered messages.
     Resend,
-    /// Ends the wait for more messages in a batch.
+    /// Flushes the batches that have not filled up.
     Linger,
 }

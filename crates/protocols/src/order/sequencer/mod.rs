@@ -1,11 +1,12 @@
 //! Total order broadcast by a fixed sequencer (Défago, Schiper and Urbán, "Total order broadcast and multicast algorithms", ACM
 //! Computing Surveys 36(4), 2004, §4.1; Kaashoek and Tanenbaum, "Group communication in the Amoeba distributed operating system",
 //! 1991): one node numbers all messages, and all nodes deliver in that order. A node that misses a message holds back later ones
-//! and asks for it.
+//! and requests the missing one.
 //!
-//! **Forms.** There are three. In unicast-broadcast, the sequencer broadcasts the message for its sender (n messages, 2 delays).
-//! In broadcast-broadcast, the sender broadcasts the message and the sequencer broadcasts only the number (2(n-1) messages, 2
-//! delays). In unicast-unicast-broadcast, the sender first requests a number (n+1 messages, 3 delays).
+//! **Message patterns.** The option `form` selects one of three. In unicast-broadcast, the sequencer broadcasts the message for
+//! its sender (n messages, 2 delays). In broadcast-broadcast, the sender broadcasts the message and the sequencer broadcasts only
+//! the number (2(n-1) messages, 2 delays). In unicast-unicast-broadcast, the sender first requests a number (n+1 messages, 3
+//! delays).
 //!
 //! **Takeover.** With `takeover = "none"`, messages are delivered on arrival, and delivery stops while the sequencer is down.
 //! With `"quorum"`, another node takes over: it seals a majority of the replicas, which then reject the old sequencer, and
@@ -60,7 +61,7 @@ impl Declaration for FixedSequencer {
     const NAME: &'static str = "fixed-sequencer";
     const FAMILY: &'static str = "order";
     const SUMMARY: &'static str =
-        "total order by one node that numbers all messages; if it fails, another seals a majority and takes over";
+        "total order by one sequencer that numbers all messages; if it fails, another node takes over with a majority";
     const SOURCE: &'static str = "Défago, Schiper and Urbán 2004, §4.1; Balakrishnan et al. 2012 (CORFU)";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
@@ -90,7 +91,8 @@ impl Declaration for SequencerPerChannel {
 
     const NAME: &'static str = "sequencer-per-channel";
     const FAMILY: &'static str = FixedSequencer::FAMILY;
-    const SUMMARY: &'static str = "total order per channel: channels are hashed to sequencers, and rehashed when one fails";
+    const SUMMARY: &'static str =
+        "total order per channel: consistent hashing assigns channels to sequencers, and reassigns them after a failure";
     const SOURCE: &'static str = "Mirrokni, Thorup and Zadimoghaddam 2018";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = FixedSequencer::CHECKS;

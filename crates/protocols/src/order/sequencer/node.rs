@@ -1,11 +1,13 @@
-//! The actor's state and event dispatch. [`super::ordering`] implements the sequencer role, [`super::following`] the receiver
-//! role, and [`super::takeover`] the replacement of a failed sequencer.
+//! The actor of the sequencer protocols: its state and event dispatch. [`super::ordering`] implements the sequencer role and
+//! [`super::following`] the receiver role. In [`super::takeover`], a candidate replaces a failed sequencer: it starts a new
+//! *epoch* and sends `Seal`, which asks replicas to reject earlier epochs. Each *channel* is ordered independently.
 
 use super::channel::Channel;
 use super::epoch::Epoch;
 use super::fact::Fact;
 use super::message::{Envelope, Message, Progress, Record, Timer};
-use super::options::{Form, Options};
+use super::options::{MessagePattern, Options};
+use crate::order::MessageId;
 use crate::order::checks::DeliveryMonitor;
 use crate::order::log::Log;
 use crate::order::request::{Request, Response};
@@ -26,11 +28,11 @@ pub struct Process {
     /// Number of messages that this process has broadcast.
     pub(super) broadcast_count: u32,
     /// Messages that this process has broadcast but not yet delivered.
-    pub(super) own_undelivered: BTreeMap<Update, OwnMessage>,
+    pub(super) own_undelivered: BTreeMap<MessageId, OwnMessage>,
     /// The message of each client operation that is awaiting delivery.
-    message_by_operation: BTreeMap<OpId, Update>,
+    message_by_operation: BTreeMap<OpId, MessageId>,
     /// The inverse of `message_by_operation`.
-    operation_by_message: BTreeMap<Update, OpId>,
+    operation_by_message: BTreeMap<MessageId, OpId>,
     pub(super) is_linger_timer_set: bool,
     /// Heartbeat intervals since each node's last heartbeat, indexed by node.
     pub(super) missed_heartbeats: Vec<u32>,
@@ -102,16 +104,16 @@ impl Process {
         let me = ctx.node();
         let placement = &ctx.options().placement;
         if !placement.is_receiver(channel, me) {
-            // Redirect the client to a receiver that is not a sequencer. Choosing by `value` spreads clients over the receivers.
-            let members: Vec<NodeId> =
+            // Redirect the client to a receiver that is not a sequencer. The payload is unique, so it spreads the load evenly.
+            let targets: Vec<NodeId> =
                 placement.receivers(channel).iter().copied().filter(|node| !placement.may_sequence(*node)).collect();
-            return ctx.redirect(operation, members[(value % members.len() as u64) as usize]);
+            return ctx.redirect(operation, targets[(value % targets.len() as u64) as usize]);
         }
         if self.message_by_operation.contains_key(&operation) {
             return;
         }
         self.broadcast_count += 1;
-        let id = Update { origin: me, number: self.broadcast_count };
+        let id = MessageId { origin: me, number: self.broadcast_count };
         let envelope = Envelope { id, channel, value };
         self.message_by_operation.insert(operation, id);
         self.operation_by_message.insert(id, operation);
@@ -124,12 +126,12 @@ impl Process {
         let (channel, id) = (envelope.channel, envelope.id);
         let sequencer = self.channel_mut(channel).epoch.node;
         match ctx.options().form {
-            Form::UnicastBroadcast => self.send_or_handle(ctx, sequencer, Message::Submit { envelope, is_retry }),
-            Form::BroadcastBroadcast => {
+            MessagePattern::UnicastBroadcast => self.send_or_handle(ctx, sequencer, Message::Submit { envelope, is_retry }),
+            MessagePattern::BroadcastBroadcast => {
                 Process::send_to_channel(ctx, channel, Message::Body { envelope, is_retry });
                 self.handle_body(ctx, envelope);
             }
-            Form::UnicastUnicastBroadcast => {
+            MessagePattern::UnicastUnicastBroadcast => {
                 self.send_or_handle(ctx, sequencer, Message::RequestNumber { channel, id, is_retry })
             }
         }
@@ -170,7 +172,8 @@ impl Process {
         self.log.force_if_needed(ctx);
     }
 
-    /// Reports the channel's first `delivery_count` deliveries, which are now durable, and replies to the waiting clients.
+    /// Reports the channel's deliveries up to `delivery_count`, which are now durable, and replies to the waiting clients. If all
+    /// nodes deliver every message, also tells the simulator what this node holds, so that it can measure convergence.
     pub(super) fn report_deliveries(&mut self, ctx: &mut Ctx<'_>, channel: u32, delivery_count: usize) {
         while self.channel_mut(channel).durable_delivery_count < delivery_count {
             let channel_state = self.channel_mut(channel);
@@ -203,8 +206,8 @@ impl Process {
     /// Sends a heartbeat, requests missing messages, and checks for failed sequencers.
     fn handle_heartbeat_timer(&mut self, ctx: &mut Ctx<'_>) {
         let me = ctx.node();
-        let led_channels = (0..).zip(&self.channels).filter(|(_, channel)| channel.is_sequencer());
-        let progress: Rc<[Progress]> = led_channels.map(|(index, channel)| channel.progress(index)).collect();
+        let sequenced_channels = (0..).zip(&self.channels).filter(|(_, channel)| channel.is_sequencer());
+        let progress: Rc<[Progress]> = sequenced_channels.map(|(index, channel)| channel.progress(index)).collect();
         let may_sequence = ctx.options().placement.may_sequence(me);
         if !progress.is_empty() || may_sequence && ctx.options().allows_takeover() {
             ctx.broadcast(Message::Heartbeat(progress));
@@ -223,7 +226,7 @@ impl Process {
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
     }
 
-    /// Resubmits own messages that have stayed undelivered for a whole resend interval.
+    /// Resubmits this process's messages that have stayed undelivered for a whole resend interval.
     fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
         let messages = self.own_undelivered.values_mut();
         let overdue = messages.filter_map(|own| (!std::mem::take(&mut own.was_sent_recently)).then_some(own.envelope));
@@ -289,10 +292,12 @@ impl Actor for Process {
             Message::Body { envelope, .. } => self.handle_body(ctx, envelope),
             Message::RequestNumber { channel, id, .. } => self.handle_request_number(ctx, from, channel, id),
             Message::Grant { channel, epoch, number, id } => self.handle_grant(ctx, from, channel, epoch, number, id),
-            Message::Order { channel, epoch, first, messages, .. } => {
-                self.handle_order(ctx, from, channel, epoch, first, &messages)
+            Message::Sequenced { channel, epoch, first, messages, .. } => {
+                self.handle_sequenced(ctx, from, channel, epoch, first, &messages)
             }
-            Message::Numbers { channel, epoch, first, ids } => self.handle_numbers(ctx, from, channel, epoch, first, &ids),
+            Message::SequenceNumbers { channel, epoch, first, ids } => {
+                self.handle_sequence_numbers(ctx, from, channel, epoch, first, &ids)
+            }
             Message::Ack { channel, epoch, upto } => self.handle_ack(ctx, from, channel, epoch, upto),
             Message::Stable(progress) => self.handle_stable(ctx, from, progress),
             Message::RequestMissing { channel, first, upto } => self.retransmit(ctx, from, channel, first, upto),

@@ -1,4 +1,4 @@
-//! Options and planted mistakes of the sequencer protocols.
+//! Options of the sequencer protocols, and their planted mistakes (deliberate bugs that the checks must find).
 
 use super::placement::{Placement, PlacementOptions};
 use crate::options::OptionError;
@@ -11,21 +11,21 @@ use std::rc::Rc;
 #[options(complete = Options::place_single_channel)]
 pub struct Options {
     /// How a message and its sequence number travel between the nodes.
-    #[option(default = Form::UnicastBroadcast)]
-    pub form: Form,
-    /// What happens when a sequencer fails.
+    #[option(default = MessagePattern::UnicastBroadcast)]
+    pub form: MessagePattern,
+    /// Whether another node takes over when a sequencer fails.
     #[option(default = TakeoverPolicy::Quorum)]
     pub takeover: TakeoverPolicy,
-    /// Number of messages that are numbered together in one broadcast.
+    /// Maximum number of messages that the sequencer numbers and broadcasts together.
     #[option(name = "batch", default = 1, range = 1..=10_000)]
     pub batch_size: u32,
-    /// How long the first message of a batch waits for others. Only with a batch above 1.
+    /// How long the sequencer waits for a batch to fill before it sends the batch. Applies only if `batch` is above 1.
     #[option(name = "linger", default = "5ms")]
     pub batch_linger: Nanos,
     /// How long a sender waits for its own message to be delivered before it resends the message.
     #[option(name = "resend", default = "400ms")]
     pub resend_interval: Nanos,
-    /// Time between two heartbeats of a sequencer. They contain the progress of its channels, so that other nodes can request
+    /// Interval between a sequencer's heartbeats. A heartbeat carries the latest sequence numbers, so that receivers can request
     /// missing messages.
     #[option(name = "heartbeat", default = "100ms")]
     pub heartbeat_interval: Nanos,
@@ -50,21 +50,21 @@ pub struct PerChannelOptions {
 
 /// How a message and its number reach all nodes (Défago, Schiper and Urbán 2004, §4.1).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-pub enum Form {
-    /// To the sequencer, which broadcasts it with its number.
+pub enum MessagePattern {
+    /// The sender sends the message to the sequencer, which broadcasts it with its number.
     UnicastBroadcast,
-    /// To all; the sequencer broadcasts its number.
+    /// The sender broadcasts the message, and the sequencer broadcasts its number.
     BroadcastBroadcast,
-    /// The sender gets a number from the sequencer and broadcasts both.
+    /// The sender requests a number from the sequencer, then broadcasts the message with that number.
     UnicastUnicastBroadcast,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum TakeoverPolicy {
-    /// Another node seals a majority and continues from the highest number there; messages are delivered once a majority has
-    /// them.
+    /// Another node takes over and continues after the highest number that a majority reports. A message is delivered once a
+    /// majority has it.
     Quorum,
-    /// All wait until the sequencer is back with its log; messages are delivered on arrival.
+    /// Nodes wait until the sequencer restarts from its log. A message is delivered on arrival.
     None,
 }
 
@@ -73,13 +73,13 @@ pub enum Mistake {
     /// A new sequencer continues from its own highest number, even if a majority has accepted more.
     #[variant("sequencer-failover", caught_by = ORDERED)]
     ContinuesFromOwnCounter,
-    /// Nodes still accept messages of the old sequencer after a takeover.
+    /// Nodes still accept messages from the old sequencer after a takeover.
     #[variant("no-seal", caught_by = ORDERED)]
     SkipsSeal,
-    /// After a takeover, a message that is sent again gets a second number.
+    /// After a takeover, a retransmitted message gets a second sequence number.
     #[variant("numbers-again", caught_by = NO_DUPLICATION)]
     SequencesTwice,
-    /// Messages are delivered in order before a majority has them, although another node may take over.
+    /// A message is delivered before a majority has it, so a takeover can give its number to another message.
     #[variant(caught_by = ORDERED)]
     DeliversUnstable,
     /// A node skips a missing sequence number instead of waiting for it.

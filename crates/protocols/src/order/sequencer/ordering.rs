@@ -1,17 +1,19 @@
-//! The sequencer role: assigns sequence numbers, optionally in batches, and tracks which messages a majority has stored.
+//! The sequencer role: assigns sequence numbers, optionally in batches, and tracks which messages are *stable*, that is, stored
+//! by a majority. An *epoch* is the term of one sequencer.
 
-use super::channel::Accepted;
+use super::channel::AcceptedMessage;
 use super::epoch::Epoch;
 use super::message::{Entry, Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Process};
-use super::options::{Form, Mistake};
-use quorate_engine::{NodeId, Update};
+use super::options::{MessagePattern, Mistake};
+use crate::order::MessageId;
+use quorate_engine::NodeId;
 
 /// Maximum number of messages in one retransmission.
 const RETRANSMIT_BATCH_MAX: usize = 64;
 
 impl Process {
-    /// Adds a message to the current batch. If the message is already numbered, retransmits the message to its origin instead.
+    /// Adds a message to the current batch. If it already has a sequence number, sends it back to its origin with that number.
     pub(super) fn sequence_message(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         let Envelope { id, channel, .. } = envelope;
         if let Some(number) = self.assigned_number(ctx, channel, id) {
@@ -31,8 +33,8 @@ impl Process {
     }
 
     /// The sequence number already assigned to the message, if any.
-    fn assigned_number(&mut self, ctx: &mut Ctx<'_>, channel: u32, id: Update) -> Option<u64> {
-        // The planted mistake `SequencesTwice` ignores numbers assigned in earlier epochs.
+    fn assigned_number(&mut self, ctx: &mut Ctx<'_>, channel: u32, id: MessageId) -> Option<u64> {
+        // The deliberate bug `SequencesTwice` ignores numbers assigned in earlier epochs.
         let ignores_earlier_epochs = ctx.options().mistake == Some(Mistake::SequencesTwice);
         let channel_state = self.channel_mut(channel);
         let first_number = channel_state.sequencer_state_mut().map_or(1, |sequencer| sequencer.first_number);
@@ -54,10 +56,10 @@ impl Process {
         for (number, envelope) in (first..).zip(&batch) {
             self.accept_message(ctx, number, epoch, *envelope);
         }
-        let message = if form == Form::BroadcastBroadcast {
-            Message::Numbers { channel, epoch, first, ids: batch.iter().map(|envelope| envelope.id).collect() }
+        let message = if form == MessagePattern::BroadcastBroadcast {
+            Message::SequenceNumbers { channel, epoch, first, ids: batch.iter().map(|envelope| envelope.id).collect() }
         } else {
-            Message::Order { channel, epoch, first, messages: batch.into(), is_retry: false }
+            Message::Sequenced { channel, epoch, first, messages: batch.into(), is_retry: false }
         };
         self.log.defer_until_durable(AfterSync::SendToChannel(channel, message));
         self.log.force_if_needed(ctx);
@@ -65,14 +67,14 @@ impl Process {
 
     /// Stores a message under its sequence number and appends it to the log.
     pub(super) fn accept_message(&mut self, ctx: &mut Ctx<'_>, number: u64, epoch: Epoch, envelope: Envelope) {
-        self.channel_mut(envelope.channel).insert_accepted(number, Accepted { epoch, envelope, is_durable: false });
+        self.channel_mut(envelope.channel).insert_accepted(number, AcceptedMessage { epoch, envelope, is_durable: false });
         let record = Record::Accepted(Entry { number, epoch: Some(epoch), envelope });
         self.log.append_and_defer(ctx, record, AfterSync::MarkDurable { channel: envelope.channel, number, epoch });
         self.log.force_if_needed(ctx);
     }
 
     /// Grants the sender a sequence number for its message. A retry gets the same number.
-    pub(super) fn handle_request_number(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, id: Update) {
+    pub(super) fn handle_request_number(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, id: MessageId) {
         if let Some(number) = self.assigned_number(ctx, channel, id) {
             return self.retransmit(ctx, from, channel, number, number);
         }
@@ -123,7 +125,7 @@ impl Process {
         let messages: Vec<Envelope> =
             (first..=last).take(RETRANSMIT_BATCH_MAX).map_while(|number| channel_state.message_at(number)).collect();
         if !messages.is_empty() {
-            ctx.send(to, Message::Order { channel, epoch, first, messages: messages.into(), is_retry: true });
+            ctx.send(to, Message::Sequenced { channel, epoch, first, messages: messages.into(), is_retry: true });
         }
     }
 }

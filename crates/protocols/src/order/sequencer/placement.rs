@@ -1,6 +1,6 @@
 //! Assigns channels to sequencers by consistent hashing (Karger et al. 1997) with bounded loads (Mirrokni, Thorup and
-//! Zadimoghaddam, "Consistent hashing with bounded loads", SODA 2018): channels and sequencers have positions on a circle, and a
-//! channel belongs to the next sequencer with free capacity. No sequencer has more than ⌈(1+ε)m/n⌉ of m channels.
+//! Zadimoghaddam, "Consistent hashing with bounded loads", SODA 2018). Channels and sequencers have positions on a hash ring, and
+//! a channel belongs to the next sequencer with spare capacity. None of n sequencers gets more than ⌈(1+ε)m/n⌉ of m channels.
 
 use crate::options::OptionError;
 use crate::registry::Job;
@@ -24,22 +24,22 @@ pub struct Placement {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Options)]
 #[options(complete = PlacementOptions::fit_to_node_count)]
 pub struct PlacementOptions {
-    /// Number of channels. Each key of the workload is one channel.
+    /// Number of channels. Workload keys map to channels modulo this number.
     #[option(default = 16, range = 1..=4_096)]
     pub channels: u32,
-    /// Number of nodes that sequence channels: nodes 0 to N-1. The others only send and deliver. 0: all nodes.
+    /// Number of nodes that can be sequencers, counted from node 0. The remaining nodes only send and deliver. 0 means all nodes.
     #[option(default = 3, range = 0..=4_096)]
     pub sequencers: u32,
     /// Number of sequencers that store a channel's order, including the channel's own sequencer.
     #[option(default = 3, range = 1..=9)]
     pub replicas: u32,
-    /// Number of non-sequencing nodes that deliver the messages of a channel; clients are sent to one of them. 0: all nodes.
+    /// Number of non-sequencer nodes that subscribe to each channel; clients are redirected to one of them. 0 means all nodes.
     #[option(default = 0, range = 0..=4_096)]
     pub members: u32,
     /// How far a sequencer's load may exceed the average, in percent. This is the ε of consistent hashing with bounded loads.
     #[option(default = 25, range = 0..=1_000)]
     pub slack: u32,
-    /// Number of all nodes.
+    /// The total number of nodes.
     #[option(computed)]
     pub nodes: u32,
 }
@@ -52,7 +52,7 @@ impl PlacementOptions {
         if self.members > 0 && self.sequencers == self.nodes {
             let nodes = self.nodes;
             let message =
-                format!("all {nodes} nodes are sequencers, so none can be a member; use fewer sequencers, or leave members out");
+                format!("all {nodes} nodes are sequencers, so none can be a member; lower `sequencers` or omit `members`");
             return Err(OptionError { field: "members", message });
         }
         Ok(())
@@ -163,14 +163,14 @@ mod tests {
             (0..channels).for_each(|channel| loads[placement.replicas(channel)[0].index()] += 1);
             assert!(
                 loads.iter().all(|load| *load <= placement.options.capacity(sequencers)),
-                "{channels} on {sequencers}: {loads:?}"
+                "{channels} channels overload one of {sequencers} sequencers: {loads:?}"
             );
             assert_eq!(placement.options.capacity(sequencers), (channels * 5).div_ceil(sequencers * 4));
         }
     }
 
     #[test]
-    fn replicas_of_a_channel_are_distinct_and_receive_it() {
+    fn replicas_of_a_channel_are_distinct_and_are_receivers() {
         let placement = Placement::new(OPTIONS);
         for channel in 0..OPTIONS.channels {
             let replicas = placement.replicas(channel);
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn removing_a_sequencer_moves_few_channels_of_the_others() {
+    fn removing_a_sequencer_moves_few_other_channels() {
         let (original, reduced) = (Placement::new(OPTIONS), Placement::new(PlacementOptions { sequencers: 15, ..OPTIONS }));
         let owners = (0..OPTIONS.channels).map(|channel| (original.replicas(channel)[0], reduced.replicas(channel)[0]));
         let moved = owners.filter(|(before, after)| before.0 != 15 && before != after).count();

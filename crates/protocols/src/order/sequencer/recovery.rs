@@ -1,6 +1,6 @@
-//! Rebuilds a process's state from its log.
+//! Crash recovery for the sequencer protocols: rebuilds a process's state from its log.
 
-use super::channel::{Accepted, OnGap, Role, SequencerState};
+use super::channel::{AcceptedMessage, OnGap, Role, SequencerState};
 use super::fact::Fact;
 use super::message::{Entry, Record};
 use super::node::{Ctx, OwnMessage, Process};
@@ -30,13 +30,13 @@ impl Process {
         }
     }
 
-    /// Becomes the sequencer of the channels that the placement assigns to this node, where that is safe.
+    /// Becomes the sequencer of the channels initially assigned to this node, unless another node may have taken over by now.
     fn assume_initial_roles(&mut self, ctx: &mut Ctx<'_>, is_first_start: bool) {
         let (me, options) = (ctx.node(), ctx.options());
         for (channel_id, channel) in (0..).zip(&mut self.channels) {
             if channel.epoch.node == me && (is_first_start || !options.allows_takeover()) {
                 channel.role = Role::Sequencer(Box::new(SequencerState::new(1)));
-                ctx.fact(Fact::Sequences { channel: channel_id, epoch: channel.epoch });
+                ctx.fact(Fact::BecameSequencer { channel: channel_id, epoch: channel.epoch });
             } else if channel.epoch.node == me {
                 // The log may lack sequence numbers that this node assigned, so it must not resume the old epoch. Mark the
                 // sequencer as timed out to trigger a takeover.
@@ -83,7 +83,7 @@ impl Process {
                 let channel = self.channel_mut(envelope.channel);
                 let epoch = epoch.unwrap_or(channel.epoch);
                 channel.epoch = channel.epoch.max(epoch);
-                channel.insert_accepted(number, Accepted { epoch, envelope, is_durable: true });
+                channel.insert_accepted(number, AcceptedMessage { epoch, envelope, is_durable: true });
             }
             Record::Granted { channel, number, id } => {
                 let channel = self.channel_mut(channel);

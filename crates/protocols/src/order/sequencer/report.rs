@@ -1,4 +1,4 @@
-//! Reports how sequencing load is spread over the nodes, and how takeovers delay deliveries.
+//! The report of a sequencer run: how the sequencing load is spread over the nodes, and how takeovers delay deliveries.
 
 use super::channel::Channel;
 use super::epoch::Epoch;
@@ -6,26 +6,27 @@ use super::fact::Fact;
 use super::message::Envelope;
 use super::node::Process;
 use crate::harness::CONVERGES;
+use crate::order::MessageId;
 use crate::order::costs::{MessageTimelines, metric};
 use crate::order::{checks, request};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
-const TAKEOVERS: MetricInfo = metric("sequencer.takeovers", "", "Takeovers of channels by another sequencer");
+const TAKEOVERS: MetricInfo = metric("sequencer.takeovers", "", "Number of times that a new sequencer took over a channel");
 const MOVED_CHANNELS: MetricInfo =
-    metric("sequencer.moved_channels", "", "Channels whose sequencer at the end is not the one at the start");
+    metric("sequencer.moved_channels", "", "Channels whose final sequencer differs from the initial one");
 const BUSIEST_SHARE: MetricInfo = metric(
     "sequencer.busiest_share",
     "ratio",
     "Share of all sequence numbers that the busiest node assigned: 1 with a single sequencer",
 );
 const DELIVERY_WAIT_MAX: MetricInfo =
-    metric("sequencer.longest_wait", "s", "Longest time over all channels from a broadcast until the first delivery");
+    metric("sequencer.longest_wait", "s", "Longest time from a broadcast until its first delivery, on any channel");
 const DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER: MetricInfo = metric(
     "sequencer.wait_unmoved",
     "s",
-    "Longest time from a broadcast until the first delivery, over channels without a takeover",
+    "Longest time from a broadcast until its first delivery, on channels without a takeover",
 );
 
 pub(super) const METRICS: [MetricInfo; 5] =
@@ -35,7 +36,7 @@ const ENTRIES_SHOWN_MAX: usize = 20;
 
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     if !run.options.placement.all_nodes_deliver() {
-        let verdict = Verdict::NotJudged("each channel is delivered by its members only; see agreement".to_string());
+        let verdict = Verdict::NotJudged("only a channel's members deliver its messages; see the agreement check".to_string());
         report.checks.push(Check { name: CONVERGES.name, verdict });
     }
     checks::add_to_report(run, report);
@@ -46,13 +47,13 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     // Each takeover as (channel, time, new epoch).
     let mut takeovers: Vec<(u32, Time, Epoch)> = Vec::new();
     // Per message: (channel, broadcast time, time of first delivery).
-    let mut broadcasts: BTreeMap<Update, (u32, Time, Option<Time>)> = BTreeMap::new();
+    let mut broadcasts: BTreeMap<MessageId, (u32, Time, Option<Time>)> = BTreeMap::new();
     // Number of sequence numbers assigned, per (channel, sequencer).
     let mut assigned_counts: BTreeMap<(u32, NodeId), u64> = BTreeMap::new();
-    let mut delivered_ids: BTreeSet<Update> = BTreeSet::new();
+    let mut delivered_ids: BTreeSet<MessageId> = BTreeSet::new();
     for (time, _, fact) in run.facts {
         match *fact {
-            Fact::Sequences { channel, epoch } => {
+            Fact::BecameSequencer { channel, epoch } => {
                 current_sequencers[channel as usize] = epoch.node;
                 takeovers.extend((epoch.round > 0).then_some((channel, *time, epoch)));
             }
@@ -66,7 +67,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
                     }
                 }
             }
-            Fact::Seals { .. } => {}
+            Fact::SealedEpoch { .. } => {}
         }
     }
     takeovers.sort_by_key(|(channel, ..)| *channel);
@@ -101,7 +102,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
 }
 
 /// Counts the sequence numbers that each node assigned. Channels without a takeover are counted from the final node state, which
-/// is complete even if a long run's facts were truncated.
+/// is complete even if the run was too long to keep all reported facts.
 fn count_assigned_numbers(
     run: &RunView<'_, Process>,
     assigned_counts: &BTreeMap<(u32, NodeId), u64>,

@@ -1,6 +1,7 @@
-//! Replaces a channel's failed sequencer. As in CORFU (Balakrishnan et al. 2012, §2.4), the candidate seals a majority of the
-//! channel's replicas and continues from the entries that they report. A majority has accepted every delivered message, and any
-//! two majorities intersect, so delivered messages keep their sequence numbers (Lamport, "Paxos made simple", 2001).
+//! Replaces a channel's failed sequencer. As in CORFU (Balakrishnan et al. 2012, §2.4), the candidate *seals* a majority of the
+//! channel's replicas, which promise to reject earlier epochs, and continues from the entries that they report. A majority has
+//! accepted every delivered message, and any two majorities intersect, so delivered messages keep their sequence numbers
+//! (Lamport, "Paxos made simple", 2001).
 
 use super::channel::{Role, SequencerState, Takeover};
 use super::epoch::{Epoch, recover_order};
@@ -8,9 +9,10 @@ use super::fact::Fact;
 use super::message::{Entry, Message, Record};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
+use crate::order::MessageId;
 use quorate::prelude::*;
 
-/// Maximum number of recovered messages per `Order` at the start of an epoch.
+/// Maximum number of recovered messages per `Sequenced` at the start of an epoch.
 const RECOVERED_BATCH_MAX: usize = 64;
 
 impl Process {
@@ -30,7 +32,7 @@ impl Process {
             }
             Role::Follower => {
                 channel_state.missed_heartbeats = channel_state.missed_heartbeats.saturating_add(1);
-                // After every `timeout_intervals` without a sequencer, the next candidate tries.
+                // Each further timeout without a sequencer passes the turn to the next candidate.
                 let missed = channel_state.missed_heartbeats;
                 if missed > timeout_intervals
                     && self.candidate_for_attempt(ctx, channel, missed / (timeout_intervals + 1) - 1) == me
@@ -56,7 +58,7 @@ impl Process {
         if stalled_intervals > timeout_intervals && allows_takeover {
             self.start_takeover(ctx, channel);
         } else if stalled_intervals > 0 {
-            let open_grants: Vec<(Update, u64)> = sequencer.open_grants.iter().map(|(id, number)| (*id, *number)).collect();
+            let open_grants: Vec<(MessageId, u64)> = sequencer.open_grants.iter().map(|(id, number)| (*id, *number)).collect();
             for (id, number) in open_grants {
                 // Wait until the grant is durable: a sequencer that forgets a granted number would assign it to another message.
                 self.log.defer_until_durable(AfterSync::Send(id.origin, Message::Grant { channel, epoch, number, id }));
@@ -116,7 +118,7 @@ impl Process {
         if options.mistake != Some(Mistake::SkipsSeal) && epoch > current_epoch {
             channel_state.follow_epoch(epoch);
             self.log.append(ctx, Record::Promised { channel, epoch });
-            ctx.fact(Fact::Seals { channel, epoch });
+            ctx.fact(Fact::SealedEpoch { channel, epoch });
         }
         self.log.defer_until_durable(AfterSync::AnswerSeal { candidate: from, channel, epoch, delivered_upto });
         self.log.force_if_needed(ctx);
@@ -145,10 +147,10 @@ impl Process {
         }
         let (epoch, delivered_upto) = (takeover.epoch, channel_state.last_delivered());
         let own_entries = channel_state.entries_after(delivered_upto);
-        let delivered_ids: BTreeSet<Update> = channel_state.deliveries.iter().map(|(_, envelope)| envelope.id).collect();
-        let others_entries = takeover.promises.values().flatten().filter(|_| !ignores_promised_entries);
+        let delivered_ids: BTreeSet<MessageId> = channel_state.deliveries.iter().map(|(_, envelope)| envelope.id).collect();
+        let promised_entries = takeover.promises.values().flatten().filter(|_| !ignores_promised_entries);
         let recovered_entries =
-            recover_order(delivered_upto, delivered_ids, own_entries.iter().chain(others_entries), |envelope| envelope.id);
+            recover_order(delivered_upto, delivered_ids, own_entries.iter().chain(promised_entries), |envelope| envelope.id);
         channel_state.follow_epoch(epoch);
         let accepted_numbers: Vec<u64> = channel_state.accepted.keys().copied().collect();
         accepted_numbers.into_iter().for_each(|number| channel_state.discard_accepted(number));
@@ -156,13 +158,13 @@ impl Process {
         sequencer.acked_upto.insert(ctx.node(), delivered_upto);
         channel_state.role = Role::Sequencer(Box::new(sequencer));
         self.log.append(ctx, Record::Promised { channel, epoch });
-        ctx.fact(Fact::Sequences { channel, epoch });
+        ctx.fact(Fact::BecameSequencer { channel, epoch });
         for entry in &recovered_entries {
             self.accept_message(ctx, entry.number, epoch, entry.envelope);
         }
         for chunk in recovered_entries.chunks(RECOVERED_BATCH_MAX) {
             let messages = chunk.iter().map(|entry| entry.envelope).collect();
-            let message = Message::Order { channel, epoch, first: chunk[0].number, messages, is_retry: true };
+            let message = Message::Sequenced { channel, epoch, first: chunk[0].number, messages, is_retry: true };
             self.log.defer_until_durable(AfterSync::SendToChannel(channel, message));
         }
         self.log.force_if_needed(ctx);

@@ -1,23 +1,25 @@
-//! The facts that processes emit. The shared broadcast monitor, [`crate::order::checks::DeliveryMonitor`], checks them.
+//! The facts (events reported for checking) of consensus-based broadcast, and their translation for the shared
+//! [`crate::order::checks::DeliveryMonitor`].
 
 use super::node::Process;
+use crate::order::MessageId;
 use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery};
 use quorate::prelude::*;
 
 /// A process emits broadcast and delivery facts only once they are durable. `number` is the sequence number in the channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A message of this process is proposed.
-    Broadcast { id: Update, channel: u32 },
-    /// A message is delivered.
-    Delivered { id: Update, channel: u32, number: u64 },
-    /// After a restart, the log contains this delivery.
+    /// A process proposed one of its own messages.
+    Broadcast { id: MessageId, channel: u32 },
+    /// A process delivered a message.
+    Delivered { id: MessageId, channel: u32, number: u64 },
+    /// A restarted process found this delivery in its log.
     #[fact(unnamed)]
-    RecoveredDelivery { id: Update, channel: u32, number: u64 },
-    /// A process starts to lead: the order of its log is the order of delivery.
+    RecoveredDelivery { id: MessageId, channel: u32, number: u64 },
+    /// A process became the Raft leader, whose log determines the delivery order.
     #[fact(leads = 0)]
     Elected(u64),
-    /// A process no longer leads.
+    /// A process is no longer the leader.
     #[fact(unnamed, steps_down)]
     Deposed,
 }

@@ -1,14 +1,15 @@
 //! The broadcast layer's messages, log records and timers, which also wrap those of the embedded Raft server.
 
 use crate::consensus::raft::message as raft;
+use crate::order::MessageId;
 use quorate_derive::{Message, Timer, Wire};
-use quorate_engine::{Message as _, NodeId, OpId, Update};
+use quorate_engine::{Message as _, NodeId, OpId};
 
 /// An application message with its id and channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
-    /// The broadcasting process and its 1-based message counter.
-    pub id: Update,
+    /// The process that broadcast the message, and its 1-based sequence number there.
+    pub id: MessageId,
     pub channel: u32,
     /// The payload: the client's operation id plus 1.
     pub value: u64,
@@ -30,7 +31,7 @@ impl Envelope {
     ///
     /// If a process has broadcast more than a million messages, or there are more than 4,096 processes.
     pub(super) fn pack(&self) -> u64 {
-        let Update { origin, number } = self.id;
+        let MessageId { origin, number } = self.id;
         assert!(
             number < 1 << NUMBER_BITS && origin.0 < 1 << ORIGIN_BITS && self.value < 1 << VALUE_BITS,
             "{self:?} does not fit into 64 bits"
@@ -41,7 +42,7 @@ impl Envelope {
     pub(super) fn unpack(channel: u32, packed: u64) -> Envelope {
         let number = (packed >> VALUE_BITS) as u32 & ((1 << NUMBER_BITS) - 1);
         let origin = NodeId((packed >> (NUMBER_BITS + VALUE_BITS)) as u32);
-        Envelope { id: Update { origin, number }, channel, value: packed & ((1 << VALUE_BITS) - 1) }
+        Envelope { id: MessageId { origin, number }, channel, value: packed & ((1 << VALUE_BITS) - 1) }
     }
 }
 
@@ -52,9 +53,9 @@ pub enum Message {
     Raft(raft::Message),
     /// Asks the leader to append the message to the log.
     Propose(Envelope),
-    /// Repeats `Propose`, because the message is not delivered yet.
-    #[kind(retry)]
-    ProposeAgain(Envelope),
+    /// Retransmits a `Propose` whose message is not delivered yet.
+    #[kind("propose-again", retry)]
+    ProposeRetry(Envelope),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -62,7 +63,7 @@ pub enum Record {
     Raft(raft::Record),
     Broadcast(Envelope),
     Delivered(Envelope),
-    /// Marks that this process lost its disk and has withdrawn.
+    /// This process lost its disk and has left the protocol.
     LostDisk,
 }
 
@@ -75,13 +76,12 @@ pub enum Timer {
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: changes the channel, so that the message appears in a channel to
-    /// which no client sent it.
+    /// Returns a corrupted copy for a Byzantine node to send. A proposal is moved to a channel to which no client sent it.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         match &mut corrupted {
             Message::Raft(inner) => return inner.forge(choice).map(Message::Raft),
-            Message::Propose(envelope) | Message::ProposeAgain(envelope) => {
+            Message::Propose(envelope) | Message::ProposeRetry(envelope) => {
                 envelope.channel = envelope.channel.wrapping_add(1 + (choice % 8) as u32)
             }
         }

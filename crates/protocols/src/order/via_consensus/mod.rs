@@ -4,13 +4,13 @@
 //!
 //! | Cachin, Guerraoui and Rodrigues 2011, Algorithm 6.1 | here |
 //! |---|---|
-//! | to-broadcast | `broadcast` of [`node::Process`]: logged, then proposed until it is delivered |
+//! | to-broadcast | `broadcast` of [`node::Process`] logs the message, then proposes it until it is delivered |
 //! | `unordered` | `own_undelivered` of [`node::Process`] |
-//! | the consensus of a round | an entry of Raft's log |
+//! | one round of consensus | one entry of Raft's log |
 //! | to-deliver | `deliver_committed` of [`node::Process`], once the entry is committed |
 //!
-//! A message's sequence number within its channel never changes. A process that loses its disk withdraws and stops voting, so a
-//! majority of the processes must keep their disks.
+//! A message's sequence number within its channel never changes. A process that loses its disk leaves the protocol and stops
+//! voting, so a majority of the processes must keep their disks.
 
 mod embedding;
 pub mod fact;
@@ -37,7 +37,8 @@ impl Declaration for Process {
 
     const NAME: &'static str = "consensus-broadcast";
     const FAMILY: &'static str = "order";
-    const SUMMARY: &'static str = "all processes deliver messages in the order of a replicated log; a majority is enough";
+    const SUMMARY: &'static str =
+        "total order by consensus: messages are delivered in the order of a Raft log, as long as a majority is up";
     const SOURCE: &'static str = "Chandra and Toueg 1996, §7; Hadzilacos and Toueg 1994; Ongaro and Ousterhout 2014";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
@@ -52,7 +53,7 @@ impl Declaration for Process {
         let node_count = run.job.setup.nodes;
         report.evidence = run.with_evidence(|| {
             json!({
-                "promised": "all deliver the same in one order, as long as a majority stays",
+                "promised": "all processes deliver the same messages in the same order, as long as a majority is up",
                 "asked_by_clients": request::count_broadcast_requests(run),
                 "not_everywhere": timelines.describe_missing_deliveries(run),
                 "processes": costs::describe_processes(run, |process| process.delivered.iter().map(|envelope| envelope.id).collect()),

@@ -1,10 +1,12 @@
-//! The actor: proposes client messages to an embedded Raft server and delivers them in commit order.
+//! The actor of consensus-based broadcast. It proposes client messages to an embedded Raft server and delivers them in commit
+//! order. Each *channel* is a separate list in Raft's state machine.
 
 use super::fact::Fact;
 use super::log::{AfterSync, SharedLog};
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Mistake, Options};
 use crate::consensus::raft::server::Raft;
+use crate::order::MessageId;
 use crate::order::checks::DeliveryMonitor;
 use crate::order::log::detect_lost_disk;
 use crate::order::request::{Request, Response};
@@ -17,7 +19,7 @@ pub(super) type Ctx<'a> = Context<'a, Process>;
 /// A process that orders its broadcasts through its embedded Raft server.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Process {
-    /// A process that has lost its disk withdraws from the protocol.
+    /// Once set, the process takes no further part in the protocol.
     pub(super) has_lost_disk: bool,
     log: SharedLog,
     raft: Raft,
@@ -27,12 +29,12 @@ pub struct Process {
     envelope_by_operation: BTreeMap<OpId, Envelope>,
     /// Own messages that are durable but not yet delivered locally, keyed by `id.number`.
     own_undelivered: BTreeMap<u32, Envelope>,
-    /// Operations that have not been answered yet.
+    /// Client operations that have not been answered yet.
     waiting_clients: BTreeSet<OpId>,
     /// Number of deliveries appended to the log per channel, including those not yet durable.
     logged_delivery_counts: BTreeMap<u32, usize>,
     /// Ids of the messages counted in `logged_delivery_counts`.
-    logged_delivery_ids: BTreeSet<Update>,
+    logged_delivery_ids: BTreeSet<MessageId>,
     /// Durable deliveries in order.
     pub(super) delivered: Vec<Envelope>,
     /// Per channel: (count, running digest) of the durable deliveries.
@@ -92,7 +94,7 @@ impl Process {
         channel_digests.fold(0, u64::wrapping_add)
     }
 
-    /// Handles a client's broadcast request. A retry of a known operation only waits for the original message.
+    /// Handles a client's broadcast request. A retry is not broadcast again, but answered once the original is delivered.
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
         self.waiting_clients.insert(operation);
         if let Some(envelope) = self.envelope_by_operation.get(&operation) {
@@ -101,13 +103,13 @@ impl Process {
             }
             return;
         }
-        let id = Update { origin: ctx.node(), number: self.envelope_by_operation.len() as u32 + 1 };
+        let id = MessageId { origin: ctx.node(), number: self.envelope_by_operation.len() as u32 + 1 };
         let envelope = Envelope { id, channel, value };
         self.envelope_by_operation.insert(operation, envelope);
         self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Propose(envelope));
     }
 
-    /// Forwards one of this process's messages to the Raft leader. `to_message` is `Message::Propose` or `Message::ProposeAgain`.
+    /// Forwards one of this process's messages to the Raft leader. `to_message` is `Message::Propose` or `Message::ProposeRetry`.
     fn propose(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, to_message: fn(Envelope) -> Message) {
         match self.raft.leader() {
             Some(leader) if leader == ctx.node() => self.submit_to_raft(ctx, envelope),
@@ -125,7 +127,7 @@ impl Process {
         if ctx.options().mistake == Some(Mistake::DeliversBeforeCommit) {
             self.log_delivery(ctx, envelope);
         }
-        let Update { origin, number } = envelope.id;
+        let MessageId { origin, number } = envelope.id;
         // Raft deduplicates by operation id, so derive a unique one from the message id.
         let raft_operation = OpId(number * ctx.nodes() + origin.0);
         self.with_raft(ctx, |raft, ctx| {
@@ -243,7 +245,7 @@ impl Actor for Process {
         }
         match message {
             Message::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
-            Message::Propose(envelope) | Message::ProposeAgain(envelope) => self.submit_to_raft(ctx, envelope),
+            Message::Propose(envelope) | Message::ProposeRetry(envelope) => self.submit_to_raft(ctx, envelope),
         }
         self.run_durable_actions(ctx);
     }
@@ -255,7 +257,7 @@ impl Actor for Process {
                 self.is_retry_timer_set = false;
                 let own_undelivered: Vec<Envelope> = self.own_undelivered.values().copied().collect();
                 for envelope in own_undelivered {
-                    self.propose(ctx, envelope, Message::ProposeAgain);
+                    self.propose(ctx, envelope, Message::ProposeRetry);
                 }
             }
         }

@@ -8,7 +8,7 @@ use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// How long a process waits for its message to be delivered before it proposes it again.
+    /// How long a process waits for its message to be delivered before proposing the message again.
     #[option(name = "retry", default = "200ms")]
     pub retry_interval: Nanos,
     #[option(group)]
@@ -23,7 +23,7 @@ pub struct RaftOptions(pub raft::Options);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// The leader delivers a message as soon as it is in its own log, although a later leader may overwrite that entry.
+    /// The leader delivers a message as soon as it has appended the message, although a later leader may overwrite that entry.
     #[variant("delivers-before-commit", caught_by = ORDERED)]
     DeliversBeforeCommit,
 }

@@ -1,4 +1,5 @@
-//! The coordinator: sends a job's items to the worker and retries unanswered messages.
+//! The coordinator of the chatty protocol. It sends the items of each client's job to the worker, and retransmits unanswered
+//! messages. In batch mode a job takes one message; otherwise each item goes through the eight [`Step`]s.
 
 use super::message::{Item, ItemId, Message, Resend, Step};
 use super::monitor::Fact;
@@ -27,7 +28,7 @@ struct Job {
     next_item_index: u32,
     /// The last step sent for each item in progress, by item index. Empty in batch mode.
     step_by_item: BTreeMap<u32, SentStep>,
-    /// Batch mode only: set until the first resend timer, which skips the batch because the reply may still be in flight.
+    /// Batch mode only: makes the next resend timer skip the batch, because the reply may still be in flight.
     was_sent_recently: bool,
 }
 
@@ -35,7 +36,7 @@ struct Job {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct SentStep {
     step: Step,
-    /// Set until the first resend timer, which skips the step because the reply may still be in flight.
+    /// Makes the next resend timer skip the step, because the reply may still be in flight.
     was_sent_recently: bool,
 }
 
@@ -53,7 +54,7 @@ impl Job {
     fn send_step(&mut self, ctx: &mut Ctx<'_>, id: ItemId, step: Step, is_retry: bool) {
         self.step_by_item.insert(id.index, SentStep { step, was_sent_recently: !is_retry });
         let message = match step {
-            Step::Here => Message::Item { item: self.item(id), is_retry },
+            Step::SendItem => Message::Item { item: self.item(id), is_retry },
             _ => Message::Step { step, id, is_retry },
         };
         ctx.send(WORKER, message);

@@ -1,4 +1,5 @@
-//! The messages between coordinator and worker. An [`Item`] also serves as the worker's log record.
+//! The messages of the chatty protocol, in which a coordinator sends the items of a job to a worker. An [`Item`] also serves as
+//! the worker's log record.
 
 use quorate_derive::{Timer, Wire};
 use quorate_engine::{MessageKind, MessagePurpose, OpId, SharedContent, Sink, Wire};
@@ -24,21 +25,21 @@ pub struct Item {
 /// The eight messages exchanged per item, in order. Coordinator and worker alternate, starting with the coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub enum Step {
-    /// "Process item?"
+    /// "Will you process an item?"
     Process,
-    /// "OK"
-    Ok,
-    /// "Here's the item". The only step that carries a payload; see [`Message::Item`].
-    Here,
-    /// "Got it"
-    GotIt,
-    /// "Tell me when done"
-    TellWhenDone,
-    /// "Done"
+    /// "Yes."
+    Ready,
+    /// "Here is the item." The only step that carries a payload; see [`Message::Item`].
+    SendItem,
+    /// "I have received it."
+    Received,
+    /// "Tell me when you are done."
+    AwaitDone,
+    /// "I am done."
     Done,
-    /// "Great, commit"
+    /// "Commit the result."
     Commit,
-    /// "Committed"
+    /// "The result is committed."
     Committed,
 }
 
@@ -46,9 +47,9 @@ impl Step {
     /// The step with which the worker replies to this step.
     pub fn expected_reply(self) -> Step {
         match self {
-            Step::Process | Step::Ok => Step::Ok,
-            Step::Here | Step::GotIt => Step::GotIt,
-            Step::TellWhenDone | Step::Done => Step::Done,
+            Step::Process | Step::Ready => Step::Ready,
+            Step::SendItem | Step::Received => Step::Received,
+            Step::AwaitDone | Step::Done => Step::Done,
             Step::Commit | Step::Committed => Step::Committed,
         }
     }
@@ -56,9 +57,9 @@ impl Step {
     /// The coordinator's next step after the reply to this step. `None` after the last step.
     pub fn next_request(self) -> Option<Step> {
         match self {
-            Step::Process | Step::Ok => Some(Step::Here),
-            Step::Here | Step::GotIt => Some(Step::TellWhenDone),
-            Step::TellWhenDone | Step::Done => Some(Step::Commit),
+            Step::Process | Step::Ready => Some(Step::SendItem),
+            Step::SendItem | Step::Received => Some(Step::AwaitDone),
+            Step::AwaitDone | Step::Done => Some(Step::Commit),
             Step::Commit | Step::Committed => None,
         }
     }
@@ -67,11 +68,11 @@ impl Step {
 /// `is_retry` is set on retransmissions and on the replies to them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Message {
-    /// Any step except [`Step::Here`].
+    /// Any step except [`Step::SendItem`].
     Step { step: Step, id: ItemId, is_retry: bool },
-    /// [`Step::Here`], with the item.
+    /// [`Step::SendItem`], with the item.
     Item { item: Item, is_retry: bool },
-    /// The worker does not have the item, so the coordinator must start it again.
+    /// The worker has lost the item in a crash, so the coordinator must restart it from the first step.
     UnknownItem(ItemId),
     /// All items of a job.
     Batch { items: SharedContent<Vec<Item>>, is_retry: bool },
@@ -79,7 +80,7 @@ pub enum Message {
     BatchDone(OpId),
 }
 
-/// Repeats a coordinator's unanswered messages.
+/// Retransmits a coordinator's unanswered messages.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Resend;
 
@@ -113,14 +114,14 @@ impl quorate_engine::Message for Message {
             | Message::Item { is_retry: true, .. }
             | Message::Batch { is_retry: true, .. } => RETRY_KIND,
             Message::Step { step, .. } => *step as usize,
-            Message::Item { .. } => Step::Here as usize,
+            Message::Item { .. } => Step::SendItem as usize,
             Message::Batch { .. } => BATCH_KIND,
             Message::BatchDone(_) => BATCH_DONE_KIND,
             Message::UnknownItem(_) => UNKNOWN_ITEM_KIND,
         }
     }
 
-    /// Returns the message as a Byzantine node would send it: increases an item's amount by 1 to 1024.
+    /// Returns a copy in which an item's amount is 1 to 1024 too high, for a Byzantine node to send.
     fn forge(&self, choice: u64) -> Option<Message> {
         let Message::Item { mut item, is_retry } = *self else { return None };
         item.amount = item.amount.wrapping_add(1 + (choice % 1024) as u32);

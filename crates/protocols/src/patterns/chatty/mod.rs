@@ -2,8 +2,7 @@
 //! item. There are two remedies. Pipelining (`mode = "pipelined"`) overlaps the items, which saves time but no messages. Batching
 //! (`mode = "batch"`) saves both. In every mode, each item is processed exactly once despite retransmissions.
 //!
-//! The eight messages of an item are the [`message::Step`]s: "Process item?", "OK", the item, "Got it", "Tell me when done",
-//! "Done", "Commit", "Committed".
+//! [`message::Step`] lists the eight messages of an item.
 //!
 //! Node 0 is the worker. Every node, including node 0, coordinates the jobs of its own clients. An item counts as processed once
 //! its result and id are on the worker's disk. A coordinator that crashes forgets its jobs; when the client retries with the same
@@ -21,7 +20,7 @@ use super::sums::{Request, Sums};
 use crate::harness::RunView;
 use crate::history::HistoryAdapter;
 use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
-use monitor::{FINISHED_IS_PROCESSED, PROCESSED_ONCE};
+use monitor::{FINISHED_IMPLIES_PROCESSED, PROCESSED_ONCE};
 use node::Node;
 use options::Options;
 use quorate_harness::declaration::Declaration;
@@ -44,21 +43,21 @@ impl Declaration for ChattyWorker {
     const NAME: &'static str = "chatty-worker";
     const FAMILY: &'static str = "patterns";
     const SUMMARY: &'static str =
-        "a job of many items for a worker: eight messages per item one after the other, the same pipelined, or one batch";
+        "sends a job's items to a worker: one at a time with eight messages each, pipelined, or in one batch";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(PROCESSED_ONCE, "no item is processed more than once, however often it is sent"),
         CheckInfo::new(
-            FINISHED_IS_PROCESSED,
-            "when a coordinator reports a job as finished, the worker has processed all its items and has that on disk",
+            FINISHED_IMPLIES_PROCESSED,
+            "when a coordinator reports a job as finished, the worker has the results of all its items on disk",
         ),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(MESSAGES_PER_JOB, "Messages per job, without retries"),
-        MetricInfo::count(MESSAGES_PER_ITEM, "Messages per item, without retries"),
-        MetricInfo::count(RETRIES_PER_JOB, "Retries and their answers per job"),
+        MetricInfo::count(MESSAGES_PER_JOB, "Messages per job, excluding retries"),
+        MetricInfo::count(MESSAGES_PER_ITEM, "Messages per item, excluding retries"),
+        MetricInfo::count(RETRIES_PER_JOB, "Retransmissions and the replies to them, per job"),
         MetricInfo::seconds(MEAN_JOB_TIME, "Mean time from a client's request until it learns that the job is finished"),
-        MetricInfo::count(FORCED_WRITES_PER_JOB, "Forced writes of the worker per job"),
+        MetricInfo::count(FORCED_WRITES_PER_JOB, "Forced writes by the worker per job"),
         MetricInfo::count(REPROCESSED_COUNT, "Number of times that an item was processed again"),
     ];
     const SCENARIOS: &'static [&'static str] = &["patterns/chatty.toml", "patterns/chatty-swarm.toml"];

@@ -1,4 +1,5 @@
-//! The facts that the worker and the coordinators emit, and a monitor that checks exactly-once processing.
+//! The facts (events reported for checking) of the worker and the coordinators, and a monitor that checks that each item of a job
+//! is processed exactly once.
 
 use super::message::ItemId;
 use super::node::Node;
@@ -9,14 +10,14 @@ use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// The worker processed an item.
-    // Stated when the result is durable. The monitor counts these facts.
+    /// The worker processed an item and has the result on disk.
+    // `unkept`: only the monitor sees this fact, and the report reads the counts from there.
     #[fact(unkept)]
     Processed(ItemId),
-    /// The worker has read its log and serves requests.
+    /// The worker has started or restarted, and has read its log.
     // Contains the items whose results are in the log.
-    #[fact(leads)]
-    Opened(Vec<ItemId>),
+    #[fact("opened", leads)]
+    WorkerStarted(Vec<ItemId>),
     /// A coordinator learned that a job is finished.
     Finished {
         job: OpId,
@@ -25,10 +26,10 @@ pub enum Fact {
     },
 }
 
-/// Property: no item is processed more than once.
+/// The name of the check that no item is processed more than once.
 pub const PROCESSED_ONCE: &str = "processed-once";
-/// Property: all items of a finished job are processed, and the results are durable.
-pub const FINISHED_IS_PROCESSED: &str = "finished-is-processed";
+/// The name of the check that the results of all items of a finished job are durable.
+pub const FINISHED_IMPLIES_PROCESSED: &str = "finished-is-processed";
 
 /// Counts how often each item was processed.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -59,12 +60,12 @@ impl ExactlyOnceMonitor {
 }
 
 impl Monitor<Node> for ExactlyOnceMonitor {
-    const PROPERTIES: &'static [&'static str] = &[PROCESSED_ONCE, FINISHED_IS_PROCESSED];
+    const PROPERTIES: &'static [&'static str] = &[PROCESSED_ONCE, FINISHED_IMPLIES_PROCESSED];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Processed(id) => self.record_processed(*id),
-            Fact::Opened(ids) => {
+            Fact::WorkerStarted(ids) => {
                 // Only durable results survive a restart of the worker.
                 self.process_counts.clear();
                 // Count every item before returning the first violation.
@@ -76,11 +77,11 @@ impl Monitor<Node> for ExactlyOnceMonitor {
                     (0..*items).filter(|index| !self.process_counts.contains_key(&ItemId { job: *job, index: *index }));
                 let Some(first_index) = unprocessed.next() else { return Ok(()) };
                 let evidence = format!(
-                    "{node} reports job {} as finished, but {} of its {items} items are not processed, the first item {first_index}",
+                    "{node} reports job {} as finished, but {} of its {items} items are unprocessed, starting with item {first_index}",
                     job.0,
                     1 + unprocessed.count()
                 );
-                Err(PropertyViolation { property: FINISHED_IS_PROCESSED, evidence })
+                Err(PropertyViolation { property: FINISHED_IMPLIES_PROCESSED, evidence })
             }
         }
     }

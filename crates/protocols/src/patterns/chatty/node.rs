@@ -55,7 +55,7 @@ impl Actor for Node {
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
             // These three steps are requests to the worker. The other steps are its replies.
-            Message::Step { step: step @ (Step::Process | Step::TellWhenDone | Step::Commit), id, is_retry } => {
+            Message::Step { step: step @ (Step::Process | Step::AwaitDone | Step::Commit), id, is_retry } => {
                 self.worker.handle_step(ctx, from, step, id, is_retry);
             }
             Message::Step { step, id, .. } => self.coordinator.handle_reply(ctx, step, id),

@@ -1,4 +1,4 @@
-//! Reports the messages, forced writes and time per job.
+//! The report of a chatty-protocol run: messages, forced writes and time per job.
 
 use super::node::Node;
 use super::options::Mode;

@@ -1,4 +1,5 @@
-//! The worker, which processes each item exactly once by deduplicating on item ids.
+//! The worker of the chatty protocol. It receives the items of jobs from coordinators, and processes each item exactly once by
+//! deduplicating on item ids. Processing an item means logging it and adding its amount to a sum.
 
 use super::message::{Item, ItemId, Message, Step};
 use super::monitor::Fact;
@@ -51,7 +52,7 @@ impl Worker {
             self.logged_items.insert(item.id, *item);
             self.apply_durable_result(ctx, *item);
         }
-        ctx.fact(Fact::Opened(records.iter().map(|item| item.id).collect()));
+        ctx.fact(Fact::WorkerStarted(records.iter().map(|item| item.id).collect()));
         ctx.publish(self.digest);
     }
 
@@ -64,25 +65,21 @@ impl Worker {
         self.durable_results.iter().fold(0, extend_digest)
     }
 
-    /// Handles any step from a coordinator except [`Step::Here`].
+    /// Handles any step from a coordinator except [`Step::SendItem`].
     pub(super) fn handle_step(&mut self, ctx: &mut Ctx<'_>, from: NodeId, step: Step, id: ItemId, is_retry: bool) {
         let reply = Message::Step { step: step.expected_reply(), id, is_retry };
         let is_logged = self.logged_items.contains_key(&id);
         let has_item = is_logged || self.uncommitted_items.contains_key(&id);
         match step {
             Step::Process => ctx.send(from, reply),
-            Step::TellWhenDone if has_item => ctx.send(from, reply),
+            Step::AwaitDone if has_item => ctx.send(from, reply),
             Step::Commit if has_item => {
-                let item = self
-                    .uncommitted_items
-                    .remove(&id)
-                    .or_else(|| self.logged_items.get(&id).copied())
-                    .expect("`has_item` guarantees that the item is buffered or logged");
-                self.process(ctx, item);
+                let item = self.uncommitted_items.remove(&id).or_else(|| self.logged_items.get(&id).copied());
+                self.process_item(ctx, item.expect("`has_item` guarantees that the item is buffered or logged"));
                 self.reply_when_durable(ctx, from, reply);
             }
-            Step::TellWhenDone | Step::Commit => ctx.send(from, Message::UnknownItem(id)),
-            Step::Here | Step::Ok | Step::GotIt | Step::Done | Step::Committed => {}
+            Step::AwaitDone | Step::Commit => ctx.send(from, Message::UnknownItem(id)),
+            Step::SendItem | Step::Ready | Step::Received | Step::Done | Step::Committed => {}
         }
     }
 
@@ -91,18 +88,18 @@ impl Worker {
         if !self.logged_items.contains_key(&item.id) {
             self.uncommitted_items.insert(item.id, item);
         }
-        ctx.send(from, Message::Step { step: Step::GotIt, id: item.id, is_retry });
+        ctx.send(from, Message::Step { step: Step::Received, id: item.id, is_retry });
     }
 
     /// Processes all items of a job, and replies once they are durable.
     pub(super) fn handle_batch(&mut self, ctx: &mut Ctx<'_>, from: NodeId, items: &[Item]) {
         let Some(first) = items.first() else { return };
-        items.iter().for_each(|item| self.process(ctx, *item));
+        items.iter().for_each(|item| self.process_item(ctx, *item));
         self.reply_when_durable(ctx, from, Message::BatchDone(first.id.job));
     }
 
     /// Processes an item, unless it was processed before.
-    fn process(&mut self, ctx: &mut Ctx<'_>, item: Item) {
+    fn process_item(&mut self, ctx: &mut Ctx<'_>, item: Item) {
         let is_new = self.logged_items.insert(item.id, item).is_none();
         if is_new || ctx.options().mistake == Some(Mistake::ProcessesAgain) {
             self.journal.append(ctx, item);
@@ -110,7 +107,7 @@ impl Worker {
         }
     }
 
-    /// Sends an answer once everything that was processed so far is durable.
+    /// Sends `reply` once everything that was processed so far is durable.
     fn reply_when_durable(&mut self, ctx: &mut Ctx<'_>, to: NodeId, reply: Message) {
         if ctx.options().mistake == Some(Mistake::AnswersBeforeSync) {
             ctx.send(to, reply);

@@ -1,12 +1,13 @@
-//! Messages, log records and the timer of the coordination patterns.
+//! Messages, log records and the timer of the coordination patterns, which spread an update to all nodes and confirm its arrival.
+//! A *holder* is a node that has the update on disk.
 
 use super::node_bit_set::NodeBitSet;
 use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::OpId;
 
-/// An update that adds `amount` to the counter at `key`. The client's operation id identifies it at all nodes.
+/// An update, which adds `amount` to the counter at `key`. The client's operation id identifies the update at all nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
-pub struct Addition {
+pub struct CounterUpdate {
     pub operation: OpId,
     pub key: u32,
     pub amount: u32,
@@ -15,13 +16,12 @@ pub struct Addition {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::corrupt)]
 pub enum Message {
-    /// An update, which the receiver must acknowledge. In a tree, the receiver acknowledges only once every node on its side of
-    /// the edge has the update.
+    /// An update, which the receiver must acknowledge. In a tree, the receiver first forwards the update to its other neighbours,
+    /// and acknowledges once they all have.
     #[kind("tell")]
     #[kind("tell-again", retry, is_retry: true)]
     Update {
-        addition: Addition,
-        /// Whether this is a retry.
+        update: CounterUpdate,
         #[wire(skip)]
         is_retry: bool,
     },
@@ -31,21 +31,21 @@ pub enum Message {
     Ack {
         operation: OpId,
         holders: NodeBitSet,
-        /// Whether this answers a retry.
+        /// Whether this acknowledges a retransmission.
         #[wire(skip)]
         is_retry: bool,
     },
     /// Gossip: an update, with the nodes that are known to have it.
-    Rumor(Addition, NodeBitSet),
+    Rumor(CounterUpdate, NodeBitSet),
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: increases an update's amount by 1 to 1024.
+    /// Returns a copy in which an update's amount is 1 to 1024 too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         match &mut corrupted {
-            Message::Update { addition, .. } | Message::Rumor(addition, _) => {
-                addition.amount = addition.amount.wrapping_add(1 + (choice % 1024) as u32);
+            Message::Update { update, .. } | Message::Rumor(update, _) => {
+                update.amount = update.amount.wrapping_add(1 + (choice % 1024) as u32);
             }
             Message::Ack { .. } => return None,
         }
@@ -57,14 +57,14 @@ impl Message {
 pub enum Record {
     /// This node has stored the update.
     Update {
-        addition: Addition,
+        update: CounterUpdate,
         /// Whether the update came from a client, which makes this node responsible for spreading it.
-        is_own: bool,
+        is_from_client: bool,
     },
     /// All nodes have the update. This record is not forced to disk: if a crash loses the record, the node resends the update.
-    AllHave(OpId),
+    HeldByAll(OpId),
 }
 
-/// The next round of gossip or, in the other patterns, a check for missing acknowledgements.
+/// Starts the next gossip round or, without gossip, retransmits unacknowledged updates.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
-pub struct Round;
+pub struct Tick;

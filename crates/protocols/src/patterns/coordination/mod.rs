@@ -2,18 +2,18 @@
 //! node must learn that they all have. Nodes acknowledge only durable updates. An acknowledgement lists the nodes that hold the
 //! update, so duplicate acknowledgements are harmless.
 //!
-//! | pattern | `pattern` |
+//! | pattern | value of the option `pattern` |
 //! |---|---|
 //! | no coordination | `none` |
 //! | master and slaves | `master`: node 0 is the master; a tree of depth 1 |
 //! | peer-to-peer mesh | `mesh`: every node sends to every other |
 //! | hierarchy | `tree`: [`tree::Tree`]; a node acknowledges when its whole subtree has the update |
-//! | epidemic | `gossip`: messages carry the set of nodes that have the update, from which the contacted node learns when all do |
+//! | epidemic | `gossip`: messages carry the set of nodes that have the update, so the contacted node learns when that set is complete |
 //!
 //! In a tree, the contacted node acts as the root, and the update is forwarded away from it. Updates are not routed around a
-//! failed node; `pattern.reached` and `pattern.unacknowledged` measure the consequences.
+//! failed node; the metrics `pattern.reached` and `pattern.unacknowledged` measure the consequences.
 //!
-//! Updates are additions, so their order does not matter. For agreement on an order see `raft` and `two-phase-commit`.
+//! Updates add to counters, so their order does not matter. For agreement on an order see `raft` and `two-phase-commit`.
 
 pub mod message;
 pub mod monitor;
@@ -37,7 +37,7 @@ pub const PROTOCOL: Protocol = Protocol::erased::<CoordinationPattern>();
 const MESSAGES_PER_UPDATE: &str = "pattern.messages";
 const RETRIES_PER_UPDATE: &str = "pattern.retries";
 const BUSIEST_NODE_LOAD: &str = "pattern.busiest";
-const TIME_UNTIL_ALL_HAVE: &str = "pattern.time_all_have";
+const TIME_UNTIL_SPREAD: &str = "pattern.time_all_have";
 const TIME_UNTIL_CONFIRMED: &str = "pattern.time_known";
 const REACHED_SHARE: &str = "pattern.reached";
 const UNCONFIRMED_NODES: &str = "pattern.unacknowledged";
@@ -46,30 +46,33 @@ struct CoordinationPattern;
 
 impl Declaration for CoordinationPattern {
     type Actor = Node;
-    /// The response to an addition is the number of nodes known to have it, including the contacted node.
+    /// The response to an update is the number of nodes known to have it, including the contacted node.
     type Object = Sums<u32>;
 
     const NAME: &'static str = "coordination-pattern";
     const FAMILY: &'static str = "patterns";
     const SUMMARY: &'static str =
-        "an update for all nodes, with confirmation: by no coordination, a master, a mesh, a tree, or gossip";
+        "spreads an update to all nodes and confirms it, using a master, a mesh, a tree, gossip, or no coordination";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] =
         &[CheckInfo::new(NO_FALSE_ACKNOWLEDGEMENT, "every node that is reported to have an update has it on disk")];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(MESSAGES_PER_UPDATE, "Messages between nodes per update, without retries"),
-        MetricInfo::count(RETRIES_PER_UPDATE, "Retries and their answers per update"),
+        MetricInfo::count(MESSAGES_PER_UPDATE, "Messages between nodes per update, excluding retries"),
+        MetricInfo::count(RETRIES_PER_UPDATE, "Retransmissions and the replies to them, per update"),
         MetricInfo::count(BUSIEST_NODE_LOAD, "Messages that the busiest node sends and receives per update"),
         MetricInfo::seconds(
-            TIME_UNTIL_ALL_HAVE,
-            "Mean time from the request until the last live node has the update, over updates that reached all",
+            TIME_UNTIL_SPREAD,
+            "Mean time from the request until the last live node has the update, over updates that reached all of them",
         ),
         MetricInfo::seconds(
             TIME_UNTIL_CONFIRMED,
-            "Mean time from the request until the node that was asked knows that all have the update, where it learns that",
+            "Mean time from the request until the contacted node knows that all nodes have the update, over confirmed updates",
         ),
         MetricInfo::ratio(REACHED_SHARE, "Mean share of live nodes that have an update at the end"),
-        MetricInfo::count(UNCONFIRMED_NODES, "Mean number of nodes that an answer to a client does not confirm"),
+        MetricInfo::count(
+            UNCONFIRMED_NODES,
+            "Mean number of nodes that had not confirmed an update when the client was answered",
+        ),
     ];
     const SCENARIOS: &'static [&'static str] = &[
         "patterns/coordination.toml",

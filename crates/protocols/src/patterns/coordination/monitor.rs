@@ -1,4 +1,5 @@
-//! The facts that nodes emit, and a monitor that checks every acknowledgement against what nodes have actually stored.
+//! The facts (events reported for checking) of the coordination patterns, and a monitor that checks every acknowledgement against
+//! what nodes have actually stored. A *holder* is a node that has an update on disk.
 
 use super::node::Node;
 use super::node_bit_set::NodeBitSet;
@@ -9,19 +10,20 @@ use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A node has an update on disk.
+    /// A node stored an update on disk.
     #[fact("has")]
     Stored(OpId),
-    /// The node counts these nodes among those that have the update. Stated with every acknowledgement, and therefore not kept.
+    /// A node recorded that the given nodes have an update. This happens on every acknowledgement, so only the monitor sees it.
     #[fact(unnamed, unkept)]
     CountedHolders(OpId, NodeBitSet),
-    /// A node knows that all have an update.
-    KnowsAll(OpId),
+    /// A node learned that all nodes have an update.
+    #[fact("knows-all")]
+    ConfirmedAll(OpId),
     /// A node told a client which nodes have the update.
     Answered(OpId, NodeBitSet),
 }
 
-/// Property: every node that is reported to have an update has had it on disk.
+/// The name of the check that every node reported to have an update has had it on disk.
 pub const NO_FALSE_ACKNOWLEDGEMENT: &str = "no-false-acknowledgement";
 
 /// Tracks which nodes have ever had each update on disk.
@@ -64,7 +66,7 @@ impl Monitor<Node> for AckMonitor {
             Fact::CountedHolders(operation, holders) => self.check_claim(node, *operation, holders, "believes"),
             Fact::Answered(operation, holders) => self.check_claim(node, *operation, holders, "told a client"),
             // Nothing to check: every holder was already checked in an earlier `CountedHolders` fact.
-            Fact::KnowsAll(_) => Ok(()),
+            Fact::ConfirmedAll(_) => Ok(()),
         }
     }
 }

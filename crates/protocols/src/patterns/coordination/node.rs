@@ -1,6 +1,7 @@
-//! The actor: persists updates before acknowledging them, and retransmits until the nodes concerned have replied.
+//! The actor of the coordination patterns, which spread an update to all nodes. A node persists an update before acknowledging
+//! it, and retransmits until its peers have replied. A *holder* is a node that has the update on disk.
 
-use super::message::{Addition, Message, Record, Round};
+use super::message::{CounterUpdate, Message, Record, Tick};
 use super::monitor::{AckMonitor, Fact};
 use super::node_bit_set::NodeBitSet;
 use super::options::{Mistake, Options, Pattern};
@@ -37,24 +38,24 @@ enum Source {
 
 impl Node {
     /// The updates on this node's disk.
-    pub fn durable_updates(&self) -> impl Iterator<Item = &Addition> {
-        self.updates.values().filter(|state| state.is_durable).map(|state| &state.addition)
+    pub fn durable_updates(&self) -> impl Iterator<Item = &CounterUpdate> {
+        self.updates.values().filter(|state| state.is_durable).map(|state| &state.update)
     }
 
     /// Returns the update's state, logging the update first if it is new.
-    fn get_or_log_update(&mut self, ctx: &mut Ctx<'_>, addition: Addition, source: Source) -> &mut UpdateState {
-        if !self.updates.contains_key(&addition.operation) {
-            let is_own = source == Source::Client;
-            self.journal.append(ctx, Record::Update { addition, is_own });
-            self.unsynced_updates.push(&self.journal, addition.operation);
+    fn get_or_log_update(&mut self, ctx: &mut Ctx<'_>, update: CounterUpdate, source: Source) -> &mut UpdateState {
+        if !self.updates.contains_key(&update.operation) {
+            let is_from_client = source == Source::Client;
+            self.journal.append(ctx, Record::Update { update, is_from_client });
+            self.unsynced_updates.push(&self.journal, update.operation);
             self.journal.force(ctx);
-            let mut state = UpdateState { is_own, ..UpdateState::new(addition) };
+            let mut state = UpdateState { is_from_client, ..UpdateState::new(update) };
             if ctx.options().mistake == Some(Mistake::SendsBeforeSync) {
                 state.holders.insert(ctx.node());
             }
-            self.updates.insert(addition.operation, state);
+            self.updates.insert(update.operation, state);
         }
-        self.updates.get_mut(&addition.operation).expect("the update was just inserted")
+        self.updates.get_mut(&update.operation).expect("the update was just inserted")
     }
 
     /// Applies an update that has become durable.
@@ -62,23 +63,23 @@ impl Node {
         let state = self.updates.get_mut(&operation).expect("every logged update has a state");
         state.is_durable = true;
         state.holders.insert(ctx.node());
-        let Addition { key, amount, .. } = state.addition;
+        let CounterUpdate { key, amount, .. } = state.update;
         *self.sums.entry(key).or_default() += u64::from(amount);
-        self.digest = self.digest.wrapping_add(state.addition.wire_digest());
+        self.digest = self.digest.wrapping_add(state.update.wire_digest());
         // Operation ids are the same at all nodes, so attribute every update to node 0.
         ctx.accept(operation, Update { origin: NodeId(0), number: operation.0 + 1 });
         ctx.fact(Fact::Stored(operation));
     }
 
-    /// Sends whatever has become due for an update: forwards, acknowledgements, and the client's reply.
+    /// Forwards the update, acknowledges it and replies to the client, as far as each of these has become due.
     fn send_due_messages(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         let options = ctx.options();
         let Some(state) = self.updates.get_mut(&operation).filter(|state| state.is_sendable(options)) else { return };
         state.propagate(ctx);
         if !state.is_held_by_all && state.holders.count() == ctx.nodes() {
             state.is_held_by_all = true;
-            ctx.fact(Fact::KnowsAll(operation));
-            self.journal.append(ctx, Record::AllHave(operation));
+            ctx.fact(Fact::ConfirmedAll(operation));
+            self.journal.append(ctx, Record::HeldByAll(operation));
         }
         if state.has_waiting_client && (state.is_held_by_all || options.pattern == Pattern::None) {
             state.reply_to_client(ctx, state.holders.clone());
@@ -95,15 +96,15 @@ impl Node {
         }
         if !self.unfinished.is_empty() && !self.is_timer_set {
             self.is_timer_set = true;
-            ctx.set_timer(Round, ctx.options().timer_interval());
+            ctx.set_timer(Tick, ctx.options().timer_interval());
         }
     }
 
     /// Handles an update from a peer that expects an acknowledgement.
-    fn handle_update(&mut self, ctx: &mut Ctx<'_>, from: NodeId, addition: Addition, is_retry: bool) {
-        let (me, operation) = (ctx.node(), addition.operation);
+    fn handle_update(&mut self, ctx: &mut Ctx<'_>, from: NodeId, update: CounterUpdate, is_retry: bool) {
+        let (me, operation) = (ctx.node(), update.operation);
         let pattern = ctx.options().pattern;
-        let state = self.get_or_log_update(ctx, addition, Source::Peer);
+        let state = self.get_or_log_update(ctx, update, Source::Peer);
         state.add_holders(ctx, &NodeBitSet::singleton(from));
         if let Pattern::Master | Pattern::Tree = pattern {
             state.neighbours_owed_ack.insert(from);
@@ -123,23 +124,23 @@ impl Node {
 
     /// Merges a gossiped update and its holders. Replies only if this node knows that all nodes have the update and the sender
     /// does not.
-    fn handle_rumor(&mut self, ctx: &mut Ctx<'_>, from: NodeId, addition: Addition, mut holders: NodeBitSet) {
+    fn handle_rumor(&mut self, ctx: &mut Ctx<'_>, from: NodeId, update: CounterUpdate, mut holders: NodeBitSet) {
         let sender_knows_all = holders.count() == ctx.nodes();
         holders.insert(from);
-        let state = self.get_or_log_update(ctx, addition, Source::Peer);
+        let state = self.get_or_log_update(ctx, update, Source::Peer);
         state.add_holders(ctx, &holders);
         if state.is_held_by_all && !sender_knows_all {
             let holders = state.holders.clone();
-            ctx.send(from, Message::Ack { operation: addition.operation, holders, is_retry: false });
+            ctx.send(from, Message::Ack { operation: update.operation, holders, is_retry: false });
         }
-        self.send_due_messages(ctx, addition.operation);
+        self.send_due_messages(ctx, update.operation);
     }
 }
 
 impl Actor for Node {
     type Options = Options;
     type Message = Message;
-    type Timer = Round;
+    type Timer = Tick;
     type Record = Record;
     type Fact = Fact;
     type Request = Request;
@@ -147,11 +148,8 @@ impl Actor for Node {
     type Monitor = AckMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: "",
-            is_highlighted: false,
-            values: [("updates", self.updates.len() as u64), ("unfinished", self.unfinished.len() as u64), ("", 0)],
-        }
+        let values = [("updates", self.updates.len() as u64), ("unfinished", self.unfinished.len() as u64), ("", 0)];
+        StateSummary { role: "", is_highlighted: false, values }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
@@ -166,17 +164,17 @@ impl Actor for Node {
         }
     }
 
-    /// Partial acknowledgements are not logged, so the node resends every update that has no `AllHave` record.
+    /// Individual acknowledgements are not logged, so the node resends every update that has no `HeldByAll` record.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
         for record in records {
             match record {
-                Record::Update { addition, is_own } => {
-                    let state = UpdateState { is_own: *is_own, is_recovered: true, ..UpdateState::new(*addition) };
-                    self.updates.insert(addition.operation, state);
-                    self.apply_durable_update(ctx, addition.operation);
+                Record::Update { update, is_from_client } => {
+                    let state = UpdateState { is_from_client: *is_from_client, is_recovered: true, ..UpdateState::new(*update) };
+                    self.updates.insert(update.operation, state);
+                    self.apply_durable_update(ctx, update.operation);
                 }
-                Record::AllHave(operation) => {
+                Record::HeldByAll(operation) => {
                     // The update may be missing if the disk was replaced.
                     if let Some(state) = self.updates.get_mut(operation) {
                         state.is_held_by_all = true;
@@ -190,14 +188,14 @@ impl Actor for Node {
             return;
         }
         let unfinished: Vec<OpId> =
-            self.updates.values().filter(|state| !state.is_held_by_all).map(|state| state.addition.operation).collect();
+            self.updates.values().filter(|state| !state.is_held_by_all).map(|state| state.update.operation).collect();
         unfinished.into_iter().for_each(|operation| self.send_due_messages(ctx, operation));
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Update { addition, is_retry } => self.handle_update(ctx, from, addition, is_retry),
-            Message::Rumor(addition, holders) => self.handle_rumor(ctx, from, addition, holders),
+            Message::Update { update, is_retry } => self.handle_update(ctx, from, update, is_retry),
+            Message::Rumor(update, holders) => self.handle_rumor(ctx, from, update, holders),
             Message::Ack { operation, holders, .. } => {
                 if let Some(state) = self.updates.get_mut(&operation) {
                     state.add_holders(ctx, &holders);
@@ -207,7 +205,7 @@ impl Actor for Node {
         }
     }
 
-    fn timer(&mut self, ctx: &mut Ctx<'_>, _: Round) {
+    fn timer(&mut self, ctx: &mut Ctx<'_>, _: Tick) {
         self.is_timer_set = false;
         let unfinished: Vec<OpId> = self.unfinished.iter().copied().collect();
         for operation in unfinished {
@@ -220,7 +218,7 @@ impl Actor for Node {
         match request {
             Request::Read(key) => ctx.reply(operation, Response::Sum(self.sums.get(&key).copied().unwrap_or(0))),
             Request::Add { key, amount } => {
-                let state = self.get_or_log_update(ctx, Addition { operation, key, amount }, Source::Client);
+                let state = self.get_or_log_update(ctx, CounterUpdate { operation, key, amount }, Source::Client);
                 state.has_waiting_client = true;
                 state.ticks_since_request = 0;
                 self.send_due_messages(ctx, operation);
@@ -241,6 +239,6 @@ impl Actor for Node {
     }
 
     fn replica_digest(&self) -> Option<u64> {
-        Some(self.durable_updates().fold(0, |sum: u64, addition| sum.wrapping_add(addition.wire_digest())))
+        Some(self.durable_updates().fold(0, |sum: u64, update| sum.wrapping_add(update.wire_digest())))
     }
 }

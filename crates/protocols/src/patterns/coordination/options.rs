@@ -1,4 +1,4 @@
-//! Options: the pattern, the width of a tree or a gossip round, and retry intervals.
+//! Options of the coordination patterns, and their planted mistakes (deliberate bugs that the checks must find).
 
 use super::monitor::NO_FALSE_ACKNOWLEDGEMENT;
 use super::tree::Tree;
@@ -8,30 +8,30 @@ use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// Which nodes send an update to which others.
+    /// The communication pattern that spreads an update to all nodes.
     #[option(default = Pattern::Tree)]
     pub pattern: Pattern,
-    /// Number of children of each node in the tree. Node 0 is the root.
+    /// For `tree`: number of children per node. Node 0 is the root.
     #[option(default = 2, range = 1..=1_000)]
     pub branching: u32,
-    /// For `tree` and `master`: a node asks its neighbours one after the other instead of at once.
+    /// For `tree` and `master`: whether a node contacts its neighbours one at a time instead of all at once.
     #[option(name = "one-by-one", default = false)]
     pub is_sequential: bool,
     /// For `gossip`: number of nodes that a node contacts in a round.
     #[option(default = 2, range = 1..=1_000)]
     pub fanout: u32,
-    /// For `gossip`: time between two rounds of a node.
+    /// For `gossip`: interval between a node's gossip rounds.
     #[option(name = "interval", default = "100ms")]
     pub gossip_interval: Nanos,
-    /// For the other patterns: time between retries of unacknowledged messages. One timer serves all messages, so the first retry
-    /// comes after one to two intervals.
+    /// For `master`, `mesh` and `tree`: interval between retransmissions of unacknowledged messages. One timer serves all
+    /// messages, so the first retransmission comes after one to two intervals.
     #[option(name = "resend", default = "200ms")]
     pub resend_interval: Nanos,
-    /// For the other patterns: whether unacknowledged messages are repeated. If not, lost messages stay lost.
+    /// For `master`, `mesh` and `tree`: whether unacknowledged messages are retransmitted.
     #[option(name = "again", default = true)]
-    pub retransmits: bool,
-    /// Minimum time before a waiting client is told which nodes have the update so far, rounded up to whole rounds or retry
-    /// intervals. The update keeps spreading afterwards.
+    pub is_retransmission_enabled: bool,
+    /// Timeout after which a node answers its client although not all nodes have confirmed the update. Rounded up to whole gossip
+    /// rounds or resend intervals. The update keeps spreading afterwards.
     #[option(name = "patience", default = "2s")]
     pub reply_timeout: Nanos,
     #[option(mistake)]
@@ -44,11 +44,11 @@ pub enum Pattern {
     None,
     /// Node 0 sends an update to every other node and reports when all have acknowledged it.
     Master,
-    /// Every node sends to every other, so that each knows what all have.
+    /// Every node sends the update to every other node, so each node learns which nodes have it.
     Mesh,
     /// Each node forwards to its neighbours in a tree and acknowledges when its whole subtree has the update.
     Tree,
-    /// In each round every node sends to some random nodes, and includes which nodes are known to have the update.
+    /// In each round, a node sends the update to random peers, together with the set of nodes known to have it.
     Gossip,
 }
 
@@ -63,10 +63,10 @@ pub enum Mistake {
     /// A node counts acknowledgements without checking their senders, so a duplicate counts as another node.
     #[variant("count-acks", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
     CountsAcks,
-    /// When patience runs out, a node reports that even the nodes that never answered have the update.
+    /// When the reply timeout expires, a node tells the client that all nodes have the update, even those that never answered.
     #[variant("silence-is-consent", caught_by = NO_FALSE_ACKNOWLEDGEMENT)]
     CountsSilentNodes,
-    /// A restarted node does not resume updates that some nodes lack.
+    /// A restarted node does not resume spreading the updates that some nodes still lack.
     #[variant("leave-off", caught_by = CONVERGES.name)]
     DoesNotResume,
 }
@@ -91,8 +91,8 @@ impl Options {
         match self.pattern {
             Pattern::None => Some("there is no coordination"),
             Pattern::Gossip => None,
-            _ if self.retransmits => None,
-            _ => Some("nothing is repeated: lost messages stay lost"),
+            _ if self.is_retransmission_enabled => None,
+            _ => Some("retransmission is off, so lost messages stay lost"),
         }
     }
 }

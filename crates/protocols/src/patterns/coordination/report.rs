@@ -5,7 +5,7 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::{Options, Pattern};
 use super::{
-    BUSIEST_NODE_LOAD, MESSAGES_PER_UPDATE, REACHED_SHARE, RETRIES_PER_UPDATE, TIME_UNTIL_ALL_HAVE, TIME_UNTIL_CONFIRMED,
+    BUSIEST_NODE_LOAD, MESSAGES_PER_UPDATE, REACHED_SHARE, RETRIES_PER_UPDATE, TIME_UNTIL_CONFIRMED, TIME_UNTIL_SPREAD,
     UNCONFIRMED_NODES,
 };
 use crate::harness::{CONVERGES, RunView};
@@ -19,7 +19,7 @@ use quorate_engine::{MessagePurpose, NodeId, OpId, Time};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of updates that the evidence lists.
+/// Maximum number of updates listed in the report's JSON details.
 const UPDATES_SHOWN_MAX: usize = 10;
 
 /// How one update spread through the cluster.
@@ -59,16 +59,14 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let seconds_until =
         |end: Option<Time>, timeline: &UpdateTimeline| Some(seconds(end?.0.saturating_sub(timeline.requested_at.0)));
     let mean_of = |value: &dyn Fn(&UpdateTimeline) -> Option<f64>| mean(timelines.iter().filter_map(value));
-    let reached =
-        mean_of(&|timeline| (live_count > 0).then(|| 1.0 - timeline.nodes_without_update.len() as f64 / live_count as f64));
-    metrics
-        .extend(mean_of(&|timeline| seconds_until(timeline.fully_spread_at, timeline)).map(|time| (TIME_UNTIL_ALL_HAVE, time)));
-    metrics.extend(mean_of(&|timeline| seconds_until(timeline.confirmed_at, timeline)).map(|time| (TIME_UNTIL_CONFIRMED, time)));
-    metrics.extend(reached.map(|reached| (REACHED_SHARE, reached)));
-    metrics.extend(
-        mean_of(&|timeline| Some(f64::from(node_count - timeline.reported_holder_count?)))
-            .map(|count| (UNCONFIRMED_NODES, count)),
-    );
+    let share_of_live_nodes = |timeline: &UpdateTimeline| 1.0 - timeline.nodes_without_update.len() as f64 / live_count as f64;
+    let means = [
+        (TIME_UNTIL_SPREAD, mean_of(&|timeline| seconds_until(timeline.fully_spread_at, timeline))),
+        (TIME_UNTIL_CONFIRMED, mean_of(&|timeline| seconds_until(timeline.confirmed_at, timeline))),
+        (REACHED_SHARE, mean_of(&|timeline| (live_count > 0).then(|| share_of_live_nodes(timeline)))),
+        (UNCONFIRMED_NODES, mean_of(&|timeline| Some(f64::from(node_count - timeline.reported_holder_count?)))),
+    ];
+    metrics.extend(means.into_iter().filter_map(|(name, mean)| Some((name, mean?))));
     report.evidence = run.with_evidence(|| {
         json!({
             "pattern": run.options.pattern.name(),
@@ -105,14 +103,12 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
     for (time, node, fact) in run.facts {
         match fact {
             Fact::Stored(operation) => _ = received_at.entry((*operation, *node)).or_insert(*time),
-            Fact::KnowsAll(operation) => _ = confirmation_times.entry((*operation, *node)).or_insert(*time),
+            Fact::ConfirmedAll(operation) => _ = confirmation_times.entry((*operation, *node)).or_insert(*time),
             Fact::CountedHolders(..) | Fact::Answered(..) => {}
         }
     }
-    let updates_by_node: BTreeMap<u32, BTreeSet<OpId>> = run
-        .live()
-        .map(|(node_id, node)| (node_id, node.durable_updates().map(|addition| addition.operation).collect()))
-        .collect();
+    let updates_by_node: BTreeMap<u32, BTreeSet<OpId>> =
+        run.live().map(|(node_id, node)| (node_id, node.durable_updates().map(|update| update.operation).collect())).collect();
     let exchanges = run.exchanges.iter().zip(&report.outcome.operations).zip(0..);
     type Exchange = (Request, Option<Response<u32>>);
     let to_timeline = |(((request, response), outcome), operation_index): ((&Exchange, &OperationOutcome), u32)| {
@@ -120,14 +116,14 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
         let operation = OpId(operation_index);
         let nodes_without_update: Vec<u32> =
             updates_by_node.iter().filter(|(_, updates)| !updates.contains(&operation)).map(|(node_id, _)| *node_id).collect();
-        // `None` if a live node has no `Stored` fact: the node lacks the update, or the run exceeded `FACTS_KEPT_MAX` facts.
-        let received: Option<Vec<Time>> =
+        // `None` if a live node never reported `Stored`: it lacks the update, or the run was too long to keep all facts.
+        let receive_times: Option<Vec<Time>> =
             updates_by_node.keys().map(|node| received_at.get(&(operation, NodeId(*node))).copied()).collect();
         Some(UpdateTimeline {
             operation,
             contacted: outcome.to,
             requested_at: outcome.invoked()?,
-            fully_spread_at: received.filter(|_| nodes_without_update.is_empty()).and_then(|times| times.into_iter().max()),
+            fully_spread_at: receive_times.filter(|_| nodes_without_update.is_empty()).and_then(|times| times.into_iter().max()),
             nodes_without_update,
             confirmed_at: confirmation_times.get(&(operation, outcome.to)).copied(),
             reported_holder_count: match response {

@@ -49,10 +49,8 @@ impl Tree {
         }
         let own_subtree = self.subtree(node);
         let mut outside_subtree = NodeBitSet::default();
-        (0..self.node_count)
-            .map(NodeId)
-            .filter(|other| !own_subtree.contains(*other))
-            .for_each(|other| _ = outside_subtree.insert(other));
+        let all_nodes = (0..self.node_count).map(NodeId);
+        all_nodes.filter(|other| !own_subtree.contains(*other)).for_each(|other| _ = outside_subtree.insert(other));
         outside_subtree
     }
 }

@@ -1,6 +1,7 @@
-//! One node's state for one update, and the messages that each pattern sends for it.
+//! One node's state for one update, and the messages that each coordination pattern sends to spread the update. In a tree, a
+//! *branch* is the set of nodes that a node reaches through one neighbour.
 
-use super::message::{Addition, Message};
+use super::message::{CounterUpdate, Message};
 use super::monitor::Fact;
 use super::node::Ctx;
 use super::node_bit_set::NodeBitSet;
@@ -12,11 +13,11 @@ use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct UpdateState {
-    pub(super) addition: Addition,
+    pub(super) update: CounterUpdate,
     /// Whether the update is on this node's disk.
     pub(super) is_durable: bool,
     /// Whether the update came from a client, which makes this node responsible for spreading it, even after a restart.
-    pub(super) is_own: bool,
+    pub(super) is_from_client: bool,
     pub(super) has_waiting_client: bool,
     /// Whether this node knows that all nodes have the update.
     pub(super) is_held_by_all: bool,
@@ -35,11 +36,11 @@ pub(super) struct UpdateState {
 }
 
 impl UpdateState {
-    pub(super) fn new(addition: Addition) -> UpdateState {
+    pub(super) fn new(update: CounterUpdate) -> UpdateState {
         UpdateState {
-            addition,
+            update,
             is_durable: false,
-            is_own: false,
+            is_from_client: false,
             has_waiting_client: false,
             is_held_by_all: false,
             holders: NodeBitSet::default(),
@@ -67,19 +68,19 @@ impl UpdateState {
 
     /// Whether this node is responsible for confirming that all nodes have the update.
     fn must_confirm(&self) -> bool {
-        self.has_waiting_client || self.is_own && !self.is_held_by_all
+        self.has_waiting_client || self.is_from_client && !self.is_held_by_all
     }
 
     /// Records that these nodes have the update.
     pub(super) fn add_holders(&mut self, ctx: &mut Ctx<'_>, holders: &NodeBitSet) {
         if self.holders.insert_all(holders) {
-            ctx.fact(Fact::CountedHolders(self.addition.operation, holders.clone()));
+            ctx.fact(Fact::CountedHolders(self.update.operation, holders.clone()));
         } else if ctx.options().mistake == Some(Mistake::CountsAcks)
-            // The planted mistake credits a duplicate acknowledgement to some other node.
+            // This deliberate bug credits a duplicate acknowledgement to some other node.
             && let Some(other) = (0..ctx.nodes()).map(NodeId).find(|other| !self.holders.contains(*other))
         {
             self.holders.insert(other);
-            ctx.fact(Fact::CountedHolders(self.addition.operation, self.holders.clone()));
+            ctx.fact(Fact::CountedHolders(self.update.operation, self.holders.clone()));
         }
     }
 
@@ -95,7 +96,7 @@ impl UpdateState {
             Pattern::Mesh if self.sent_to.is_empty() => {
                 self.sent_to = NodeBitSet::range(0, ctx.nodes());
                 self.was_sent_recently = true;
-                ctx.broadcast(Message::Update { addition: self.addition, is_retry: self.is_recovered });
+                ctx.broadcast(Message::Update { update: self.update, is_retry: self.is_recovered });
             }
             Pattern::Gossip if self.sent_to.is_empty() => self.gossip(ctx),
             _ => {}
@@ -113,7 +114,7 @@ impl UpdateState {
             }
             if self.sent_to.insert(neighbour) {
                 self.was_sent_recently = true;
-                ctx.send(neighbour, Message::Update { addition: self.addition, is_retry: self.is_recovered });
+                ctx.send(neighbour, Message::Update { update: self.update, is_retry: self.is_recovered });
             }
             // Never wait for a neighbour that is waiting for this node: if clients contacted both, they would deadlock.
             if options.is_sequential && !self.neighbours_owed_ack.contains(neighbour) {
@@ -134,7 +135,7 @@ impl UpdateState {
             }
             if holders.is_superset(&nodes_on_own_side) {
                 self.neighbours_owed_ack.remove(neighbour);
-                ctx.send(neighbour, Message::Ack { operation: self.addition.operation, holders, is_retry: false });
+                ctx.send(neighbour, Message::Ack { operation: self.update.operation, holders, is_retry: false });
             }
         }
     }
@@ -145,26 +146,25 @@ impl UpdateState {
         let peer_count = ctx.options().fanout.min(others.len()) as usize;
         draw_distinct(ctx, others.len(), peer_count, |ctx, index| {
             self.sent_to.insert(others.get(index));
-            ctx.send(others.get(index), Message::Rumor(self.addition, self.holders.clone()));
+            ctx.send(others.get(index), Message::Rumor(self.update, self.holders.clone()));
         });
     }
 
-    /// Retransmits unacknowledged messages or starts the next gossip round. Replies to the client once `reply_timeout` has
-    /// expired.
+    /// Retransmits unacknowledged messages or starts the next gossip round. Answers the client once `reply_timeout` has expired.
     pub(super) fn handle_timer(&mut self, ctx: &mut Ctx<'_>) {
         self.ticks_since_request += 1;
         let skips_retransmission = std::mem::take(&mut self.was_sent_recently);
         let (me, options) = (ctx.node(), ctx.options());
         if options.pattern == Pattern::Gossip {
             self.gossip(ctx);
-        } else if options.retransmits && !skips_retransmission {
+        } else if options.is_retransmission_enabled && !skips_retransmission {
             let tree = options.tree(ctx.nodes());
             let lacks_ack = |node: &NodeId| match tree {
                 Some(tree) => !self.holders.is_superset(&tree.reachable_via(me, *node)),
                 None => !self.holders.contains(*node),
             };
             let unacked_peers = self.sent_to.iter().filter(lacks_ack);
-            unacked_peers.for_each(|node| ctx.send(node, Message::Update { addition: self.addition, is_retry: true }));
+            unacked_peers.for_each(|node| ctx.send(node, Message::Update { update: self.update, is_retry: true }));
         }
         if self.has_waiting_client
             && u64::from(self.ticks_since_request) > options.reply_timeout.div_ceil(options.timer_interval())
@@ -177,7 +177,7 @@ impl UpdateState {
     /// Tells the client how many nodes have the update.
     pub(super) fn reply_to_client(&mut self, ctx: &mut Ctx<'_>, holders: NodeBitSet) {
         self.has_waiting_client = false;
-        let operation = self.addition.operation;
+        let operation = self.update.operation;
         ctx.reply(operation, Response::Added(holders.count()));
         ctx.fact(Fact::Answered(operation, holders));
     }

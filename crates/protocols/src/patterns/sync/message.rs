@@ -1,4 +1,5 @@
-//! Messages, log records and the timer of state synchronisation.
+//! Messages, log records and the timer of state synchronisation. Nodes push their updates, and periodically announce a *version*
+//! (a digest of their registers). If two versions differ, the nodes run anti-entropy with `Compare` and `Repair`.
 
 use crate::epidemic::newest::{Entry, Timestamp};
 use crate::sorted::Sorted;
@@ -11,31 +12,31 @@ pub type State = Sorted<u32, Entry>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::corrupt)]
 pub enum Message {
-    /// The full state of a node that has changed.
+    /// The sender's full state, sent after a change.
     State(SharedContent<State>),
     /// An entry that has changed.
     Delta(Entry),
-    /// Announces the version of the sender.
+    /// Announces the sender's version.
     Version {
         /// The digest of all registers.
         digest: u64,
-        /// The greatest counter of all timestamps.
-        newest: u64,
+        /// The highest logical timestamp of any entry.
+        highest_stamp: u64,
     },
-    /// The receiver has another version than the sender. Contains the timestamp of each entry of the sender.
+    /// Answers a `Version` that differs from the sender's own. Contains the key and timestamp of each of the sender's entries.
     #[kind(recovery)]
     Compare(SharedContent<Vec<(u32, Timestamp)>>),
     /// Entries that the receiver lacks.
     #[kind(recovery)]
     Repair {
         entries: SharedContent<Vec<Entry>>,
-        /// The keys whose entries the sender lacks.
-        wanted: Vec<u32>,
+        /// The keys for which the sender requests the receiver's newer entries.
+        requested_keys: Vec<u32>,
     },
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it: increases a value or a digest by 1 to 1024.
+    /// Returns a copy in which a value or a digest is 1 to 1024 too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
         match &mut corrupted {
@@ -54,6 +55,6 @@ pub struct Record {
     pub operation: Option<OpId>,
 }
 
-/// Announces the version of the node.
+/// The timer for the periodic version announcement.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
-pub struct Interval;
+pub struct AnnounceVersion;

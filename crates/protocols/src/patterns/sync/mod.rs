@@ -8,7 +8,7 @@
 //! | remedy: announce to one node at a time | `nothing` | `one`, `interval = "100ms"` |
 //! | accidental n²: on any update, every node sends its full state to every other | `full-state` | any |
 //! | remedy: the contacted node sends only the change | `delta` | any |
-//! | remedy: along a tree, so that no node sends to all | `tree` | any |
+//! | remedy: forward the change along a tree, so that no node sends to all | `tree` | any |
 //!
 //! A version is a digest of all registers plus the newest timestamp. A node that receives a digest different from its own starts
 //! anti-entropy (Demers et al. 1987, §1.3): the two nodes compare registers one by one and exchange the newer values. Conflicts
@@ -46,21 +46,22 @@ impl Declaration for StateSync {
 
     const NAME: &'static str = "state-sync";
     const FAMILY: &'static str = "patterns";
-    const SUMMARY: &'static str = "replicated registers, synchronised by full states, deltas or a tree on each update, and by periodic exchange of versions";
+    const SUMMARY: &'static str =
+        "replicated registers, kept in sync by pushing full states or deltas on each update and by periodic anti-entropy";
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(NEWEST_WINS, "a node never replaces a value by an older one"),
-        CheckInfo::new(NO_FORGETTING, "a restarted node has the value that it had, or a newer one"),
+        CheckInfo::new(NEWEST_WINS, "a node never replaces a value with an older one"),
+        CheckInfo::new(NO_FORGETTING, "a restarted node still has its earlier value, or a newer one"),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(TRANSFERS_PER_UPDATE, "States and deltas sent because of an update, per update"),
-        MetricInfo::bytes(TRANSFER_BYTES_PER_UPDATE, "Bytes of states and deltas sent because of an update, per update"),
+        MetricInfo::count(TRANSFERS_PER_UPDATE, "Full states and deltas pushed per update"),
+        MetricInfo::bytes(TRANSFER_BYTES_PER_UPDATE, "Bytes of full states and deltas pushed per update"),
         MetricInfo::count(VERSIONS_PER_SEC, "Version announcements per second"),
-        MetricInfo::count(REPAIRS_PER_UPDATE, "Messages for comparison and repair per update"),
+        MetricInfo::count(REPAIRS_PER_UPDATE, "Anti-entropy messages (comparison and repair) per update"),
         MetricInfo::seconds(
             MEAN_STALENESS,
-            "Mean time from the request until the last live node has an update, over updates that reached all",
+            "Mean time from the request until the last live node has an update, over updates that reached all of them",
         ),
     ];
     const SCENARIOS: &'static [&'static str] =

@@ -1,4 +1,4 @@
-//! The facts that nodes emit about their registers, and their translation for the [`LatestEntries`] monitor.
+//! The facts (events reported for checking) about each node's registers, and their translation for the [`LatestEntries`] monitor.
 
 use super::node::Node;
 use super::options::Options;
@@ -8,12 +8,12 @@ use quorate_engine::{Monitor, NodeId, PropertyViolation};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A node received a newer value for a key.
+    /// A node stored a newer value for a key.
     #[fact("has")]
     Stored(Entry),
-    /// A node restarted with the registers in its log.
+    /// A node restarted and restored its registers from its log.
     Restarted {
-        /// The entries, ascending by key.
+        /// The restored entries, sorted by key.
         entries: Vec<Entry>,
         disk_is_new: bool,
     },

@@ -1,6 +1,7 @@
-//! The actor: a replica of the registers that forwards updates and runs anti-entropy.
+//! The actor of state synchronisation: a replica of a set of last-writer-wins registers. It forwards updates, and periodically
+//! announces its *version* (a digest of the registers) so that peers can repair differences by anti-entropy.
 
-use super::message::{Interval, Message, Record, State};
+use super::message::{AnnounceVersion, Message, Record, State};
 use super::monitor::Fact;
 use super::options::{AnnounceTo, Mistake, OnUpdate, Options};
 use crate::epidemic::newest::{self, Entry, LatestEntries, Timestamp};
@@ -41,7 +42,7 @@ struct PendingEntry {
 struct ReceivePolicy {
     /// Whether to propagate new entries like updates.
     should_forward: bool,
-    /// Whether older entries replace newer ones (a planted mistake).
+    /// Whether older entries replace newer ones (a deliberate bug).
     overwrites_newer: bool,
 }
 
@@ -130,7 +131,7 @@ impl Node {
         entries: impl Iterator<Item = &'a Entry>,
         policy: ReceivePolicy,
     ) {
-        let entries_before = self.pending_entries.len();
+        let pending_count_before = self.pending_entries.len();
         for entry in entries {
             let must_log = self.newest_entry(entry.key).is_none_or(|local| {
                 local.timestamp() < entry.timestamp() || policy.overwrites_newer && local.update != entry.update
@@ -143,13 +144,13 @@ impl Node {
                 ctx.supersede(entry.update, stored.update);
             }
         }
-        if self.pending_entries.len() > entries_before {
+        if self.pending_entries.len() > pending_count_before {
             self.force_log(ctx);
         }
     }
 
-    /// Anti-entropy: compares a peer's (key, timestamp) list with the local registers, sends the entries that are newer here, and
-    /// requests those that are newer there.
+    /// Anti-entropy: compares a peer's (key, timestamp) list with the local registers. Sends the entries that are newer locally,
+    /// and requests those that are newer at the peer.
     fn handle_compare(&self, ctx: &mut Ctx<'_>, from: NodeId, peer_timestamps: &[(u32, Timestamp)]) {
         let peer_timestamp =
             |key: u32| peer_timestamps.binary_search_by_key(&key, |(key, _)| *key).ok().map(|index| peer_timestamps[index].1);
@@ -157,15 +158,15 @@ impl Node {
         let entries: Vec<Entry> = self.entries().filter(is_newer_locally).copied().collect();
         let is_newer_at_peer =
             |(key, timestamp): &&(u32, Timestamp)| self.newest_entry(*key).is_none_or(|local| local.timestamp() < *timestamp);
-        let wanted: Vec<u32> = peer_timestamps.iter().filter(is_newer_at_peer).map(|(key, _)| *key).collect();
-        if !entries.is_empty() || !wanted.is_empty() {
-            ctx.send(from, Message::Repair { entries: SharedContent::new(entries), wanted });
+        let requested_keys: Vec<u32> = peer_timestamps.iter().filter(is_newer_at_peer).map(|(key, _)| *key).collect();
+        if !entries.is_empty() || !requested_keys.is_empty() {
+            ctx.send(from, Message::Repair { entries: SharedContent::new(entries), requested_keys });
         }
     }
 
-    /// Sends the digest of the registers to all peers or to a random one. A peer with another digest starts anti-entropy.
+    /// Sends the digest of the registers to all peers or to a random one. A peer with a different digest starts anti-entropy.
     fn announce_version(&self, ctx: &mut Ctx<'_>) {
-        let version = Message::Version { digest: self.digest, newest: self.highest_stamp() };
+        let version = Message::Version { digest: self.digest, highest_stamp: self.highest_stamp() };
         let others = ctx.others();
         match ctx.options().announce_to {
             AnnounceTo::All => ctx.broadcast(version),
@@ -181,7 +182,7 @@ impl Node {
 impl Actor for Node {
     type Options = Options;
     type Message = Message;
-    type Timer = Interval;
+    type Timer = AnnounceVersion;
     type Record = Record;
     type Fact = Fact;
     type Request = Request;
@@ -216,7 +217,7 @@ impl Actor for Node {
         ctx.publish(self.digest);
         if ctx.options().announce_to != AnnounceTo::Nothing {
             // Spread the announcements of all nodes over the interval.
-            ctx.set_timer_within(Interval, 0, ctx.options().announce_interval - 1);
+            ctx.set_timer_within(AnnounceVersion, 0, ctx.options().announce_interval - 1);
         }
     }
 
@@ -225,12 +226,8 @@ impl Actor for Node {
             // Fast path: nearly all of the n(n-1) full states contain nothing new.
             Message::State(state) if state.digest() == self.digest => {}
             Message::State(state) => {
-                self.log_newer_entries(
-                    ctx,
-                    from,
-                    state.iter().map(|(_, entry)| entry),
-                    ReceivePolicy { should_forward: true, overwrites_newer: false },
-                );
+                let policy = ReceivePolicy { should_forward: true, overwrites_newer: false };
+                self.log_newer_entries(ctx, from, state.iter().map(|(_, entry)| entry), policy);
             }
             Message::Delta(entry) => {
                 let overwrites_newer = ctx.options().mistake == Some(Mistake::DeltaOverwritesNewer);
@@ -243,24 +240,20 @@ impl Actor for Node {
                 }
             }
             Message::Compare(peer_timestamps) => self.handle_compare(ctx, from, &peer_timestamps),
-            Message::Repair { entries, wanted } => {
-                self.log_newer_entries(
-                    ctx,
-                    from,
-                    entries.iter(),
-                    ReceivePolicy { should_forward: false, overwrites_newer: false },
-                );
-                let entries: Vec<Entry> = wanted.iter().filter_map(|key| self.registers.get(*key).copied()).collect();
+            Message::Repair { entries, requested_keys } => {
+                let policy = ReceivePolicy { should_forward: false, overwrites_newer: false };
+                self.log_newer_entries(ctx, from, entries.iter(), policy);
+                let entries: Vec<Entry> = requested_keys.iter().filter_map(|key| self.registers.get(*key).copied()).collect();
                 if !entries.is_empty() {
-                    ctx.send(from, Message::Repair { entries: SharedContent::new(entries), wanted: Vec::new() });
+                    ctx.send(from, Message::Repair { entries: SharedContent::new(entries), requested_keys: Vec::new() });
                 }
             }
         }
     }
 
-    fn timer(&mut self, ctx: &mut Ctx<'_>, _: Interval) {
+    fn timer(&mut self, ctx: &mut Ctx<'_>, _: AnnounceVersion) {
         self.announce_version(ctx);
-        ctx.set_timer(Interval, ctx.options().announce_interval);
+        ctx.set_timer(AnnounceVersion, ctx.options().announce_interval);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: quorate_engine::OpId, request: Request) {
@@ -270,10 +263,8 @@ impl Actor for Node {
                 self.own_write_count += 1;
                 let update = Update { origin: ctx.node(), number: self.own_write_count };
                 let entry = Entry { key, value, stamp: self.highest_stamp().saturating_add(1), update };
-                self.append_entry(
-                    ctx,
-                    PendingEntry { record: Record { entry, operation: Some(operation) }, from: None, should_forward: true },
-                );
+                let record = Record { entry, operation: Some(operation) };
+                self.append_entry(ctx, PendingEntry { record, from: None, should_forward: true });
                 self.force_log(ctx);
             }
         }

@@ -1,4 +1,4 @@
-//! Options: what nodes send when they are updated, and what they send periodically.
+//! Options of state synchronisation: what nodes send after an update, and what they send periodically.
 
 use crate::epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
 use crate::harness::CONVERGES;
@@ -7,17 +7,17 @@ use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// What a node sends when it is updated.
+    /// What a node sends when one of its registers changes.
     #[option(default = OnUpdate::Delta)]
     pub on_update: OnUpdate,
-    /// Number of children of each node in the tree. Node 0 is the root.
+    /// For `tree`: number of children per node. Node 0 is the root.
     #[option(default = 2, range = 1..=1_000)]
     pub branching: u32,
-    /// Which nodes receive a node's version announcement in each interval. If the versions differ, the two nodes compare their
-    /// states and repair each other.
+    /// Which peers a node periodically sends its version (a digest of its state) to. If two versions differ, the nodes compare
+    /// their states and exchange the newer values.
     #[option(name = "versions", default = AnnounceTo::One)]
     pub announce_to: AnnounceTo,
-    /// Time between two announcements of a node's version.
+    /// Interval between a node's version announcements.
     #[option(name = "interval", default = "10s")]
     pub announce_interval: Nanos,
     #[option(mistake)]
@@ -26,7 +26,7 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum OnUpdate {
-    /// Nothing; the exchange of versions spreads the update.
+    /// Send nothing; only the periodic version announcements spread the update.
     Nothing,
     /// Every node that receives something new sends its whole state to all other nodes: n(n-1) states.
     FullState,
@@ -38,21 +38,21 @@ pub enum OnUpdate {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum AnnounceTo {
-    /// To no node: lost messages stay lost.
+    /// Do not announce versions, so lost messages are never repaired.
     Nothing,
-    /// To all other nodes.
+    /// Announce to all other nodes.
     All,
-    /// To one random node.
+    /// Announce to one random node.
     One,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A node that learns of another version does nothing: a lost delta stays lost.
+    /// A node ignores a version that differs from its own, so a lost delta is never repaired.
     #[variant(caught_by = CONVERGES.name)]
     NoRepair,
     /// A delta replaces the current value even if the delta is older.
-    // Full states do not, because they would replace each other forever.
+    // The bug spares full states, because two nodes would overwrite each other forever.
     #[variant("overwrite", caught_by = NEWEST_WINS)]
     DeltaOverwritesNewer,
     /// A node announces and acknowledges values that are not on its disk yet.

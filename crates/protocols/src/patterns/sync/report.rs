@@ -1,4 +1,4 @@
-//! Reports the messages caused by updates, the periodic messages, and how long replicas stayed stale.
+//! The report of a state synchronisation run: messages caused by updates, periodic messages, and how long replicas stayed stale.
 
 use super::monitor::Fact;
 use super::node::Node;
@@ -15,12 +15,12 @@ use quorate_engine::{MessagePurpose, NodeId, OpId, Time, Update};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of updates that the evidence lists.
+/// Maximum number of updates listed in the report's JSON details.
 const UPDATES_SHOWN_MAX: usize = 10;
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     if run.options.announce_to == AnnounceTo::Nothing {
-        let verdict = Verdict::NotJudged("versions are not announced: lost messages stay lost".to_string());
+        let verdict = Verdict::NotJudged("versions are not announced, so lost messages stay lost".to_string());
         report.checks.push(Check { name: CONVERGES.name, verdict });
     }
     let outcome = &report.outcome;
@@ -111,8 +111,8 @@ fn measure_staleness(run: &RunView<'_, Node>, report: &Report) -> Vec<(Update, f
         .into_iter()
         .filter_map(|(update, received_at_by_node)| {
             let requested_at = report.outcome.operations.get(operation_by_update.get(&update)?.index())?.invoked()?;
-            let received: Option<Vec<Time>> = live_nodes.iter().map(|node| received_at_by_node.get(node).copied()).collect();
-            Some((update, seconds(received?.into_iter().max()?.0.saturating_sub(requested_at.0))))
+            let receive_times: Option<Vec<Time>> = live_nodes.iter().map(|node| received_at_by_node.get(node).copied()).collect();
+            Some((update, seconds(receive_times?.into_iter().max()?.0.saturating_sub(requested_at.0))))
         })
         .collect()
 }
