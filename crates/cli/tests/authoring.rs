@@ -56,7 +56,7 @@ fn validate_reports_all_errors_and_lists_valid_files() {
 fn validate_checks_protocol_options() {
     let file = scenario("crdt/counter-growing.toml");
     let output = run(&["validate", &file, "--set", "workload.updates.amount=-1"]);
-    check(&output, 2, &["counter-growing.toml:50:2: error: workload: ", "cannot shrink"]);
+    check(&output, 2, &["counter-growing.toml:50:2: error: workload: ", "cannot decrease"]);
 }
 
 #[test]

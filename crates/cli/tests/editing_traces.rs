@@ -29,7 +29,7 @@ fn a_different_final_text_is_a_violation() {
     let trace = format!("workload.trace={}", folder.path("wrong.json").display());
     let output = run(&["run", &scenario("crdt/text-trace.toml"), "--set", &trace]);
     let text = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(output.status == 1 && text.contains("from character 39 on it has \"dogs 🐕.\""), "{}", output.stdout);
+    assert!(output.status == 1 && text.contains("at character 39 it has \"dogs 🐕.\""), "{}", output.stdout);
 }
 
 #[test]

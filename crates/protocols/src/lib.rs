@@ -1,6 +1,6 @@
-//! The protocols of quorate and their registry. Each protocol has a folder below that of its family, and a line in [`PROTOCOLS`].
-//! Other crates use protocols only through the registry.
-//! Protocols do no I/O and draw no random numbers of their own: an actor sees only its context.
+//! The built-in protocols and their registry. Each protocol has a module inside its family's module, and an entry in
+//! [`PROTOCOLS`]. Other crates use protocols only through the registry. Protocols do no I/O and draw no random numbers of their
+//! own: all input comes from the `Context` that the simulator passes to them.
 
 pub mod byzantine;
 pub mod commit;
@@ -15,7 +15,7 @@ pub mod patterns;
 pub mod replication;
 pub mod sorted;
 
-// Derives refer to the harness by the name that users know.
+// The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
 pub use quorate_harness::objects::register as registers;

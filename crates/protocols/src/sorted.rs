@@ -152,15 +152,15 @@ impl<'a, K: Ord + Copy, V> Iterator for OuterJoin<'a, K, V> {
     type Item = (K, Option<&'a V>, Option<&'a V>);
 
     fn next(&mut self) -> Option<Self::Item> {
-        let order = match (self.ours.first(), self.theirs.first()) {
+        let ordering = match (self.ours.first(), self.theirs.first()) {
             (None, None) => return None,
             (Some(_), None) => Ordering::Less,
             (None, Some(_)) => Ordering::Greater,
             (Some(our_entry), Some(their_entry)) => our_entry.0.cmp(&their_entry.0),
         };
-        let our_entry = if order.is_le() { self.ours.split_off_first() } else { None };
-        let their_entry = if order.is_ge() { self.theirs.split_off_first() } else { None };
-        let key = our_entry.or(their_entry).expect("neither map has a next entry").0;
+        let our_entry = if ordering.is_le() { self.ours.split_off_first() } else { None };
+        let their_entry = if ordering.is_ge() { self.theirs.split_off_first() } else { None };
+        let key = our_entry.or(their_entry).expect("at least one map has a next entry").0;
         Some((key, our_entry.map(|entry| &entry.1), their_entry.map(|entry| &entry.1)))
     }
 }
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn merging_agrees_with_a_plain_map_over_every_pair_of_small_maps() {
+    fn merge_matches_a_btree_map_for_all_small_maps() {
         for ours in all_small_maps() {
             for theirs in all_small_maps() {
                 let mut expected: BTreeMap<u32, u32> = ours.iter().map(|(key, value)| (key, *value)).collect();
@@ -222,7 +222,7 @@ mod tests {
         let mut map: Sorted<u32, u32> = [(1, 10), (5, 50)].into_iter().collect();
         map.insert(3, 30);
         map.insert(5, 51);
-        *map.get_mut(1).expect("the key 1 is missing") += 1;
+        *map.get_mut(1).expect("the map contains the key 1") += 1;
         assert_eq!(map.keys().collect::<Vec<_>>(), [1, 3, 5]);
         assert_eq!((map.remove(3), map.remove(3), map.get_mut(3)), (Some(30), None, None));
         assert_eq!(map, [(1, 11), (5, 51)].into_iter().collect());

@@ -1,7 +1,7 @@
 //! Wraps all data types of [`super::types`] in one enum, so that a single non-generic actor can replicate any of them.
 
 use super::types::dot::Dot;
-use super::types::numbers::{BoundedCounter, EventLog, ReadAddWrite, ResettableCounter};
+use super::types::numbers::{BoundedCounter, EventLog, ReadModifyWrite, ResettableCounter};
 use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TombstoneSet, TwoPhaseSet};
 use super::types::text::Text;
@@ -12,7 +12,7 @@ use quorate_derive::Wire;
 /// `AnyCrdt` by delegation. All replicas of a run use the same type, so mismatched variants are a bug and cause a panic.
 macro_rules! define_crdt_enums {
     ($($name:ident: $type:ty, $summary:literal;)*) => {
-        /// Names a data type, without holding a state.
+        /// Identifies a data type.
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
         pub enum CrdtKind {
             $(#[doc = $summary] $name,)*
@@ -53,28 +53,28 @@ macro_rules! define_crdt_enums {
             fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &AnyOperation) {
                 match (self, operation) {
                     $((AnyCrdt::$name(state), AnyOperation::$name(operation)) => state.apply(config, dot, operation),)*
-                    (state, operation) => panic!("{operation:?} is not of the type of {state:?}"),
+                    (state, operation) => panic!("cannot apply {operation:?} to {state:?}: the data types differ"),
                 }
             }
 
             fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &AnyOperation) -> AnyCrdt {
                 match (self, operation) {
                     $((AnyCrdt::$name(state), AnyOperation::$name(operation)) => AnyCrdt::$name(state.delta(config, dot, operation)),)*
-                    (state, operation) => panic!("{operation:?} is not of the type of {state:?}"),
+                    (state, operation) => panic!("cannot apply {operation:?} to {state:?}: the data types differ"),
                 }
             }
 
             fn merge(&mut self, config: &CrdtConfig, other: &AnyCrdt) {
                 match (self, other) {
                     $((AnyCrdt::$name(ours), AnyCrdt::$name(theirs)) => ours.merge(config, theirs),)*
-                    (ours, theirs) => panic!("{ours:?} and {theirs:?} are of different types"),
+                    (ours, theirs) => panic!("cannot merge {theirs:?} into {ours:?}: the data types differ"),
                 }
             }
 
             fn minimal_delta(&self, config: &CrdtConfig, known: &AnyCrdt) -> Option<AnyCrdt> {
                 match (self, known) {
                     $((AnyCrdt::$name(state), AnyCrdt::$name(known)) => state.minimal_delta(config, known).map(AnyCrdt::$name),)*
-                    (state, known) => panic!("{state:?} and {known:?} are of different types"),
+                    (state, known) => panic!("cannot compare {state:?} with {known:?}: the data types differ"),
                 }
             }
 
@@ -117,7 +117,7 @@ macro_rules! define_crdt_enums {
             fn merge_pieces(&mut self, config: &CrdtConfig, other: &AnyCrdt, is_wanted: &dyn Fn(u64) -> bool) {
                 match (self, other) {
                     $((AnyCrdt::$name(ours), AnyCrdt::$name(theirs)) => ours.merge_pieces(config, theirs, is_wanted),)*
-                    (ours, theirs) => panic!("{ours:?} and {theirs:?} are of different types"),
+                    (ours, theirs) => panic!("cannot merge {theirs:?} into {ours:?}: the data types differ"),
                 }
             }
         }
@@ -125,20 +125,20 @@ macro_rules! define_crdt_enums {
 }
 
 define_crdt_enums! {
-    Counter: PnCounter, "A counter that grows and shrinks.";
+    Counter: PnCounter, "A counter with increments and decrements (PN-Counter).";
     Bounded: BoundedCounter, "A counter that never goes below zero.";
     Resettable: ResettableCounter, "A counter that can be reset.";
-    Log: EventLog, "An account as a log of events.";
-    ReadAddWrite: ReadAddWrite, "A number that clients read, change and write back.";
-    LastWriter: LwwRegisters, "Registers that keep the last write, or the first.";
-    MultiValue: MvRegisters, "Registers that keep concurrent writes.";
-    GrowSet: GrowSet, "A set that only grows.";
-    TwoPhaseSet: TwoPhaseSet, "A set whose removed elements never come back.";
+    Log: EventLog, "An account, stored as a log of deposits and withdrawals.";
+    ReadModifyWrite: ReadModifyWrite, "A naive counter: read-modify-write on a last-writer-wins register.";
+    LastWriterWins: LwwRegisters, "Last-writer-wins (or first-writer-wins) registers.";
+    MultiValue: MvRegisters, "Multi-value registers, which keep all concurrent writes.";
+    GrowSet: GrowSet, "A grow-only set (G-Set).";
+    TwoPhaseSet: TwoPhaseSet, "A set whose removed elements cannot be added again (2P-Set).";
     TombstoneSet: TombstoneSet, "A set in which additions win over concurrent removals, with tombstones.";
     AddWinsSet: AddWinsSet, "A set in which additions win over concurrent removals, without tombstones.";
     RemoveWinsSet: RemoveWinsSet, "A set in which removals win over concurrent additions.";
     Map: CounterMap, "A map of counters, whose entries can be removed.";
     Cart: Cart, "A shopping cart.";
-    Text: Text, "A text.";
+    Text: Text, "Collaboratively edited text.";
     Tree: Tree, "A tree whose nodes can be moved.";
 }

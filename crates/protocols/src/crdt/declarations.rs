@@ -1,5 +1,5 @@
-//! Registers each data type as a protocol: its name, options, checks, metrics and planted mistakes. All of these protocols use
-//! the same actor, [`Replica`].
+//! Registers each data type as a protocol: its name, options, checks, metrics and planted mistakes (deliberate bugs that the
+//! checks must catch). All of these protocols use the same actor, [`Replica`].
 
 use super::data::CrdtKind;
 use super::judge::{NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
@@ -12,8 +12,8 @@ use super::report::{
     self, CONCURRENT_RUNS_METRIC, DISCARDED_WRITES_METRIC, INTERLEAVED_RUNS_METRIC, LOST_WITH_DISKS_METRIC, MINIMUM_SUM_METRIC,
     MISSING_SUM_METRIC, REFUSED_REQUESTS_METRIC, SETS_COMPARED_METRIC, STATE_BYTES_METRIC,
 };
-use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, Share, Write};
-use super::types::numbers::{BoundedCounter, EventLog, ReadAddWrite, ResettableCounter};
+use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, TransferRights, Write};
+use super::types::numbers::{BoundedCounter, EventLog, ReadModifyWrite, ResettableCounter};
 use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
 use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
@@ -24,12 +24,12 @@ use crate::options::{Field, OptionError, Options as _, Variants as _};
 use crate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
 use quorate_harness::declaration::Declaration;
 
-pub const G_COUNTER: Protocol = Protocol::of::<Replicated<GrowingCounter>>();
+pub const G_COUNTER: Protocol = Protocol::of::<Replicated<GCounter>>();
 pub const PN_COUNTER: Protocol = Protocol::of::<Replicated<PnCounter>>();
 pub const BOUNDED_COUNTER: Protocol = Protocol::of::<Replicated<BoundedCounter>>();
 pub const RESETTABLE_COUNTER: Protocol = Protocol::of::<Replicated<ResettableCounter>>();
 pub const EVENT_LOG: Protocol = Protocol::of::<Replicated<EventLog>>();
-pub const READ_ADD_WRITE: Protocol = Protocol::of::<Replicated<ReadAddWrite>>();
+pub const READ_ADD_WRITE: Protocol = Protocol::of::<Replicated<ReadModifyWrite>>();
 pub const LWW_REGISTER: Protocol = Protocol::of::<Replicated<LwwRegisters>>();
 pub const MV_REGISTER: Protocol = Protocol::of::<Replicated<MvRegisters>>();
 pub const G_SET: Protocol = Protocol::of::<Replicated<GrowSet>>();
@@ -63,11 +63,11 @@ pub(super) trait CrdtDeclaration: 'static {
 }
 
 /// The G-Counter: a [`PnCounter`] that rejects decrements.
-struct GrowingCounter;
+struct GCounter;
 
-impl CrdtDeclaration for GrowingCounter {
+impl CrdtDeclaration for GCounter {
     const NAME: &'static str = "g-counter";
-    const SUMMARY: &'static str = "a counter that only grows, replicated by states, deltas or operations";
+    const SUMMARY: &'static str = "a grow-only counter, replicated by sending states, deltas or operations";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 6";
     const SCENARIOS: &'static [&'static str] =
         &["crdt/counter-growing.toml", "crdt/counter-of-three.toml", "crdt/growing-swarm.toml", "museum/delta-gap.toml"];
@@ -78,10 +78,10 @@ impl CrdtDeclaration for GrowingCounter {
 
     fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match *operation {
-            ClientOperation::Update { amount, .. } if amount < 0 => {
-                Err(format!("a g-counter cannot shrink, but the amount is {amount}; use a pn-counter or an amount of 0 or more"))
-            }
-            ClientOperation::Remove { .. } => Err("a g-counter cannot shrink; use a pn-counter".to_string()),
+            ClientOperation::Update { amount, .. } if amount < 0 => Err(format!(
+                "a g-counter cannot decrease, but the amount is {amount}; use a pn-counter or an amount of 0 or more"
+            )),
+            ClientOperation::Remove { .. } => Err("a g-counter cannot decrease; use a pn-counter".to_string()),
             _ => object::to_request(CrdtKind::Counter, operation_number, operation),
         }
     }
@@ -89,7 +89,7 @@ impl CrdtDeclaration for GrowingCounter {
 
 impl CrdtDeclaration for PnCounter {
     const NAME: &'static str = "pn-counter";
-    const SUMMARY: &'static str = "a counter that grows and shrinks, replicated by states, deltas or operations";
+    const SUMMARY: &'static str = "a counter with increments and decrements, replicated by states, deltas or operations";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 7";
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/counter-partition.toml",
@@ -111,12 +111,11 @@ impl CrdtDeclaration for PnCounter {
 
 impl CrdtDeclaration for BoundedCounter {
     const NAME: &'static str = "bounded-counter";
-    const SUMMARY: &'static str =
-        "a counter that never goes below zero: each replica takes away only as much as it holds rights for";
+    const SUMMARY: &'static str = "a counter that never goes below zero: each replica may subtract only its own share (escrow)";
     const SOURCE: &'static str = "Balegas et al. 2015";
     const SCENARIOS: &'static [&'static str] = &["crdt/overdraft.toml", "crdt/bounded-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::Bounded;
-    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Share];
+    const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, TransferRights];
     const OPTIONS: &'static [Field] = &[RIGHTS_OPTION];
     const CHECKS: &'static [CheckInfo] = &[NEVER_OVERDRAWN_CHECK];
     const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
@@ -124,7 +123,7 @@ impl CrdtDeclaration for BoundedCounter {
 
 impl CrdtDeclaration for ResettableCounter {
     const NAME: &'static str = "resettable-counter";
-    const SUMMARY: &'static str = "a counter that can be reset; concurrent additions survive the reset";
+    const SUMMARY: &'static str = "a counter that can be reset; concurrent increments survive the reset";
     const SOURCE: &'static str = "Baquero, Almeida and Lerche 2016";
     const SCENARIOS: &'static [&'static str] = &["crdt/reset-swarm.toml", "museum/pncounter-reset.toml"];
     const KIND: CrdtKind = CrdtKind::Resettable;
@@ -135,25 +134,25 @@ impl CrdtDeclaration for ResettableCounter {
 
 impl CrdtDeclaration for EventLog {
     const NAME: &'static str = "event-log";
-    const SUMMARY: &'static str = "an account as a log of events; its balance is their sum";
+    const SUMMARY: &'static str = "an account stored as a log of events; the balance is the sum of their amounts";
     const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml", "course/kitty.toml"];
     const KIND: CrdtKind = CrdtKind::Log;
     const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
     const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
 }
 
-impl CrdtDeclaration for ReadAddWrite {
+impl CrdtDeclaration for ReadModifyWrite {
     const NAME: &'static str = "read-add-write";
-    const SUMMARY: &'static str = "a number that clients read, change and write back: concurrent additions are lost, and counted";
+    const SUMMARY: &'static str = "a naive read-modify-write counter: it loses concurrent updates, and the report counts them";
     const SCENARIOS: &'static [&'static str] = &["crdt/plus-one.toml", "crdt/read-add-write-swarm.toml"];
-    const KIND: CrdtKind = CrdtKind::ReadAddWrite;
+    const KIND: CrdtKind = CrdtKind::ReadModifyWrite;
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, FLOOR_OPTION];
     const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
 }
 
 impl CrdtDeclaration for LwwRegisters {
     const NAME: &'static str = "lww-register";
-    const SUMMARY: &'static str = "registers that keep the last write, or the first, by wall, Lamport or hybrid clocks";
+    const SUMMARY: &'static str = "last-writer-wins (or first-writer-wins) registers with wall, Lamport or hybrid clocks";
     const SOURCE: &'static str = "Shapiro et al. 2011, specifications 8 and 9";
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/clocks.toml",
@@ -162,7 +161,7 @@ impl CrdtDeclaration for LwwRegisters {
         "museum/lww-skew.toml",
         "museum/lww-tie.toml",
     ];
-    const KIND: CrdtKind = CrdtKind::LastWriter;
+    const KIND: CrdtKind = CrdtKind::LastWriterWins;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
     const MISTAKES: &'static [Mistake] = &[Mistake::WallClock, Mistake::NoTieBreak, Mistake::DeltaGap];
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, WINS_OPTION];
@@ -172,8 +171,7 @@ impl CrdtDeclaration for LwwRegisters {
 
 impl CrdtDeclaration for MvRegisters {
     const NAME: &'static str = "mv-register";
-    const SUMMARY: &'static str =
-        "registers that keep concurrent writes side by side until a client that has read them writes again";
+    const SUMMARY: &'static str = "registers that keep concurrent writes as siblings until a client reads and overwrites them";
     const SOURCE: &'static str = "DeCandia et al. 2007; Preguiça et al. 2010; Shapiro et al. 2011, specification 10";
     const SCENARIOS: &'static [&'static str] = &["crdt/siblings-swarm.toml", "museum/vv-per-server.toml"];
     const KIND: CrdtKind = CrdtKind::MultiValue;
@@ -183,7 +181,7 @@ impl CrdtDeclaration for MvRegisters {
 
 impl CrdtDeclaration for GrowSet {
     const NAME: &'static str = "g-set";
-    const SUMMARY: &'static str = "a set that only grows";
+    const SUMMARY: &'static str = "a grow-only set: elements cannot be removed";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 11";
     const SCENARIOS: &'static [&'static str] = &["crdt/merkle.toml", "crdt/grow-set-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::GrowSet;
@@ -192,7 +190,7 @@ impl CrdtDeclaration for GrowSet {
 
 impl CrdtDeclaration for TwoPhaseSet {
     const NAME: &'static str = "two-phase-set";
-    const SUMMARY: &'static str = "a set whose elements never come back once removed";
+    const SUMMARY: &'static str = "a set in which a removed element cannot be added again";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 12";
     const SCENARIOS: &'static [&'static str] = &["crdt/two-phase-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::TwoPhaseSet;
@@ -201,7 +199,7 @@ impl CrdtDeclaration for TwoPhaseSet {
 /// With `form = "tombstones"`, this protocol uses [`CrdtKind::TombstoneSet`] as its state instead.
 impl CrdtDeclaration for AddWinsSet {
     const NAME: &'static str = "or-set";
-    const SUMMARY: &'static str = "a set in which an addition wins over a concurrent removal, with tombstones or without";
+    const SUMMARY: &'static str = "a set in which an addition wins over a concurrent removal, with or without tombstones";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 15; Bieniusa et al. 2012";
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/alice-and-bob.toml",
@@ -231,7 +229,8 @@ impl CrdtDeclaration for RemoveWinsSet {
 
 impl CrdtDeclaration for CounterMap {
     const NAME: &'static str = "or-map";
-    const SUMMARY: &'static str = "a map of counters; removing an entry removes only the additions that the remover had seen";
+    const SUMMARY: &'static str =
+        "a map of counters; removing an entry removes only the increments that the replica had observed";
     const SOURCE: &'static str = "Almeida, Shoker and Baquero 2018, §7.4";
     const SCENARIOS: &'static [&'static str] = &["crdt/map-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::Map;
@@ -248,7 +247,7 @@ impl CrdtDeclaration for Cart {
 
 impl CrdtDeclaration for Text {
     const NAME: &'static str = "text";
-    const SUMMARY: &'static str = "a text that several users edit at once, by RGA or Fugue";
+    const SUMMARY: &'static str = "collaborative text editing with RGA or Fugue";
     const SOURCE: &'static str = "Roh et al. 2011; Attiya et al. 2016; Weidner and Kleppmann 2023";
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/three-editors.toml",
@@ -267,7 +266,7 @@ impl CrdtDeclaration for Text {
 
 impl CrdtDeclaration for Tree {
     const NAME: &'static str = "replicated-tree";
-    const SUMMARY: &'static str = "a tree whose nodes can be moved concurrently and that stays a tree";
+    const SUMMARY: &'static str = "a tree whose nodes can be moved concurrently without creating cycles";
     const SOURCE: &'static str = "Kleppmann, Mulligan, Gomes and Beresford 2022";
     const SCENARIOS: &'static [&'static str] = &["crdt/tree.toml", "crdt/tree-swarm.toml", "museum/tree-move-cycle.toml"];
     const KIND: CrdtKind = CrdtKind::Tree;
@@ -286,12 +285,12 @@ const ORDER_OPTION: Field = CrdtConfig::FIELDS[5];
 /// The replication options that all types share. [`Options`] lists them before the fields of [`CrdtConfig`].
 const COMMON_OPTIONS: &[Field] = Options::FIELDS.split_at(Options::FIELDS.len() - CrdtConfig::FIELDS.len()).0;
 const COMMON_CHECKS: &[CheckInfo] = &[
-    CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have the same operations are in the same state"),
+    CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have applied the same operations are in the same state"),
     SPECIFICATION_CHECK,
     NOTHING_LOST_CHECK,
 ];
 const COMMON_METRICS: &[MetricInfo] = &[
-    MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until every live replica had it"),
+    MetricInfo::count(ROUNDS_METRIC, "gossip rounds until the last update reached every live replica"),
     STATE_BYTES_METRIC,
     REFUSED_REQUESTS_METRIC,
     LOST_WITH_DISKS_METRIC,

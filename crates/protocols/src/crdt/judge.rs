@@ -1,5 +1,8 @@
 //! The checks that run after a CRDT simulation. The two main ones verify that every read returns what the type's specification
 //! requires for the operations visible at that replica, and that no acknowledged operation is lost.
+//!
+//! A *dot* is the unique id of an operation: its origin and a sequence number. An *origin* is a node and its generation, which
+//! changes when the node loses its disk.
 
 mod disk_loss;
 mod texts;
@@ -21,24 +24,23 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::{NodeId, OpId};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const SPECIFICATION_CHECK: CheckInfo = CheckInfo::new(
-    "specified",
-    "every read returns what the type's specification demands of the operations that the replica had",
-);
+pub(super) const SPECIFICATION_CHECK: CheckInfo =
+    CheckInfo::new("specified", "every read returns what the type's specification requires for the operations visible to it");
 
 pub(super) const NOTHING_LOST_CHECK: CheckInfo = CheckInfo::new(
     "nothing-lost",
-    "at the end every live replica has every acknowledged operation, except those whose only disk was lost",
+    "at the end every live replica has every acknowledged operation, unless its only copy was on a lost disk",
 );
 
-/// The specification of a data type. Returns `None` for texts, which the module `texts` checks against the list specification.
+/// The specification of a data type. Returns `None` for the text type, which the module `texts` checks against the list
+/// specification.
 fn specification(kind: CrdtKind, config: &CrdtConfig) -> Option<Specification> {
     Some(match kind {
         CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log => Specification::Sum,
         CrdtKind::Resettable => Specification::ClearableSum,
-        CrdtKind::ReadAddWrite => Specification::LastSum,
-        CrdtKind::LastWriter if config.winner == Winner::First => Specification::FirstWriter,
-        CrdtKind::LastWriter => Specification::LastWriter,
+        CrdtKind::ReadModifyWrite => Specification::LastSum,
+        CrdtKind::LastWriterWins if config.winner == Winner::First => Specification::FirstWriter,
+        CrdtKind::LastWriterWins => Specification::LastWriter,
         CrdtKind::MultiValue => Specification::MultiValue,
         CrdtKind::GrowSet => Specification::GrowOnly,
         CrdtKind::TwoPhaseSet => Specification::TwoPhase,
@@ -59,15 +61,15 @@ fn to_event_kind(operation: &AnyOperation, request: Option<&Request>) -> EventKi
         AnyOperation::Counter(amount)
         | AnyOperation::Log(amount)
         | AnyOperation::Resettable(ResettableOperation::Add(amount)) => addition(0, *amount),
-        AnyOperation::Bounded(BoundedOperation::Add(amount)) => addition(0, amount.cast_signed()),
-        AnyOperation::Bounded(BoundedOperation::Take(amount)) => addition(0, -amount.cast_signed()),
-        AnyOperation::Bounded(BoundedOperation::Give(..)) | AnyOperation::Text(_) => EventKind::Nothing,
+        AnyOperation::Bounded(BoundedOperation::Increment(amount)) => addition(0, amount.cast_signed()),
+        AnyOperation::Bounded(BoundedOperation::Decrement(amount)) => addition(0, -amount.cast_signed()),
+        AnyOperation::Bounded(BoundedOperation::Transfer(..)) | AnyOperation::Text(_) => EventKind::Nothing,
         AnyOperation::Resettable(ResettableOperation::Reset(_)) => EventKind::Clear { key: 0 },
-        AnyOperation::ReadAddWrite(write) => {
-            EventKind::Write { key: 0, value: write.sum.cast_unsigned(), stamp: write.stamp, replaced: None }
+        AnyOperation::ReadModifyWrite(write) => {
+            EventKind::Write { key: 0, value: write.new_value.cast_unsigned(), stamp: write.timestamp, replaced: None }
         }
-        AnyOperation::LastWriter(write) => {
-            EventKind::Write { key: write.key, value: write.value, stamp: write.stamp, replaced: None }
+        AnyOperation::LastWriterWins(write) => {
+            EventKind::Write { key: write.key, value: write.value, stamp: write.timestamp, replaced: None }
         }
         AnyOperation::MultiValue(change) => {
             let replaced = match request {
@@ -77,7 +79,7 @@ fn to_event_kind(operation: &AnyOperation, request: Option<&Request>) -> EventKi
             EventKind::Write { key: change.key, value: change.added.unwrap_or(0), stamp: 0, replaced }
         }
         AnyOperation::Tree(tree_move) => {
-            EventKind::Move { node: tree_move.node, parent: tree_move.parent, stamp: tree_move.stamp }
+            EventKind::Move { node: tree_move.node, parent: tree_move.parent, stamp: tree_move.clock_reading }
         }
         AnyOperation::GrowSet(key)
         | AnyOperation::TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: false })
@@ -98,16 +100,16 @@ fn to_specification_value(specification: Specification, value: &Value, key: Opti
     // Registers that were never written are left out.
     let convert_registers = |entries: &[(u32, Value)]| {
         let written_values = entries.iter().map(|(key, value)| match value {
-            Value::Written(written) => (*key, written.as_slice().to_vec()),
-            Value::Several(values) => (*key, values.clone()),
+            Value::Register(written) => (*key, written.as_slice().to_vec()),
+            Value::Siblings(values) => (*key, values.clone()),
             _ => unreachable!("{value:?} is not a value of a register"),
         });
         TypeValue::Values(written_values.filter(|(_, values)| !values.is_empty()).collect())
     };
     match value {
         Value::Number(number) => TypeValue::Number(i128::from(*number)),
-        Value::Written(_) | Value::Several(_) => convert_registers(&[(key.unwrap_or(0), value.clone())]),
-        Value::Present(present) => TypeValue::Elements(key.filter(|_| *present).into_iter().collect()),
+        Value::Register(_) | Value::Siblings(_) => convert_registers(&[(key.unwrap_or(0), value.clone())]),
+        Value::IsPresent(is_present) => TypeValue::Elements(key.filter(|_| *is_present).into_iter().collect()),
         Value::Elements(elements) => TypeValue::Elements(elements.iter().copied().collect()),
         Value::Entries(entries) if matches!(specification, Specification::Sums | Specification::ClearableSums) => {
             let to_number = |value: &Value| if let Value::Number(number) = value { i128::from(*number) } else { 0 };
@@ -115,7 +117,7 @@ fn to_specification_value(specification: Specification, value: &Value, key: Opti
         }
         Value::Entries(entries) => convert_registers(entries),
         Value::Tree(parents) => TypeValue::Parents(parents.iter().copied().collect()),
-        Value::Text(_) => unreachable!("texts are checked as lists"),
+        Value::Text(_) => unreachable!("texts are checked against the list specification instead"),
     }
 }
 
@@ -133,9 +135,9 @@ fn origin_id(origin: Origin) -> u64 {
 fn collect_events(run: &RunView<'_, Replica>) -> Vec<Event> {
     let request_of = |request_id: OpId| run.exchanges.get(request_id.index()).map(|(request, _)| &request.data_request);
     let to_event = |(envelope, request_id): (&Envelope, Option<OpId>)| {
-        let Envelope { dot, past, operation } = envelope;
+        let Envelope { dot, causal_past, operation } = envelope;
         let kind = to_event_kind(operation, request_id.and_then(request_of));
-        Event { origin: origin_id(dot.origin), number: dot.number, past: to_checker_vector(past), kind }
+        Event { origin: origin_id(dot.origin), number: dot.number, past: to_checker_vector(causal_past), kind }
     };
     run.monitor.applied_operations().map(to_event).collect()
 }
@@ -166,19 +168,17 @@ pub(super) fn check_specification(run: &RunView<'_, Replica>) -> Verdict {
     visibility::judge(specification, &collect_events(run), &observations)
 }
 
-pub(super) const NO_LOST_UPDATE_CHECK: CheckInfo = CheckInfo::new(
-    "no-lost-update",
-    "at the end no replica shows a register value that a later write there had seen and replaced",
-);
+pub(super) const NO_LOST_UPDATE_CHECK: CheckInfo =
+    CheckInfo::new("no-lost-update", "at the end no register holds a value that a causally later write had overwritten");
 
 /// Checks that no register ends with a value that a causally later write had overwritten.
 pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     let config = &run.options.config;
     if config.winner == Winner::First {
-        return Verdict::NotJudged("the option keeps the first write, even if a later one had seen it".to_string());
+        return Verdict::NotJudged("first-writer-wins keeps the first write, even if a causally later one exists".to_string());
     }
     if config.clock == Clock::Wall && run.job.variant == "right" {
-        return Verdict::NotJudged("wall clocks do not guarantee it".to_string());
+        return Verdict::NotJudged("wall-clock timestamps do not respect causality".to_string());
     }
     let events = collect_events(run);
     for (node, replica) in run.live() {
@@ -191,11 +191,11 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
         let TypeValue::Values(latest_by_key) = Specification::MultiValue.expected_value(&visible) else { continue };
         let Value::Entries(entries) = replica.state.value(config) else { continue };
         for (key, value) in entries {
-            let Value::Written(Some(value)) = value else { continue };
+            let Value::Register(Some(value)) = value else { continue };
             let latest = latest_by_key.get(&key).map_or(&[][..], Vec::as_slice);
             if !latest.contains(&value) {
                 return Verdict::Violation(format!(
-                    "n{node} shows {value} under {key}, although the author of {latest:?} had seen that value"
+                    "n{node} holds {value} for key {key}, although the writes {latest:?} causally follow it"
                 ));
             }
         }
@@ -212,13 +212,13 @@ pub(super) fn count_discarded_writes(run: &RunView<'_, Replica>) -> u64 {
 }
 
 pub(super) const NEVER_OVERDRAWN_CHECK: CheckInfo =
-    CheckInfo::new("never-overdrawn", "the total that was taken away never exceeded what was available");
+    CheckInfo::new("never-overdrawn", "the counter's global value, summed over all replicas, never falls below zero");
 
 /// Checks that the true value of a bounded counter, summed over the operations of all replicas, never went below zero.
 pub(super) fn check_never_overdrawn(run: &RunView<'_, Replica>) -> Verdict {
     match run.options.initial_sum() + run.monitor.minimum_sum {
         0.. => Verdict::Ok,
-        minimum => Verdict::Violation(format!("in total {} more was taken away than was available", -minimum)),
+        minimum => Verdict::Violation(format!("the counter was overdrawn by {}", -minimum)),
     }
 }
 
@@ -255,7 +255,9 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
     let verdict = match acknowledged.iter().filter(|dot| !lost_with_disks.contains(dot)).find_map(find_missing) {
         _ if live_replicas.is_empty() => Verdict::Unknown("no replica was up at the end".to_string()),
         None => Verdict::Ok,
-        Some((node, dot)) => Verdict::Violation(format!("n{node} lacks {dot}, which was acknowledged to a client")),
+        Some((node, dot)) => {
+            Verdict::Violation(format!("n{node} is missing operation {dot}, which was acknowledged to a client"))
+        }
     };
     (verdict, lost_with_disks.len() as u64)
 }

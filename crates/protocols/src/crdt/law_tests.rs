@@ -11,9 +11,9 @@ use super::types::{CrdtConfig, Request, TextEdit};
 use crate::options::planted_mistake;
 use crate::registry::{Laws, Way};
 
-/// Tests the laws of a data type with requests of the given kinds. `variant` may plant a mistake.
+/// Tests the laws of a data type with requests of the given kinds. `variant` names a deliberate bug, or is "right".
 pub(super) fn test_laws(kind: CrdtKind, request_kinds: &'static [RequestKind], variant: &str) -> Laws {
-    // Give a bounded counter so few rights that they run out even in short histories.
+    // Give a bounded counter so few decrement rights that they run out even in short histories.
     let mut config = CrdtConfig {
         initial_rights: 2,
         replica_count: 3,
@@ -27,8 +27,8 @@ pub(super) fn test_laws(kind: CrdtKind, request_kinds: &'static [RequestKind], v
     let styles = laws::replication_styles(&laws);
     let coordination_free = laws.iter().all(|law| law.holds || !law.required);
     let tried = format!(
-        "all histories of up to {SHORT_HISTORY_LENGTH_MAX} operations at 2 replicas (if a length has more than {SHORT_HISTORIES_MAX}, that many and \
-         as many random ones), and {LONG_HISTORY_COUNT} random ones of up to {LONG_HISTORY_LENGTH_MAX} operations at 3 replicas with wrong clocks"
+        "all histories of up to {SHORT_HISTORY_LENGTH_MAX} operations on 2 replicas (capped at {SHORT_HISTORIES_MAX} per length, plus as many \
+         random ones), and {LONG_HISTORY_COUNT} random histories of up to {LONG_HISTORY_LENGTH_MAX} operations on 3 replicas with skewed clocks"
     );
     let meaning = summarize(coordination_free, &styles);
     Laws { tried, laws, ways: styles, coordination_free, meaning }
@@ -41,15 +41,15 @@ fn describe_operation(request: &Request, operation: &AnyOperation) -> String {
             let describe_edit = |edit: &TextEdit| match (edit.deleted, edit.inserted.as_str()) {
                 (0, inserted) => format!("insert {inserted:?}"),
                 (deleted, "") => format!("delete {deleted}"),
-                (deleted, inserted) => format!("replace {deleted} by {inserted:?}"),
+                (deleted, inserted) => format!("replace {deleted} with {inserted:?}"),
             };
             edits.iter().map(describe_edit).collect::<Vec<_>>().join(", ")
         }
-        Request::Share => "give rights away".to_string(),
+        Request::TransferRights => "transfer rights".to_string(),
         Request::Remove { amount, .. }
             if matches!(operation, AnyOperation::Counter(_) | AnyOperation::Log(_) | AnyOperation::Bounded(_)) =>
         {
-            format!("take {amount}")
+            format!("subtract {amount}")
         }
         _ => judge::describe_operation(operation),
     }
@@ -100,7 +100,7 @@ mod tests {
         protocol.laws.expect("the data type declares no laws")(variant)
     }
 
-    /// Whether replication by `[states, deltas, operations]` works without coordination.
+    /// Whether state-based, delta-based and operation-based replication, in this order, work without coordination.
     fn safe_styles(laws: &Laws) -> Vec<bool> {
         laws.ways.iter().map(|way| way.works).collect()
     }
@@ -116,9 +116,9 @@ mod tests {
     }
 
     #[test]
-    fn a_merge_that_adds_tallies_allows_only_operations() {
+    fn a_summing_merge_is_safe_only_for_operation_based_replication() {
         let laws = laws_of(&PN_COUNTER, "right");
-        assert_eq!(laws.ways[2].network, "a network that delivers each exactly once, in any order");
+        assert_eq!(laws.ways[2].network, "a network that delivers each operation exactly once, in any order");
         let laws = laws_of(&PN_COUNTER, "sum-merge");
         assert_eq!((laws.coordination_free, safe_styles(&laws)), (false, vec![false, false, true]));
         let idempotent = laws.laws.iter().find(|law| law.name == "merge is idempotent").expect("the law is missing");

@@ -9,20 +9,20 @@ use quorate_derive::Variant;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A delta is merged although an earlier one is missing.
+    /// A replica merges a delta even though an earlier delta is missing.
     #[variant(caught_by = STRONGLY_CONVERGES)]
     DeltaGap,
-    /// An operation is applied each time that it arrives.
+    /// A replica does not deduplicate operations: it applies an operation every time it arrives.
     #[variant("counter-dup-op", caught_by = STRONGLY_CONVERGES)]
     ApplyTwice,
     /// A replica that lost its disk keeps its old id and numbers its operations from 1 again.
     #[variant(caught_by = NOTHING_LOST_CHECK.name)]
     ActorIdReuse,
 
-    /// A merge adds counts instead of taking the maximum, so increments are counted again.
+    /// A merge adds counts instead of taking the maximum, so increments are counted more than once.
     #[variant(caught_by = STRONGLY_CONVERGES)]
     SumMerge,
-    /// A reset writes zeros, and a merge by maximum restores the old count.
+    /// A reset sets the counts to zero, so the next merge, which takes the maximum, restores the old counts.
     #[variant("pncounter-reset", caught_by = STRONGLY_CONVERGES)]
     ResetToZero,
     /// Timestamps come from the writer's wall clock, so a later write can lose to an earlier one.
@@ -31,17 +31,17 @@ pub enum Mistake {
     /// If two writes have equal timestamps, each replica keeps the one that it received first.
     #[variant("lww-tie", caught_by = STRONGLY_CONVERGES)]
     NoTieBreak,
-    /// Versions use one counter per server instead of dots, so a write also overwrites values on the same server that its client
-    /// never read.
+    /// Values are versioned with one counter per server instead of dots, so a write also overwrites values on the same server
+    /// that its client never read.
     #[variant("vv-per-server", caught_by = SPECIFICATION_CHECK.name)]
     PerServerVersions,
-    /// A removal clears the tags locally, and a merge takes the union: the element comes back.
+    /// A removal deletes the element's tags without leaving a tombstone, so the next merge restores the element.
     #[variant("orset-no-tombstone", caught_by = STRONGLY_CONVERGES)]
     MissingTombstone,
-    /// A tombstone is dropped before all replicas have seen it: the element comes back.
+    /// A tombstone is discarded before all replicas have seen it, so the removed element reappears.
     #[variant("tombstone-doomstone", caught_by = STRONGLY_CONVERGES)]
     EarlyTombstoneRemoval,
-    /// All replicas count under one shared id, so a merge keeps only the larger of two concurrent counts.
+    /// All replicas use the same id, so a merge keeps only the larger of two concurrent counts.
     #[variant("cart-id", caught_by = SPECIFICATION_CHECK.name)]
     SharedCartId,
     /// A removal that arrives before its addition is dropped.
@@ -50,13 +50,13 @@ pub enum Mistake {
     /// A negative count is shown as zero.
     #[variant("clamp", caught_by = SPECIFICATION_CHECK.name)]
     ClampNegative,
-    /// An insertion is placed directly after its origin without regard to concurrent insertions there, so replicas diverge.
+    /// An insertion goes directly after its left neighbour without skipping concurrent insertions, so replicas diverge.
     #[variant("rga-no-skip", caught_by = STRONGLY_CONVERGES)]
     IgnoreConcurrentInserts,
-    /// Characters are sorted by their ids: replicas converge on a text that nobody typed.
+    /// Characters are sorted by id instead of position, so replicas converge on a text that nobody typed.
     #[variant(caught_by = SPECIFICATION_CHECK.name)]
     SortById,
-    /// Moves are applied in order of arrival: two concurrent moves can put each node below the other.
+    /// Moves are applied in order of arrival, so two concurrent moves can create a cycle.
     #[variant("tree-move-cycle", caught_by = STRONGLY_CONVERGES)]
     UncheckedMove,
 }

@@ -6,7 +6,7 @@
 //! - [`replica`]: the actor that replicates that enum;
 //! - [`monitor`]: the checks during a run;
 //! - `judge`: the checks after a run;
-//! - `law_tests`: tests of the algebraic laws that make coordination unnecessary;
+//! - `law_tests`: tests of the algebraic laws, such as commutativity, that make coordination unnecessary;
 //! - `declarations`: one registry entry per data type.
 //!
 //! Three protocols have their own actors: [`hybrid`], a counter with a local fast path and a consensus slow path; [`payments`], a

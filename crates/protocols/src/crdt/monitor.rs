@@ -1,6 +1,6 @@
 //! The CRDT monitor, which observes the events (facts) that replicas report. It checks strong convergence at every step: replicas
 //! with equal sets of operations have equal states (Shapiro, Preguiça, Baquero and Zawirski 2011, definition 2.2). It also
-//! collects operations and reads for the checks after the run.
+//! collects operations and reads for the checks after the run. A *dot* is the unique id of an operation.
 
 use super::data::AnyOperation;
 use super::replica::Replica;
@@ -36,13 +36,13 @@ pub struct CrdtMonitor {
     pub(super) reads: Vec<Read>,
     /// The number of requests that replicas refused.
     pub(super) refused_count: u64,
-    /// For texts: the edits and the texts that replicas showed, in the order of their occurrence.
+    /// Text CRDT only: the edits that replicas made and the texts that they displayed, in chronological order.
     pub(super) text_events: Vec<TextEvent>,
     /// The number of [`TextEvent::Shown`] events in `text_events`.
     shown_text_count: usize,
     /// Text edits that are prepared but not yet durable, each with its changes by position (`None` if the text is too long).
     pending_edits: BTreeMap<Dot, Option<Rc<Vec<Change>>>>,
-    /// For counters: the global sum of all operations so far, excluding any initial value.
+    /// Counters only: the global sum of all operations so far, excluding any initial value.
     sum: i128,
     /// The lowest value that `sum` ever had.
     pub(super) minimum_sum: i128,
@@ -55,11 +55,10 @@ pub enum TextEvent {
     Edited(NodeId, Dot, Option<Rc<Vec<Change>>>),
     /// The replica started or restarted, and recovered these operations from its disk.
     Started(NodeId, Rc<VersionVector>),
-    /// The replica showed a text: `(replica, operations that the text includes, ids of its characters)`.
+    /// The replica displayed a text: `(replica, operations that the text includes, ids of its characters)`.
     Shown(NodeId, Rc<VersionVector>, Rc<Vec<u64>>),
 }
 
-/// A read that a replica answered.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Read {
     pub node: NodeId,
@@ -91,8 +90,8 @@ impl CrdtMonitor {
         if first_digest == digest {
             return Ok(());
         }
-        let first_holder = if first_node == node { "it had before".to_string() } else { format!("{first_node} had") };
-        let evidence = format!("{node} has the same {} operations as {first_holder} but is in another state", operation_set.1);
+        let (count, other) = (operation_set.1, if first_node == node { "before".to_string() } else { first_node.to_string() });
+        let evidence = format!("{node} has applied the same operations as {other} ({count} in total), but its state differs");
         Err(PropertyViolation { property: STRONGLY_CONVERGES, evidence })
     }
 }
@@ -102,24 +101,24 @@ impl Monitor<Replica> for CrdtMonitor {
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
-            Fact::StateChanged { history_hash, operation_count, digest } => {
-                return self.check_state(node, (*history_hash, *operation_count), *digest);
+            Fact::StateChanged { version_vector_hash, operation_count, digest } => {
+                return self.check_state(node, (*version_vector_hash, *operation_count), *digest);
             }
             Fact::TookEffect(envelope, request_id) | Fact::Replayed(envelope, request_id) => {
                 self.record_applied(node, envelope, *request_id);
             }
-            Fact::Read { key, value, history } if self.reads.len() < READS_KEPT_MAX => {
-                let visible_operations = Rc::clone(history);
+            Fact::Read { key, value, version_vector } if self.reads.len() < READS_KEPT_MAX => {
+                let visible_operations = Rc::clone(version_vector);
                 self.reads.push(Read { node, key: *key, value: value.clone(), visible_operations });
             }
             Fact::Refused(_) => self.refused_count += 1,
             Fact::EditPrepared(dot, changes) => drop(self.pending_edits.insert(*dot, changes.clone())),
-            Fact::TextShown { history, has_restarted: true, .. } => {
-                self.text_events.push(TextEvent::Started(node, Rc::clone(history)));
+            Fact::TextShown { version_vector, has_restarted: true, .. } => {
+                self.text_events.push(TextEvent::Started(node, Rc::clone(version_vector)));
             }
-            Fact::TextShown { history, list: Some(list), .. } if self.shown_text_count < TEXTS_KEPT_MAX => {
+            Fact::TextShown { version_vector, character_ids: Some(ids), .. } if self.shown_text_count < TEXTS_KEPT_MAX => {
                 self.shown_text_count += 1;
-                self.text_events.push(TextEvent::Shown(node, Rc::clone(history), Rc::clone(list)));
+                self.text_events.push(TextEvent::Shown(node, Rc::clone(version_vector), Rc::clone(ids)));
             }
             Fact::Read { .. } | Fact::Merged { .. } | Fact::TextShown { .. } => {}
         }
@@ -131,8 +130,8 @@ impl Monitor<Replica> for CrdtMonitor {
 fn sum_change(operation: &AnyOperation) -> i128 {
     match operation {
         AnyOperation::Counter(amount) | AnyOperation::Log(amount) => i128::from(*amount),
-        AnyOperation::Bounded(BoundedOperation::Add(amount)) => i128::from(*amount),
-        AnyOperation::Bounded(BoundedOperation::Take(amount)) => -i128::from(*amount),
+        AnyOperation::Bounded(BoundedOperation::Increment(amount)) => i128::from(*amount),
+        AnyOperation::Bounded(BoundedOperation::Decrement(amount)) => -i128::from(*amount),
         _ => 0,
     }
 }

@@ -4,7 +4,8 @@
 use super::data::CrdtKind;
 use super::declarations::{CrdtDeclaration, Replicated};
 use super::replica::message::{Request, Response};
-use super::types;
+use super::types::Request::{Add, Clear, Edit, Move, Read, Remove, Write};
+use super::types::Value as CrdtValue;
 use crate::harness::unsupported_message;
 use crate::history::{intern_key, intern_optional_value, intern_value};
 use crate::registry::ClientOperation;
@@ -17,23 +18,25 @@ use std::rc::Rc;
 pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
     let (value, mut seen_counts) = (operation_number + 1, None);
     let data_request = match (kind, operation) {
-        (_, &ClientOperation::Read { key }) => types::Request::Read { key },
+        (_, &ClientOperation::Read { key }) => Read { key },
         // Tree node 0 is the root, which cannot move, so an update of `key` moves tree node `key + 1`.
-        (CrdtKind::Tree, &ClientOperation::Update { key, .. }) => types::Request::Move { node: key + 1, parent: None },
-        (CrdtKind::Tree, &ClientOperation::Move { key, parent }) => types::Request::Move { node: key, parent },
-        (_, &ClientOperation::Update { key, amount }) => types::Request::Add { key, amount, value },
-        (CrdtKind::GrowSet, ClientOperation::Remove { .. }) => return Err("a g-set only grows; use an or-set".to_string()),
-        (CrdtKind::LastWriter | CrdtKind::MultiValue | CrdtKind::Tree, ClientOperation::Remove { .. }) => {
+        (CrdtKind::Tree, &ClientOperation::Update { key, .. }) => Move { node: key + 1, parent: None },
+        (CrdtKind::Tree, &ClientOperation::Move { key, parent }) => Move { node: key, parent },
+        (_, &ClientOperation::Update { key, amount }) => Add { key, amount, value },
+        (CrdtKind::GrowSet, ClientOperation::Remove { .. }) => {
+            return Err("a g-set does not support removal; use an or-set".to_string());
+        }
+        (CrdtKind::LastWriterWins | CrdtKind::MultiValue | CrdtKind::Tree, ClientOperation::Remove { .. }) => {
             return Err(unsupported_message(operation));
         }
-        (_, &ClientOperation::Remove { key, amount }) => types::Request::Remove { key, amount },
-        (CrdtKind::Resettable | CrdtKind::Map, &ClientOperation::Clear { key }) => types::Request::Clear { key },
+        (_, &ClientOperation::Remove { key, amount }) => Remove { key, amount },
+        (CrdtKind::Resettable | CrdtKind::Map, &ClientOperation::Clear { key }) => Clear { key },
         (CrdtKind::MultiValue, &ClientOperation::CompareAndSet { key, expected }) => {
-            types::Request::Write { key, value, replaced: expected.into_iter().collect() }
+            Write { key, value, replaced: expected.into_iter().collect() }
         }
         (CrdtKind::Text, ClientOperation::Edit { edits, required_version }) => {
             seen_counts = required_version.clone().map(Rc::new);
-            types::Request::Edit(edits.clone())
+            Edit(edits.clone())
         }
         _ => return Err(unsupported_message(operation)),
     };
@@ -43,8 +46,10 @@ pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &Clie
 /// The sequential specification against which the type's client histories can be checked, if there is one.
 const fn sequential_model(kind: CrdtKind) -> Option<Model> {
     match kind {
-        CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadAddWrite | CrdtKind::Cart => Some(Model::Counter),
-        CrdtKind::LastWriter => Some(Model::Register),
+        CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadModifyWrite | CrdtKind::Cart => {
+            Some(Model::Counter)
+        }
+        CrdtKind::LastWriterWins => Some(Model::Register),
         CrdtKind::GrowSet | CrdtKind::TwoPhaseSet | CrdtKind::TombstoneSet | CrdtKind::AddWinsSet | CrdtKind::RemoveWinsSet => {
             Some(Model::Set)
         }
@@ -58,7 +63,7 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
 
     const MODEL: Model = match sequential_model(T::KIND) {
         Some(model) => model,
-        // A placeholder that is never used: for a type without a model, `concerns` excludes every request from the history.
+        // Never used: without a model, `concerns` keeps every request out of the history.
         None => Model::Counter,
     };
     const GUARANTEES: &'static [&'static str] = &[];
@@ -67,20 +72,19 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
         T::request(operation_number, operation)
     }
 
+    /// Whether the request belongs in the history.
     fn concerns(_: &Request) -> bool {
         sequential_model(T::KIND).is_some()
     }
 
     fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
-        let (types::Request::Add { key, .. } | types::Request::Remove { key, .. } | types::Request::Read { key }) =
-            request.data_request
-        else {
-            unreachable!("types with other requests have no model and record no history")
+        let (Add { key, .. } | Remove { key, .. } | Read { key }) = request.data_request else {
+            unreachable!("only types without a model have other requests, and those types record no history")
         };
         match Self::MODEL {
             Model::Register => {
                 let call = match request.data_request {
-                    types::Request::Add { value, .. } => Call::Write(intern_value(value, value_table)),
+                    Add { value, .. } => Call::Write(intern_value(value, value_table)),
                     _ => Call::Read,
                 };
                 (intern_key(key, value_table), call)
@@ -88,16 +92,16 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
             Model::Set => {
                 let element = intern_value(u64::from(key), value_table);
                 let call = match request.data_request {
-                    types::Request::Add { .. } => Call::Add(element),
-                    types::Request::Remove { .. } => Call::Remove(element),
+                    Add { .. } => Call::Add(element),
+                    Remove { .. } => Call::Remove(element),
                     _ => Call::Contains(element),
                 };
                 (Value::NULL, call)
             }
             _ => {
                 let call = match request.data_request {
-                    types::Request::Add { amount, .. } => Call::Increment(amount),
-                    types::Request::Remove { amount, .. } => Call::Increment(-amount),
+                    Add { amount, .. } => Call::Increment(amount),
+                    Remove { amount, .. } => Call::Increment(-amount),
                     _ => Call::Read,
                 };
                 // A cart has one counter per key. The other types have a single counter, recorded under the null key.
@@ -108,9 +112,9 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
 
     fn answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
         Some(match response {
-            Response::Value(types::Value::Number(sum)) => Answer::Number(*sum),
-            Response::Value(types::Value::Written(written)) => Answer::Value(intern_optional_value(*written, value_table)),
-            Response::Value(types::Value::Present(is_present)) => Answer::Flag(*is_present),
+            Response::Value(CrdtValue::Number(sum)) => Answer::Number(*sum),
+            Response::Value(CrdtValue::Register(written)) => Answer::Value(intern_optional_value(*written, value_table)),
+            Response::Value(CrdtValue::IsPresent(is_present)) => Answer::Flag(*is_present),
             _ => Answer::Done,
         })
     }

@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum length of each list in the JSON evidence.
 const ITEMS_SHOWN_MAX: usize = 100;
-/// The maximum number of operations whose permutations are all executed. Four operations have 24 permutations.
+/// The maximum number of operations that are executed in every order. Four operations have 24 permutations.
 const PERMUTED_OPERATIONS_MAX: usize = 4;
 /// The maximum number of final states, and of single-operation states, on which the merge laws are tested.
 const STATES_MERGED_MAX: usize = 8;
@@ -32,38 +32,33 @@ const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 pub(super) const STATE_BYTES_METRIC: MetricInfo =
     MetricInfo::bytes("crdt.state_bytes", "mean encoded size of the live replicas' states at the end");
 pub(super) const REFUSED_REQUESTS_METRIC: MetricInfo =
-    MetricInfo::count("crdt.refused", "requests that a replica could not carry out in its current state");
+    MetricInfo::count("crdt.refused", "requests that a replica refused because its current state did not allow them");
 pub(super) const LOST_WITH_DISKS_METRIC: MetricInfo = MetricInfo::count(
     "crdt.gone_with_disks",
-    "acknowledged operations that no live replica has, because the only disk with them was lost",
+    "acknowledged operations that were lost because their only copy was on a lost disk",
 );
-pub(super) const SETS_COMPARED_METRIC: MetricInfo = MetricInfo::count(
-    "crdt.sets_compared",
-    "distinct sets of operations that replicas held during the run; each must have one state",
-);
+pub(super) const SETS_COMPARED_METRIC: MetricInfo =
+    MetricInfo::count("crdt.sets_compared", "distinct sets of applied operations on which strong convergence was checked");
 
 pub(super) const MISSING_SUM_METRIC: MetricInfo = MetricInfo::count(
     "crdt.missing",
-    "the sum of all acknowledged amounts minus what the first live replica shows at the end: what was lost",
+    "amount lost: the sum of all acknowledged updates minus the final value at the first live replica",
 );
 pub(super) const MINIMUM_SUM_METRIC: MetricInfo = MetricInfo::count(
     "crdt.least_sum",
-    "the lowest value that the total, including the initial amount, ever reached; below 0 it was overdrawn",
+    "lowest global value of the counter, including its initial value; a negative value is an overdraft",
 );
 pub(super) const DISCARDED_WRITES_METRIC: MetricInfo = MetricInfo::count(
     "crdt.unseen_losers",
-    "concurrent writes that last-writer-wins discarded: one less than the number of writes that had not seen each other",
+    "concurrent writes that last-writer-wins discarded: for each key, all but one of the latest concurrent writes",
 );
-pub(super) const CONCURRENT_RUNS_METRIC: MetricInfo = MetricInfo::count(
-    "text.concurrent_runs",
-    "pairs of runs of text that two users typed at the same place without seeing each other's",
-);
+pub(super) const CONCURRENT_RUNS_METRIC: MetricInfo =
+    MetricInfo::count("text.concurrent_runs", "pairs of passages that two users typed concurrently at the same position");
 pub(super) const INTERLEAVED_RUNS_METRIC: MetricInfo = MetricInfo::count(
     "text.interleaved",
-    "pairs of runs of text that two users typed at the same place without seeing each other's, and that ended up interleaved",
+    "pairs of passages that two users typed concurrently at the same position and that ended up interleaved",
 );
 
-/// Adds the checks, metrics and evidence of a data type to the report.
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
     report.checks.push(Check { name: SPECIFICATION_CHECK.name, verdict: judge::check_specification(run) });
     let (verdict, lost_with_disks) = judge::check_nothing_lost(run, report);
@@ -111,7 +106,7 @@ fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
     let mut check = |info: CheckInfo, verdict| report.checks.push(Check { name: info.name, verdict });
     match run.options.kind {
         CrdtKind::Bounded => check(NEVER_OVERDRAWN_CHECK, judge::check_never_overdrawn(run)),
-        CrdtKind::LastWriter => {
+        CrdtKind::LastWriterWins => {
             check(NO_LOST_UPDATE_CHECK, judge::check_no_lost_update(run));
             report.metrics.push((DISCARDED_WRITES_METRIC.name, judge::count_discarded_writes(run) as f64));
         }
@@ -124,7 +119,7 @@ fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
         }
         _ => {}
     }
-    if matches!(run.options.kind, CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadAddWrite) {
+    if matches!(run.options.kind, CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadModifyWrite) {
         report.metrics.extend(missing_sum(run, report).map(|missing| (MISSING_SUM_METRIC.name, missing)));
         report.metrics.push((MINIMUM_SUM_METRIC.name, (run.options.initial_sum() + run.monitor.minimum_sum) as f64));
     }
@@ -149,9 +144,9 @@ fn missing_sum(run: &RunView<'_, Replica>, report: &Report) -> Option<f64> {
 fn value_to_json(value: &types::Value) -> Value {
     match value {
         types::Value::Number(number) => json!(number),
-        types::Value::Written(written) => json!(written),
-        types::Value::Several(values) => json!(values),
-        types::Value::Present(present) => json!(present),
+        types::Value::Register(written) => json!(written),
+        types::Value::Siblings(values) => json!(values),
+        types::Value::IsPresent(is_present) => json!(is_present),
         types::Value::Elements(elements) => json!(elements),
         types::Value::Entries(entries) => entries.iter().map(|(key, entry)| (key.to_string(), value_to_json(entry))).collect(),
         types::Value::Text(text) => json!(text),
@@ -180,7 +175,7 @@ fn element_tags_json(state: &AnyCrdt) -> Option<Value> {
     Some(tags_by_element.into_iter().map(describe_element).collect())
 }
 
-/// Builds the JSON field `vector_clock_json`: each origin's contribution for a counter, and the replica's version vector
+/// Builds the JSON field `vector_clock`: each origin's contribution for a counter, and the replica's version vector
 /// otherwise.
 fn vector_clock_json(replica: &Replica) -> Value {
     match &replica.state {
@@ -213,7 +208,7 @@ fn requested_operations<'a>(run: &'a RunView<'_, Replica>, report: &Report) -> V
     operations
 }
 
-/// Builds the JSON field `local_operations_json`: the first acknowledged operations.
+/// Builds the JSON field `local_operations`: the first acknowledged operations.
 fn local_operations_json(run: &RunView<'_, Replica>, report: &Report) -> Vec<Value> {
     let is_acknowledged =
         |requested: &RequestedOperation<'_>| report.outcome.operations[requested.index].status == OperationStatus::Ok;
@@ -278,7 +273,7 @@ fn cart_operation_json((invoked_at, (replica, request)): (&f64, &ReplicaRequest)
     json!({ "node": format!("n{replica}"), "timestamp": invoked_at, "op": op, "item": item, "qty": qty })
 }
 
-/// Builds the JSON field `merge_operations_json`: the first merges that changed a counter.
+/// Builds the JSON field `merge_operations`: the first merges that changed a counter.
 fn merge_operations_json(run: &RunView<'_, Replica>) -> Vec<Value> {
     let merges = run.facts.iter().filter_map(|(time, node, fact)| {
         let Fact::Merged { from, changes } = fact else { return None };
@@ -301,15 +296,15 @@ fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let mut samples: Vec<AnyCrdt> = run.live().take(STATES_MERGED_MAX).map(|(_, replica)| replica.state.clone()).collect();
     let initial_state = AnyCrdt::new(run.options.kind);
     // Only operations without causal dependencies can be applied to the empty state.
-    let independent_operations = run.monitor.applied_operations().filter(|(envelope, _)| envelope.past.is_empty());
+    let independent_operations = run.monitor.applied_operations().filter(|(envelope, _)| envelope.causal_past.is_empty());
     samples.extend(independent_operations.take(STATES_MERGED_MAX).map(|(envelope, _)| {
         let mut state = initial_state.clone();
         state.apply(config, envelope.dot, &envelope.operation);
         state
     }));
-    let commutative = samples.iter().all(|a| samples.iter().all(|b| a.merged(config, b) == b.merged(config, a)));
+    let is_commutative = samples.iter().all(|a| samples.iter().all(|b| a.merged(config, b) == b.merged(config, a)));
     let is_unchanged_by_merging = |state: &AnyCrdt, other: &AnyCrdt| state.merged(config, other) == *state;
-    let idempotent = samples
+    let is_idempotent = samples
         .iter()
         .all(|a| is_unchanged_by_merging(a, a) && samples.iter().all(|b| is_unchanged_by_merging(&a.merged(config, b), b)));
     let merged_forwards = samples.iter().fold(initial_state.clone(), |joined, state| joined.merged(config, state));
@@ -321,8 +316,8 @@ fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let needed_coordination = operations.any(|(_, operation)| needed_others(operation));
     json!({
         "deterministic": merged_forwards == merged_backwards && !is_refuted(report, &[STRONGLY_CONVERGES, CONVERGES.name]),
-        "commutative": commutative,
-        "idempotent": idempotent,
+        "commutative": is_commutative,
+        "idempotent": is_idempotent,
         "coordination_required": needed_coordination,
     })
 }

@@ -29,18 +29,18 @@ impl Declaration for LocalProtocol {
 
     const NAME: &'static str = "local";
     const FAMILY: &'static str = "local";
-    const SUMMARY: &'static str = "no coordination: each replica keeps its own state and never sends";
+    const SUMMARY: &'static str = "no coordination: each replica keeps its own state and sends no messages";
     // Each replica has its own independent registers, so the protocol guarantees no consistency model.
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[
         VERIFIED,
         CheckInfo::new(NO_MESSAGES_CHECK, "replicas send each other no messages"),
-        CheckInfo::new(REGISTER_CHECK, "each replica returns what was last written there"),
+        CheckInfo::new(REGISTER_CHECK, "each replica ends with the last value that its own clients wrote"),
     ];
     const SCENARIOS: &'static [&'static str] =
         &["local/baseline.toml", "world/overload.toml", "world/retries.toml", "course/silent.toml"];
 
-    /// The protocol has no options and no planted mistakes, so only the variant `right` is valid.
+    /// The protocol has no options and no deliberate bugs, so only the variant `right` is valid.
     fn options(job: &Job<'_>) -> Result<(), OptionError> {
         if job.variant == "right" { Ok(()) } else { Err(unknown_variant(job.variant)) }
     }
@@ -123,6 +123,7 @@ impl Actor for Replica {
     fn recover(&mut self, ctx: &mut Context<'_, Replica>, records: &[Write]) {
         for write in records {
             let (_, update) = self.apply(ctx, write);
+            // Tell the convergence tracker that this replica has the update.
             ctx.holds(update);
         }
         ctx.publish(self.values.wire_digest());
@@ -148,8 +149,8 @@ impl Actor for Replica {
         }
     }
 
-    fn synced(&mut self, ctx: &mut Context<'_, Replica>, upto: u64) {
-        while u64::from(self.applied_count) < upto {
+    fn synced(&mut self, ctx: &mut Context<'_, Replica>, durable_count: u64) {
+        while u64::from(self.applied_count) < durable_count {
             let Some((operation, write)) = self.unsynced_writes.pop_front() else { return };
             let (overwritten, update) = self.apply(ctx, &write);
             ctx.accept(operation, update);
@@ -192,6 +193,6 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report, node: u32, repli
     let final_values: Vec<register::FinalValue> =
         replica.values.iter().map(|(key, (value, _))| register::FinalValue { replica: node, key, value: *value }).collect();
     // There is no replication to wait for, so the replica's values are final.
-    let settled = true;
-    register::judge(&possible_writes, &final_values, settled)
+    let is_settled = true;
+    register::judge(&possible_writes, &final_values, is_settled)
 }

@@ -40,15 +40,15 @@ impl SharedLog {
         self.pending_writers.push_back(Writer::Counter);
     }
 
-    /// Notes that Raft has appended `count` records to the shared log.
+    /// Records that Raft has appended `count` records to the shared log.
     pub(super) fn record_raft_appends(&mut self, count: u64) {
         self.pending_writers.extend((0..count).map(|_| Writer::Raft));
     }
 
-    /// Handles a completed sync: the first `upto` records of the shared log are durable.
-    pub(super) fn synced(&mut self, upto: u64) {
+    /// Handles a completed sync: the first `durable_count` records of the shared log are durable.
+    pub(super) fn synced(&mut self, durable_count: u64) {
         let mut durable_counter_records = self.counter_journal.durable();
-        while self.durable_records < upto
+        while self.durable_records < durable_count
             && let Some(writer) = self.pending_writers.pop_front()
         {
             self.durable_records += 1;

@@ -1,5 +1,5 @@
 //! The hybrid counter's client requests and responses, messages between replicas, timers and log records. A *tally* is the
-//! running total of one *origin*, which is a replica's id until the replica loses its disk.
+//! running total of one *origin*. An origin identifies a replica; a replica that loses its disk gets a new one.
 
 use super::tally::{Tallies, register_key};
 use crate::consensus::raft;
@@ -39,23 +39,25 @@ pub enum Message {
     Raft(raft::message::Message),
     /// Asks the leader to submit a proposal to Raft.
     Propose(Proposal),
-    /// Answers an outdated proposal with the agreed tallies.
-    #[kind(recovery)]
-    Agreed(Tallies),
-    /// Asks all replicas to have their tallies agreed on, for a linearizable read. Contains the sender's number for the read.
-    Contribute(u32),
-    /// Answers [`Message::Contribute`] after the agreement on this tally.
-    Contributed { read_number: u32, origin: Origin, tally: u64 },
+    /// Answers a stale proposal with the committed tallies.
+    #[kind("agreed", recovery)]
+    Committed(Tallies),
+    /// Asks a replica to commit and report its tally, for a linearizable read. Contains the sender's number for the read.
+    #[kind("contribute")]
+    TallyRequest(u32),
+    /// Answers [`Message::TallyRequest`] once Raft has committed `tally`.
+    #[kind("contributed")]
+    TallyResponse { read_number: u32, origin: Origin, tally: u64 },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
     Raft(raft::message::Record),
-    /// `(id of the client request, amount)` of an increment.
-    Counted(OpId, u32),
+    /// A client's increment: `(request id, amount)`.
+    Increment(OpId, u32),
     /// A snapshot of the committed tallies known to the replica.
-    Agreed(Tallies),
-    /// The first record on a replacement disk: the generation that makes the replica's new origin unique.
+    Committed(Tallies),
+    /// The first record on a replacement disk. Contains the number that distinguishes the new origin from earlier ones.
     Generation(u8),
     /// Overwrites the replica's tally. Only the planted mistake `reset-loses` writes this record.
     Reset(u64),
@@ -65,22 +67,23 @@ pub enum Record {
 pub enum Timer {
     #[timer(embedded)]
     Raft(raft::message::Timer),
-    /// Starts the slow path.
+    /// Fires every `sync-interval` to propose the replica's tally to Raft.
     Sync,
+    /// Retransmits the pending proposal and the requests of unfinished reads.
     Retry,
 }
 
 impl Message {
-    /// The forged version of this message that a Byzantine node sends: an altered Raft message, or a tally inflated by
-    /// `1..=1024`. Returns `None` if the message has nothing to forge.
+    /// Falsifies this message for a Byzantine sender: alters a Raft message, or inflates a tally by `1..=1024`. Returns `None` if
+    /// the message has nothing to falsify.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {
             Message::Raft(inner) => return inner.forge(random).map(Message::Raft),
-            Message::Propose(Proposal { new_tally: tally, .. }) | Message::Contributed { tally, .. } => {
+            Message::Propose(Proposal { new_tally: tally, .. }) | Message::TallyResponse { tally, .. } => {
                 *tally = tally.wrapping_add(1 + random % 1024);
             }
-            Message::Agreed(_) | Message::Contribute(_) => return None,
+            Message::Committed(_) | Message::TallyRequest(_) => return None,
         }
         Some(forged)
     }
@@ -95,9 +98,9 @@ impl Wire for Message {
             Message::Propose(Proposal { number, origin, expected_tally, new_tally }) => {
                 (kind, ((number, register_key(*origin)), (expected_tally, new_tally))).encode(sink);
             }
-            Message::Agreed(tallies) => (kind, tallies).encode(sink),
-            Message::Contribute(read_number) => (kind, read_number).encode(sink),
-            Message::Contributed { read_number, origin, tally } => {
+            Message::Committed(tallies) => (kind, tallies).encode(sink),
+            Message::TallyRequest(read_number) => (kind, read_number).encode(sink),
+            Message::TallyResponse { read_number, origin, tally } => {
                 (kind, (read_number, (register_key(*origin), tally))).encode(sink);
             }
         }

@@ -1,15 +1,15 @@
 //! A hybrid counter: replicas serve increments and reads locally, and periodically agree on a global value by consensus.
 //!
-//! Each replica counts in its own *tally*, a running total. A tally belongs to an *origin*: the replica's id, which changes when
-//! the replica loses its disk. A tally is *agreed*, or *committed*, once Raft has committed it.
+//! Each replica adds increments to its own *tally*, a running total. A tally belongs to an *origin*, which identifies a replica;
+//! a replica that loses its disk gets a new origin. A tally is *committed* once Raft has committed it.
 //!
 //! **Fast path.** A replica logs and syncs an increment, adds it to its tally, and responds. A fast read returns the sum of the
-//! agreed tallies plus the replica's own later increments, so it misses recent increments at other replicas.
+//! committed tallies plus the replica's own later increments, so it misses recent increments at other replicas.
 //!
 //! **Slow path.** Every `sync-interval`, a replica proposes its tally to an embedded Raft cluster. Raft stores one tally per
 //! origin instead of one sum, and a proposal raises a tally by compare-and-set. Late or duplicate proposals therefore have no
 //! effect, and increments that arrive during a proposal are included in the next proposal. The variant `reset-loses` is the naive
-//! design: it resets the local counter to zero after each agreement, which loses those increments.
+//! design: it resets the local counter to zero after each commit, which loses those increments.
 //!
 //! **Linearizable reads** (`reads = "linearizable"`). Replicas acknowledge increments locally, so a linearizable read must
 //! contact all replicas, not just a majority. Each replica commits its tally through Raft and reports the tally to the reader.
@@ -54,26 +54,26 @@ impl Declaration for HybridCounter {
 
     const NAME: &'static str = "hybrid-counter";
     const FAMILY: &'static str = "crdt";
-    const SUMMARY: &'static str = "a counter that counts locally at once, and periodically agrees on a global value by consensus";
+    const SUMMARY: &'static str = "a counter with fast local increments, whose global value is periodically agreed by consensus";
     // The convergence check compares only the committed tallies. Uncommitted local increments may differ between replicas.
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(
             INCREMENTS_KEPT,
-            "a replica's tally never falls below what it has acknowledged, whatever value is agreed on",
+            "a replica's local total never falls below the sum of the increments that it has acknowledged",
         ),
-        CheckInfo::new(COUNTED_ONCE, "no value is agreed on that exceeds what replicas have counted"),
+        CheckInfo::new(COUNTED_ONCE, "a committed total never exceeds the sum of the increments that its replica received"),
         CheckInfo::new(
             FINAL_VALUE_CHECK,
-            "at the end the tallies add up to the acknowledged increments, plus increments whose clients got no answer",
+            "the final value is the sum of all acknowledged increments and possibly some unanswered ones",
         ),
         LINEARIZABLE,
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(LOST_INCREMENTS_METRIC, "acknowledged increments that are in no tally at the end"),
-        MetricInfo::count(FAST_PATH_METRIC, "operations that one replica answered on its own"),
-        MetricInfo::count(SLOW_PATH_METRIC, "proposals of the slow path that were agreed on"),
-        MetricInfo::seconds(SLOW_LATENCY_METRIC, "mean time from a proposal until its replica knows that it is agreed on"),
+        MetricInfo::count(LOST_INCREMENTS_METRIC, "acknowledged increments that are missing from the final value"),
+        MetricInfo::count(FAST_PATH_METRIC, "operations that a replica answered without contacting others"),
+        MetricInfo::count(SLOW_PATH_METRIC, "slow-path proposals that were committed"),
+        MetricInfo::seconds(SLOW_LATENCY_METRIC, "mean time from a proposal until its replica learns that it is committed"),
         MetricInfo::count(SPEEDUP_METRIC, "mean latency of a slow-path proposal divided by that of a fast-path operation"),
     ];
     const SCENARIOS: &'static [&'static str] = &["crdt/hybrid.toml", "crdt/hybrid-swarm.toml"];

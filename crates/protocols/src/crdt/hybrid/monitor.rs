@@ -1,5 +1,5 @@
 //! The events (facts) that replicas report about their tallies, and a monitor that checks that consensus neither loses nor
-//! invents increments. A *tally* is the running total of one *origin*, which is a replica's id until the replica loses its disk.
+//! invents increments. A *tally* is the running total of one *origin*, which identifies a replica until it loses its disk.
 
 use super::node::HybridReplica;
 use super::options::Options;
@@ -10,35 +10,37 @@ use quorate_engine::{Monitor, NodeId, PropertyViolation};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A replica counted an increment.
-    #[fact(unkept)]
-    Counted(Origin, u32),
-    /// A replica proposed its tally for agreement.
+    /// A replica added an increment to its local total.
+    #[fact("counted", unkept)]
+    Incremented(Origin, u32),
+    /// A replica proposed its local total to Raft.
     #[fact("proposes")]
     Proposed(u64),
-    /// A replica learned that its proposal was agreed on.
-    Agreed {
+    /// A replica learned that its proposal was committed.
+    #[fact("agreed")]
+    ProposalCommitted {
         origin: Origin,
         proposed: u64,
-        /// The replica's tally after the agreement.
+        /// The replica's tally after the commit.
         tally: u64,
     },
-    /// A replica learned of a later agreed value.
+    /// A replica learned of newly committed totals.
     #[fact(unkept)]
     Learned(Tallies),
-    /// A replica restarted with the tally on its disk.
-    Started(Origin, u64),
-    /// A replica started to lead the slow path.
+    /// A replica restarted and recovered its local total from disk.
+    #[fact("started")]
+    Restarted(Origin, u64),
+    /// A replica was elected as the Raft leader.
     #[fact(leads = 0)]
     Elected(u64),
-    /// The replica no longer leads the slow path.
+    /// A replica stepped down as the Raft leader.
     #[fact(unnamed, steps_down)]
     Deposed,
 }
 
-/// The property that a replica's tally never falls below what it has acknowledged.
+/// The property that a replica's tally never falls below the sum of the increments that it has acknowledged.
 pub const INCREMENTS_KEPT: &str = "increments-kept";
-/// The property that no agreed value exceeds what replicas have counted.
+/// The property that a committed tally never exceeds the sum of its origin's increments.
 pub const COUNTED_ONCE: &str = "counted-once";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -52,15 +54,15 @@ impl TallyMonitor {
         self.reported_tallies.get(origin).unwrap_or(0)
     }
 
-    /// Checks that `tally` is at least what the origin has counted. `occasion` is a phrase for the violation message, such as
-    /// "when it restarts".
+    /// Checks that `tally` includes every increment that the origin has reported. `occasion` is a phrase for the violation
+    /// message, such as "after a restart".
     fn check_increments_kept(&self, origin: Origin, tally: u64, occasion: &str) -> Result<(), PropertyViolation> {
         let counted = self.reported_tally(origin);
         if tally >= counted {
             return Ok(());
         }
         let evidence =
-            format!("{origin} had counted {counted}, but {occasion} its tally is {tally}: {} are lost", counted - tally);
+            format!("{origin} had counted {counted}, but its total is {tally} {occasion}, a loss of {}", counted - tally);
         Err(PropertyViolation { property: INCREMENTS_KEPT, evidence })
     }
 }
@@ -70,24 +72,24 @@ impl Monitor<HybridReplica> for TallyMonitor {
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
-            Fact::Counted(origin, amount) => {
+            Fact::Incremented(origin, amount) => {
                 self.reported_tallies.raise(*origin, self.reported_tally(*origin).saturating_add(u64::from(*amount)));
                 Ok(())
             }
-            Fact::Agreed { origin, proposed, tally } => {
-                self.check_increments_kept(*origin, *tally, &format!("when {proposed} is agreed on"))
+            Fact::ProposalCommitted { origin, proposed, tally } => {
+                self.check_increments_kept(*origin, *tally, &format!("after committing {proposed}"))
             }
-            Fact::Started(origin, tally) => {
-                let result = self.check_increments_kept(*origin, *tally, "when it restarts");
+            Fact::Restarted(origin, tally) => {
+                let result = self.check_increments_kept(*origin, *tally, "after a restart");
                 // The disk may contain increments that became durable but were not reported before the crash.
                 self.reported_tallies.raise(*origin, *tally);
                 result
             }
-            Fact::Learned(agreed) => match agreed.iter().find(|(origin, tally)| *tally > self.reported_tally(*origin)) {
+            Fact::Learned(committed) => match committed.iter().find(|(origin, tally)| *tally > self.reported_tally(*origin)) {
                 None => Ok(()),
                 Some((origin, tally)) => {
                     let evidence = format!(
-                        "{node} takes {tally} as the agreed tally of {origin}, which has counted {}",
+                        "{node} sees a committed total of {tally} for {origin}, which has counted only {}",
                         self.reported_tally(origin)
                     );
                     Err(PropertyViolation { property: COUNTED_ONCE, evidence })

@@ -1,6 +1,6 @@
 //! A replica of the hybrid counter. It adds client increments to its own *tally* (running total), and periodically commits that
-//! tally through an embedded Raft server. Raft stores one tally per *origin*, which is a replica's id until the replica loses its
-//! disk.
+//! tally through an embedded Raft server (the *slow path*). Raft stores one tally per *origin*, which identifies a replica until
+//! it loses its disk.
 
 use super::log::SharedLog;
 use super::message::{Message, Proposal, Record, Request, Response, Timer};
@@ -24,7 +24,7 @@ pub struct HybridReplica {
     /// The sum of the replica's own durable increments.
     pub(super) tally: u64,
     /// The ids of the client requests in the log, for deduplicating retries.
-    logged_operations: BTreeSet<OpId>,
+    logged_requests: BTreeSet<OpId>,
     /// `(request id, amount)` of the increments that are waiting for the log to be synced. The amount is `None` for a duplicate.
     awaiting_sync: SyncQueue<(OpId, Option<u32>)>,
     log: SharedLog,
@@ -95,7 +95,7 @@ impl HybridReplica {
             return;
         }
         // No sync is needed: a replica that loses this record learns the tallies again.
-        self.log.append_counter_record(ctx, Record::Agreed(self.committed.clone()));
+        self.log.append_counter_record(ctx, Record::Committed(self.committed.clone()));
         ctx.fact(Fact::Learned(self.committed.clone()));
         ctx.publish(self.committed.wire_digest());
         if let Some(proposed) = self.proposed_tally.filter(|proposed| *proposed <= self.own_committed_tally()) {
@@ -105,7 +105,7 @@ impl HybridReplica {
                 self.log.append_counter_record(ctx, Record::Reset(self.tally));
                 self.log.counter_journal.force(ctx);
             }
-            ctx.fact(Fact::Agreed { origin: self.origin, proposed, tally: self.tally });
+            ctx.fact(Fact::ProposalCommitted { origin: self.origin, proposed, tally: self.tally });
         }
         self.notify_readers(ctx);
         self.complete_reads(ctx);
@@ -125,7 +125,7 @@ impl HybridReplica {
     fn propose(&mut self, ctx: &mut Ctx<'_>) {
         self.proposed_tally = Some(self.tally);
         self.proposal_count = self.proposal_count.wrapping_add(1);
-        // Nodes use disjoint numbers: each number is congruent to the node's id modulo the cluster size.
+        // Nodes use disjoint numbers: each number is the node's id plus a multiple of the cluster size, truncated to 31 bits.
         let number = self.proposal_count.wrapping_mul(ctx.nodes()).wrapping_add(ctx.node().0) & (u32::MAX >> 1);
         let expected_tally = self.committed.get(self.origin);
         let proposal = Proposal { number: OpId(number), origin: self.origin, expected_tally, new_tally: self.tally };
@@ -146,7 +146,7 @@ impl HybridReplica {
     /// Answers a stale proposal with the committed tallies. Otherwise submits the proposal if this replica is the leader.
     fn handle_propose(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
         if self.committed.get(proposal.origin) > proposal.expected_tally {
-            ctx.send(from, Message::Agreed(self.committed.clone()));
+            ctx.send(from, Message::Committed(self.committed.clone()));
         } else if self.raft.leading_term().is_some() {
             self.submit_proposal(ctx, proposal);
         }
@@ -159,9 +159,9 @@ impl HybridReplica {
         let ready: Vec<_> = self.waiting_readers.extract_if(.., |reader| reader.required_tally <= committed_tally).collect();
         for WaitingReader { node, read_number, required_tally: tally } in ready {
             if node == ctx.node() {
-                self.handle_contributed(node, read_number, self.origin, tally);
+                self.handle_tally_response(node, read_number, self.origin, tally);
             } else {
-                ctx.send(node, Message::Contributed { read_number, origin: self.origin, tally });
+                ctx.send(node, Message::TallyResponse { read_number, origin: self.origin, tally });
             }
         }
         if !self.waiting_readers.is_empty() {
@@ -170,7 +170,7 @@ impl HybridReplica {
     }
 
     /// Handles a linearizable read's request to commit this replica's current tally and report it.
-    fn handle_contribute(&mut self, ctx: &mut Ctx<'_>, reader: NodeId, read_number: u32) {
+    fn handle_tally_request(&mut self, ctx: &mut Ctx<'_>, reader: NodeId, read_number: u32) {
         if !self.waiting_readers.iter().any(|waiting| (waiting.node, waiting.read_number) == (reader, read_number)) {
             self.waiting_readers.push(WaitingReader { node: reader, read_number, required_tally: self.tally });
         }
@@ -178,7 +178,7 @@ impl HybridReplica {
     }
 
     /// Records a replica's committed tally, which includes every increment that the replica had acknowledged when the read began.
-    fn handle_contributed(&mut self, from: NodeId, read_number: u32, origin: Origin, tally: u64) {
+    fn handle_tally_response(&mut self, from: NodeId, read_number: u32, origin: Origin, tally: u64) {
         if let Some(read) = self.pending_reads.get_mut(&read_number) {
             read.responders.insert(from);
             read.required_tallies.raise(origin, tally);
@@ -207,9 +207,9 @@ impl HybridReplica {
         self.last_read_number = self.last_read_number.wrapping_add(1);
         let read = PendingRead { operation, responders: BTreeSet::new(), required_tallies: Tallies::default() };
         self.pending_reads.insert(self.last_read_number, read);
-        ctx.broadcast(Message::Contribute(self.last_read_number));
+        ctx.broadcast(Message::TallyRequest(self.last_read_number));
         ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
-        self.handle_contribute(ctx, ctx.node(), self.last_read_number);
+        self.handle_tally_request(ctx, ctx.node(), self.last_read_number);
         self.complete_reads(ctx);
     }
 
@@ -217,7 +217,7 @@ impl HybridReplica {
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
         for (number, read) in &self.pending_reads {
             let unresponsive = ctx.others().iter().filter(|node| !read.responders.contains(node));
-            ctx.multicast(unresponsive, Message::Contribute(*number));
+            ctx.multicast(unresponsive, Message::TallyRequest(*number));
         }
         if self.proposed_tally.is_some() {
             self.propose(ctx);
@@ -229,9 +229,9 @@ impl HybridReplica {
 
     /// Logs a client's increment unless it is a duplicate. The client gets its response once the record is durable.
     fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, amount: u32) {
-        let is_new = self.logged_operations.insert(operation);
+        let is_new = self.logged_requests.insert(operation);
         if is_new {
-            self.log.append_counter_record(ctx, Record::Counted(operation, amount));
+            self.log.append_counter_record(ctx, Record::Increment(operation, amount));
         }
         self.awaiting_sync.push(&self.log.counter_journal, (operation, is_new.then_some(amount)));
         self.log.counter_journal.force(ctx);
@@ -243,7 +243,7 @@ impl HybridReplica {
         while let Some((operation, new_amount)) = self.awaiting_sync.pop_durable(&self.log.counter_journal) {
             if let Some(amount) = new_amount {
                 self.tally = self.tally.saturating_add(u64::from(amount));
-                ctx.fact(Fact::Counted(self.origin, amount));
+                ctx.fact(Fact::Incremented(self.origin, amount));
             }
             ctx.reply(operation, Response::Done);
         }
@@ -253,11 +253,11 @@ impl HybridReplica {
     fn replay_record(&mut self, record: &Record) {
         match record {
             Record::Raft(_) => {}
-            Record::Counted(operation, amount) => {
-                self.logged_operations.insert(*operation);
+            Record::Increment(operation, amount) => {
+                self.logged_requests.insert(*operation);
                 self.tally = self.tally.saturating_add(u64::from(*amount));
             }
-            Record::Agreed(committed) => {
+            Record::Committed(committed) => {
                 self.committed.merge(committed);
             }
             Record::Generation(generation) => self.start_generation(*generation),
@@ -265,11 +265,11 @@ impl HybridReplica {
         }
     }
 
-    /// Switches to a new origin, whose tally starts at 0.
+    /// Switches to a new origin after a disk loss. Its tally starts at 0.
     fn start_generation(&mut self, generation: u8) {
         self.origin.generation = generation;
         self.tally = 0;
-        self.logged_operations.clear();
+        self.logged_requests.clear();
     }
 }
 
@@ -293,7 +293,7 @@ impl Actor for HybridReplica {
         HybridReplica {
             origin: Origin { node, generation: 0 },
             tally: 0,
-            logged_operations: BTreeSet::new(),
+            logged_requests: BTreeSet::new(),
             awaiting_sync: SyncQueue::default(),
             log: SharedLog::recovered(0, 0),
             raft_digest: raft.machine().digest(),
@@ -316,7 +316,7 @@ impl Actor for HybridReplica {
             }
         }
         self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
-        // Give each incarnation its own range of numbers, so that a late response from before the restart cannot match a new
+        // Give each restart its own range of numbers, so that a late response from before the restart cannot match a new
         // request.
         (self.proposal_count, self.last_read_number) = (ctx.restarts() << 16, ctx.restarts() << 16);
         if ctx.disk_is_new() {
@@ -325,7 +325,7 @@ impl Actor for HybridReplica {
             self.log.append_counter_record(ctx, Record::Generation(generation));
         }
         if ctx.restarts() > 0 {
-            ctx.fact(Fact::Started(self.origin, self.tally));
+            ctx.fact(Fact::Restarted(self.origin, self.tally));
         }
         let replayed_records = raft_records.len() as u64;
         // Raft may append records during its recovery.
@@ -341,10 +341,10 @@ impl Actor for HybridReplica {
         match message {
             Message::Raft(inner) => self.run_raft(ctx, |raft, ctx| raft.message(ctx, from, inner)),
             Message::Propose(proposal) => self.handle_propose(ctx, from, proposal),
-            Message::Agreed(committed) => self.learn_committed(ctx, &committed),
-            Message::Contribute(read_number) => self.handle_contribute(ctx, from, read_number),
-            Message::Contributed { read_number, origin, tally } => {
-                self.handle_contributed(from, read_number, origin, tally);
+            Message::Committed(committed) => self.learn_committed(ctx, &committed),
+            Message::TallyRequest(read_number) => self.handle_tally_request(ctx, from, read_number),
+            Message::TallyResponse { read_number, origin, tally } => {
+                self.handle_tally_response(from, read_number, origin, tally);
                 self.complete_reads(ctx);
             }
         }
@@ -369,8 +369,8 @@ impl Actor for HybridReplica {
         }
     }
 
-    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.log.synced(upto);
+    fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
+        self.log.synced(durable_count);
         self.apply_durable(ctx);
         let durable_raft_records = self.log.durable_raft_records;
         self.run_raft(ctx, |raft, ctx| raft.synced(ctx, durable_raft_records));

@@ -10,10 +10,10 @@ use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// How long a replica counts locally before it proposes its count on the slow path.
+    /// Interval at which each replica proposes its local total to Raft (the slow path).
     #[option(default = "60s", range = "1ms"..="24h")]
     pub sync_interval: Nanos,
-    /// How long a replica waits for a proposal to be agreed on before it proposes again.
+    /// How long a replica waits for a proposal to be committed before it retries.
     #[option(name = "retry", default = "500ms")]
     pub retry_interval: Nanos,
     /// How a replica answers reads.
@@ -28,15 +28,15 @@ pub struct Options {
 /// How a replica answers reads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum ReadMode {
-    /// At once: the last agreed value plus what this replica has counted since.
+    /// Answer immediately with the last committed value plus the replica's own later increments.
     Fast,
-    /// After every replica has had its tally agreed on: waits for replicas that are down.
+    /// Answer after every replica has committed its local total. Blocks while any replica is down.
     Linearizable,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// When a value is agreed on, the local counter restarts from zero: increments counted in the meantime are lost.
+    /// Each commit resets the local counter to zero, which loses the increments that arrived during the proposal.
     #[variant(caught_by = INCREMENTS_KEPT)]
     ResetLoses,
 }

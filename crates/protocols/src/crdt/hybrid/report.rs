@@ -36,7 +36,6 @@ struct Commit {
     tally_at_commit: u64,
 }
 
-/// Adds the checks, metrics and evidence of the hybrid counter to the report.
 pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     let increments = collect_increments(run, report);
     let final_total = eventual_total(run);
@@ -47,7 +46,7 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
             check_linearizable(&history::history(&adapter, run, &report.outcome.operations))
         }
         ReadMode::Fast => {
-            let reason = "fast reads miss what other replicas have counted since the last agreement";
+            let reason = "fast reads miss the uncommitted increments of other replicas";
             Check { name: LINEARIZABLE.name, verdict: Verdict::NotJudged(reason.to_string()) }
         }
     });
@@ -91,8 +90,8 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
                 "latency_ratio": speedup,
                 "throughput_ratio": (!commits.is_empty()).then(|| fast_latencies.len() as f64 / commits.len() as f64),
             },
-            // These figures are claims, not measurements, and are listed for comparison with `performance_gain`. The claimed
-            // latency gain is 100x, although the latencies given with that claim imply 150x.
+            // Figures claimed for this design, not measured, and listed for comparison with `performance_gain`. The claimed
+            // speedup is 100x, although the latencies quoted with that claim imply 150x.
             "s1_claims": {
                 "fast_path_percent": 99.9,
                 "latency_ratio": 100,
@@ -146,17 +145,17 @@ fn eventual_total(run: &RunView<'_, HybridReplica>) -> u64 {
 }
 
 /// Checks that the final value is the sum of all acknowledged increments and some subset of the unanswered ones.
-fn check_final_value(run: &RunView<'_, HybridReplica>, increments: &[counter::Addition], counted: u64) -> Verdict {
+fn check_final_value(run: &RunView<'_, HybridReplica>, increments: &[counter::Addition], final_total: u64) -> Verdict {
     let nodes = run.job.setup.nodes;
     let Some((replica, _)) = run.live().next() else {
         return Verdict::Unknown("no replica was up at the end".to_string());
     };
     if run.live().count() < nodes as usize {
-        return Verdict::Unknown("a replica was down at the end, so what only it has counted is not known".to_string());
+        return Verdict::Unknown("a replica was down at the end, so its uncommitted increments are unknown".to_string());
     }
-    // Every replica is up, so `counted` is final and must include all acknowledged increments.
-    let settled = true;
-    counter::judge(increments, &[counter::FinalValue { replica, value: counted.cast_signed() }], settled)
+    // Every replica is up, so `final_total` is final and must include all acknowledged increments.
+    let is_settled = true;
+    counter::judge(increments, &[counter::FinalValue { replica, value: final_total.cast_signed() }], is_settled)
 }
 
 /// The outcomes of the successful fast-path operations.
@@ -175,13 +174,12 @@ fn collect_commits(run: &RunView<'_, HybridReplica>) -> Vec<Commit> {
             Fact::Proposed(_) => {
                 proposal_times.insert(*node, *time);
             }
-            Fact::Agreed { proposed, tally, .. } => {
+            Fact::ProposalCommitted { proposed, tally, .. } => {
                 if let Some(proposed_at) = proposal_times.remove(node) {
-                    let (learned_at, duration) = (*time, time.0 - proposed_at.0);
                     commits.push(Commit {
-                        learned_at,
+                        learned_at: *time,
                         node: *node,
-                        duration,
+                        duration: time.0 - proposed_at.0,
                         proposed_tally: *proposed,
                         tally_at_commit: *tally,
                     });

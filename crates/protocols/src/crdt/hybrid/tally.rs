@@ -34,7 +34,7 @@ impl Tallies {
         }
     }
 
-    /// Each origin with its tally, ascending.
+    /// Iterates over all tallies, ordered by origin.
     pub fn iter(&self) -> impl Iterator<Item = (Origin, u64)> {
         self.by_origin.iter().map(|(origin, tally)| (origin, *tally))
     }

@@ -9,8 +9,8 @@ use quorate_engine::outcome::FaultRecord;
 pub(super) fn was_disk_destroyed(faults: &[FaultRecord], node: NodeId) -> bool {
     faults.iter().any(|record| match &record.planned.fault {
         Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Join(_) => record.changed_nodes.nodes().contains(node),
-        // `Leave` replaces a node's disk even if the node is already down, but `changed_nodes` omits such a node, so use `nodes`.
-        // A fault with a `template` picks its target at run time, and `nodes` names only the latest target, so count every node.
+        // `Leave` also replaces the disk of a node that is already down, which `changed_nodes` omits, so check `nodes` instead.
+        // If the target is chosen at run time (`template`), `nodes` holds only the latest choice, so any node may have been hit.
         Fault::Leave(nodes) => record.was_applied() && (nodes.contains(node) || record.template.is_some()),
         _ => false,
     })
@@ -23,7 +23,7 @@ mod tests {
     use quorate_engine::{NodeSet, Time};
 
     /// The record of a fault that was applied once and changed `changed_nodes`.
-    fn applied(fault: Fault, changed_nodes: &NodeSet) -> FaultRecord {
+    fn applied_fault(fault: Fault, changed_nodes: &NodeSet) -> FaultRecord {
         let mut record = FaultRecord {
             planned: ScheduledFault::new(Time::ZERO, fault),
             times_applied: 1,
@@ -51,7 +51,7 @@ mod tests {
             (Fault::Wipe(target.clone()), &nobody, false),
             (Fault::Crash(target.clone(), UnsyncedTail::Torn), &target, false),
         ] {
-            let faults = [applied(fault, changed_nodes)];
+            let faults = [applied_fault(fault, changed_nodes)];
             assert_eq!([0, 1].map(|node| was_disk_destroyed(&faults, NodeId(node))), [false, expected], "{faults:?}");
         }
     }

@@ -1,4 +1,5 @@
 //! Checks text CRDTs against the list specification (Attiya et al. 2016), using the edits and the texts that users saw.
+//! A *recorded session* is a real editing trace that the scenario replays. It includes the expected final text.
 
 use super::super::data::AnyCrdt;
 use super::super::monitor::{TEXTS_KEPT_MAX, TextEvent};
@@ -25,11 +26,11 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     if run.monitor.refused_count > 0 {
         let (number, node) = (first_missing.unwrap_or(0) + 1, author_of(first_missing.unwrap_or(0)));
         return Verdict::Violation(format!(
-            "edit {number} of the recorded session, at {node}, changes a position that the text does not have there"
+            "edit {number} of the recorded session, at {node}, refers to a position outside that replica's text"
         ));
     }
     let mut unfinished_reason = first_missing.map(author_of).map(|node| {
-        let progress = format!("the run ends after {} of {edit_count} recorded edits", applied_edits.len());
+        let progress = format!("the run ended after {} of {edit_count} recorded edits", applied_edits.len());
         match run.replicas[node.index()] {
             Some(_) => format!("{progress}; {LONGER_RUN_ADVICE}"),
             None => format!("{progress}: {node}, which makes the next edit, is down; restart it earlier"),
@@ -43,7 +44,7 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
             0 => return Verdict::Violation(format!("n{node} ends with a different text: {difference}")),
             count => {
                 unfinished_reason.get_or_insert_with(|| {
-                    format!("n{node} lacks {count} of the {edit_count} recorded edits as the run ends; {LONGER_RUN_ADVICE}")
+                    format!("n{node} is still missing {count} of the {edit_count} recorded edits; {LONGER_RUN_ADVICE}")
                 });
             }
         }
@@ -55,7 +56,7 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
 }
 
 /// Advice for the case that a recorded session did not finish.
-const LONGER_RUN_ADVICE: &str = "use a longer duration, or let the faults end earlier";
+const LONGER_RUN_ADVICE: &str = "use a longer duration, or end the faults earlier";
 
 /// The number of characters to quote from each text, starting at the first difference.
 const QUOTE_LENGTH: usize = 30;
@@ -68,7 +69,7 @@ fn describe_difference(recorded: &str, text: &str) -> Option<String> {
     let common_length = recorded.chars().zip(text.chars()).take_while(|(a, b)| a == b).count();
     let quote = |text: &str| text.chars().skip(common_length).take(QUOTE_LENGTH).collect::<String>();
     let (actual, expected) = (quote(text), quote(recorded));
-    Some(format!("from character {common_length} on it has {actual:?}, but the recorded text has {expected:?}"))
+    Some(format!("at character {common_length} it has {actual:?}, but the recorded text has {expected:?}"))
 }
 
 /// Counts how often concurrent typing at the same position ended up interleaved.
@@ -85,7 +86,7 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
         _ => 0,
     };
     let too_long_reason =
-        || format!("texts of more than {CHECKED_TEXT_LENGTH_MAX} characters are not judged by the list specification");
+        || format!("texts of more than {CHECKED_TEXT_LENGTH_MAX} characters are not checked against the list specification");
     if run.live().any(|(_, replica)| text_length(replica) > CHECKED_TEXT_LENGTH_MAX) {
         return Err(too_long_reason());
     }
@@ -118,8 +119,8 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
                 record_deliveries(&mut checker, node.0, version_vector);
                 checker.record_list(node.0, list);
                 text_count += 1;
-                // The monitor dropped all later texts, so the final texts do not directly follow the ones recorded so far
-                // and must not be compared with them.
+                // The monitor kept no texts after this one. The final texts therefore do not directly follow the texts recorded
+                // so far, and must not be compared with them.
                 if text_count == TEXTS_KEPT_MAX {
                     checker.forget_lists();
                 }
@@ -173,7 +174,7 @@ mod tests {
     fn the_first_difference_is_quoted() {
         assert_eq!(describe_difference("a\u{308}b", "a\u{308}b"), None);
         let difference = |recorded, text| describe_difference(recorded, text).unwrap();
-        assert_eq!(difference("abc", "abd"), "from character 2 on it has \"d\", but the recorded text has \"c\"");
-        assert_eq!(difference("äbc", "äb"), "from character 2 on it has \"\", but the recorded text has \"c\"");
+        assert_eq!(difference("abc", "abd"), "at character 2 it has \"d\", but the recorded text has \"c\"");
+        assert_eq!(difference("äbc", "äb"), "at character 2 it has \"\", but the recorded text has \"c\"");
     }
 }

@@ -34,12 +34,12 @@ pub struct Charge {
     pub at: u64,
 }
 
-/// Repeats unanswered requests. Only gateways use it.
+/// The timer on which a gateway resends its unanswered requests.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Resend;
 
 impl Message {
-    /// The forged version of this message that a Byzantine node sends: adds `1..=1024` to the payment amount or to the balance.
+    /// Falsifies this message for a Byzantine sender: adds `1..=1024` to the payment amount or to the balance.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {

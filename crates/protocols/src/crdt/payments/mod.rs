@@ -3,7 +3,7 @@
 //! the ledger stores the payment's id with its charge, and acknowledges a known id without charging again (the "call identifier"
 //! of Birrell and Nelson, "Implementing remote procedure calls", 1984; Helland, "Idempotence is not a medical condition", 2012).
 //!
-//! The ledger cannot keep ids forever. The option `remember` sets their lifetime, which must exceed the whole retry period.
+//! The ledger cannot keep ids forever. Their lifetime (the option `remember`) must exceed the whole retry period.
 //!
 //! For a ledger that survives the loss of a disk, see `primary-backup`. For accounts that must not be overdrawn, see
 //! `two-phase-commit` with `object = "bank"`.
@@ -40,7 +40,7 @@ impl Declaration for Payments {
     const NAME: &'static str = "payments";
     const FAMILY: &'static str = "crdt";
     const SUMMARY: &'static str =
-        "payments that are delivered at least once and charged once, because the ledger remembers their ids";
+        "idempotent payments: delivered at least once, but charged only once thanks to deduplication by id";
     const SOURCE: &'static str = "Helland 2012";
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
@@ -53,7 +53,7 @@ impl Declaration for Payments {
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(DOUBLE_CHARGED_METRIC, "charges beyond the first of each payment"),
         MetricInfo::count(OVERCHARGED_METRIC, "total amount of the charges beyond the first of each payment"),
-        MetricInfo::count(DUPLICATES_METRIC, "deliveries of payments that were recognised by their id as already charged"),
+        MetricInfo::count(DUPLICATES_METRIC, "duplicate deliveries that the ledger recognised by id and did not charge"),
     ];
     const SCENARIOS: &'static [&'static str] =
         &["crdt/payments.toml", "crdt/payments-swarm.toml", "museum/idempotency-expiry.toml"];
@@ -61,7 +61,7 @@ impl Declaration for Payments {
     fn request(_: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match operation {
             ClientOperation::Update { amount, .. } if !(1..=i64::from(u32::MAX)).contains(amount) => {
-                Err(format!("a payment cannot be {amount}; use 1 to {}", u32::MAX))
+                Err(format!("the payment amount {amount} is out of range; use 1 to {}", u32::MAX))
             }
             _ => Self::Object::request(operation_number, operation),
         }

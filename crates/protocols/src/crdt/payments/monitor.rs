@@ -1,4 +1,4 @@
-//! The events (facts) that the ledger node reports, and a monitor that checks that no payment is charged twice.
+//! The events (facts) that the node with the payment ledger reports, and a monitor that checks that no payment is charged twice.
 
 use super::message::Charge;
 use super::node::PaymentNode;
@@ -7,17 +7,16 @@ use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
 use std::collections::BTreeMap;
 
-/// A statement of the node with the ledger.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A charge is on disk.
+    /// The ledger node wrote a charge to disk.
     Charged(Charge),
-    /// A payment was delivered again and recognised by its id.
+    /// The ledger node recognised a duplicate payment by its id and did not charge it.
     #[fact("turned-away")]
     Duplicate(OpId),
-    /// A node has read the ledger from its disk and serves requests.
-    #[fact(leads)]
-    Opened(Vec<Charge>),
+    /// The ledger node loaded the ledger from disk and started to serve requests.
+    #[fact("opened", leads)]
+    Recovered(Vec<Charge>),
 }
 
 /// The property that no payment is charged more than once.
@@ -40,7 +39,7 @@ impl ChargeMonitor {
             return Ok(());
         }
         let Charge { operation, account, amount, .. } = charge;
-        let evidence = format!("payment {} of {amount} by account {account} is charged {charge_count} times", operation.0);
+        let evidence = format!("payment {} (amount {amount}, account {account}) was charged {charge_count} times", operation.0);
         Err(PropertyViolation { property: CHARGED_ONCE, evidence })
     }
 }
@@ -57,7 +56,7 @@ impl Monitor<PaymentNode> for ChargeMonitor {
             }
             // Count again from the recovered ledger, which may contain charges that became durable just before a crash and were
             // never reported.
-            Fact::Opened(charges) => {
+            Fact::Recovered(charges) => {
                 self.charge_counts.clear();
                 charges.iter().try_for_each(|charge| self.count_charge(charge))
             }

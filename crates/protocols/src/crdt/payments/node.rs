@@ -54,7 +54,7 @@ struct DeduplicationTable {
 }
 
 impl DeduplicationTable {
-    fn remember(&mut self, charge: &Charge) {
+    fn insert(&mut self, charge: &Charge) {
         self.ids.insert(charge.operation);
         self.expiry_queue.push_back((charge.at, charge.operation));
     }
@@ -84,7 +84,7 @@ impl PaymentNode {
             None => ctx.fact(Fact::Duplicate(operation)),
             Some(charge) => {
                 self.journal.append(ctx, charge);
-                self.recent_payments.remember(&charge);
+                self.recent_payments.insert(&charge);
             }
         }
         self.awaiting_sync.push(&self.journal, (operation, requester, new_charge));
@@ -109,6 +109,7 @@ impl PaymentNode {
     fn append_to_ledger(&mut self, ctx: &mut Ctx<'_>, charge: Charge) {
         self.ledger.push(charge);
         self.digest = extend_digest(self.digest, &charge);
+        // Tell the simulator which update this request produced, so that it can track convergence.
         ctx.accept(charge.operation, Update { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
     }
 
@@ -174,9 +175,9 @@ impl Actor for PaymentNode {
         self.journal = Journal::recovered(records.len());
         for charge in records {
             self.append_to_ledger(ctx, *charge);
-            self.recent_payments.remember(charge);
+            self.recent_payments.insert(charge);
         }
-        ctx.fact(Fact::Opened(self.ledger.clone()));
+        ctx.fact(Fact::Recovered(self.ledger.clone()));
         ctx.publish(self.digest);
     }
 
@@ -221,8 +222,8 @@ impl Actor for PaymentNode {
         ctx.send(LEDGER_NODE, Message::Forward { operation, request, is_retry });
     }
 
-    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.journal.synced(upto);
+    fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
+        self.journal.synced(durable_count);
         self.apply_durable(ctx);
         self.journal.force(ctx);
     }

@@ -6,13 +6,13 @@ use quorate_engine::time::Nanos;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// How long a gateway waits for the ledger before it repeats a payment. Each further wait is twice as long.
+    /// How long a gateway waits for the ledger before it resends a payment. The wait doubles after each attempt.
     #[option(name = "resend", default = "200ms")]
     pub resend_interval: Nanos,
     /// Maximum number of times that a gateway sends a payment, including the first. After that, only the client retries.
     #[option(name = "attempts", default = 8, range = 1..=20)]
     pub attempts_max: u32,
-    /// How long the ledger remembers a payment's id. This must be longer than retries and delayed messages can keep arriving.
+    /// How long the ledger remembers a payment's id. Must exceed the time during which retries and delayed messages can arrive.
     #[option(name = "remember", default = "24h", range = "1ms"..="8760h")]
     pub id_lifetime: Nanos,
     #[option(mistake)]
@@ -24,7 +24,7 @@ pub enum Mistake {
     /// The ledger ignores ids and charges a payment each time that it is delivered.
     #[variant(caught_by = CHARGED_ONCE)]
     WithoutIds,
-    /// Ids are forgotten after half of a gateway's first retry interval, before the last retry arrives.
+    /// The ledger forgets payment ids after half of the `resend` interval, so it charges retries again.
     #[variant(caught_by = CHARGED_ONCE)]
     IdempotencyExpiry,
 }

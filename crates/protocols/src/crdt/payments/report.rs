@@ -1,5 +1,5 @@
-//! Builds the report of a payments run: checks the final ledger, and builds the JSON evidence, which includes a complaint from
-//! each customer who was overcharged.
+//! Builds the report of a payments run: checks the final ledger, computes the metrics, and builds the JSON evidence, which
+//! includes a complaint from each customer who was overcharged.
 
 use super::message::Charge;
 use super::monitor::CHARGED_ONCE;
@@ -28,7 +28,6 @@ struct Payment<'a> {
     charges: &'a [Charge],
 }
 
-/// Adds the check, metrics and evidence of payments to the report.
 pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
     let Some(ledger_node) = run.replicas.get(LEDGER_NODE.index()).and_then(Option::as_ref) else {
         let verdict = Verdict::Unknown(format!("{LEDGER_NODE} is down at the end, so the ledger cannot be read"));
@@ -97,30 +96,22 @@ fn collect_payments<'a>(
 /// payment. Double charges are caught by the monitor.
 fn check_payments(payments: &[Payment<'_>], charges_by_id: &BTreeMap<OpId, Vec<Charge>>) -> Verdict {
     for Payment { operation, account, amount, outcome, charges } in payments {
-        let payment_id = operation.0;
+        let description = || format!("payment {} (amount {amount}, account {account})", operation.0);
         if outcome.status == OperationStatus::Ok && charges.is_empty() {
-            let evidence =
-                format!("payment {payment_id} of {amount} by account {account} was acknowledged but is not in the ledger");
-            return Verdict::Violation(evidence);
+            return Verdict::Violation(format!("{} was acknowledged but is not in the ledger", description()));
         }
         if outcome.status == OperationStatus::Refused && !charges.is_empty() {
-            return Verdict::Violation(format!(
-                "payment {payment_id} of {amount} by account {account} was refused but is charged"
-            ));
+            return Verdict::Violation(format!("{} was refused but is in the ledger", description()));
         }
-        let matches_payment = |charge: &Charge| charge.account == *account && charge.amount == *amount;
-        if let Some(charge) = charges.iter().find(|charge| !matches_payment(charge)) {
-            let Charge { account: charged_account, amount: charged_amount, .. } = charge;
-            let evidence = format!(
-                "payment {payment_id} is of {amount} by account {account}, but {charged_amount} is charged to account {charged_account}"
-            );
+        if let Some(wrong) = charges.iter().find(|charge| charge.account != *account || charge.amount != *amount) {
+            let evidence = format!("{} was charged as {} to account {}", description(), wrong.amount, wrong.account);
             return Verdict::Violation(evidence);
         }
     }
     // `payments` is sorted by id, so a binary search works.
     let is_payment = |operation: &OpId| payments.binary_search_by_key(operation, |payment| payment.operation).is_ok();
     let unexpected_charge = charges_by_id.keys().find(|operation| !is_payment(operation));
-    unexpected_charge.map_or(Verdict::Ok, |operation| Verdict::Violation(format!("charge {} belongs to no payment", operation.0)))
+    unexpected_charge.map_or(Verdict::Ok, |operation| Verdict::Violation(format!("charge {} matches no payment", operation.0)))
 }
 
 /// The customer's complaint about a payment, or `None` unless the payment was charged more than once.
@@ -131,7 +122,7 @@ fn describe_complaint(payment: &Payment<'_>) -> Option<Value> {
         json!({
             "account": account,
             "payment": operation.0,
-            "says": format!("I paid {amount} once, and was charged {charge_count} times, {} in all.", charge_count * u64::from(*amount)),
+            "says": format!("I paid {amount} once but was charged {charge_count} times, {} in total.", charge_count * u64::from(*amount)),
             "charged_at_sec": charges.iter().map(|charge| seconds(charge.at)).collect::<Vec<f64>>(),
         })
     })

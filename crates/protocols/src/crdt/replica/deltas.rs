@@ -2,8 +2,8 @@
 //! Enes, Almeida, Baquero and Leitão 2019: a replica never sends a delta back to its sender, and forwards only the part of a
 //! delta that was new to it.
 //!
-//! The paper keeps the state and the sequence numbers on stable storage. Here a crash can lose records that were not synced, so
-//! sequence numbers are valid only within a *session*, which lasts from one start of the replica to its next crash. After a
+//! The 2018 paper keeps the state and the sequence numbers on stable storage. Here a crash can lose records that were not synced,
+//! so sequence numbers are valid only within a *session*, which lasts from one start of the replica to its next crash. After a
 //! restart, a replica requests the full state of each neighbour once.
 
 use super::super::mistakes::Mistake;
@@ -18,15 +18,15 @@ use std::collections::VecDeque;
 /// `(node, session number)`.
 type NodeSession = (NodeId, u32);
 
-/// The volatile bookkeeping of delta replication. It is lost in a crash.
+/// A replica's recent deltas, and what its neighbours have sent and acknowledged. All of this is lost in a crash.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct DeltaState {
+pub(super) struct DeltaBuffer {
     /// The current session, in which the sequence numbers of this replica are valid.
     pub(super) session: u32,
     /// The paper's `c`: the sequence number of the latest delta.
     last_sequence_number: u64,
     /// The paper's `D`: recent deltas, oldest first, each with the node and session from which it came.
-    buffer: VecDeque<(NodeSession, SharedContent<VersionedData>)>,
+    deltas: VecDeque<(NodeSession, SharedContent<VersionedData>)>,
     /// The paper's `A`. For each neighbour: `(its session, highest of our sequence numbers that it has acknowledged)`.
     acknowledged: Sorted<NodeId, (u32, u64)>,
     /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
@@ -36,46 +36,46 @@ pub(super) struct DeltaState {
     awaiting_full_state: Vec<NodeId>,
 }
 
-impl DeltaState {
+impl DeltaBuffer {
     /// Starts a new session. After a restart, the replica must fetch every neighbour's state, because it may have lost deltas
     /// that it had acknowledged.
-    pub(super) fn start_session(ctx: &Ctx<'_>, is_restart: bool) -> DeltaState {
+    pub(super) fn start_session(ctx: &Ctx<'_>, is_restart: bool) -> DeltaBuffer {
         let awaiting_full_state = if is_restart { ctx.neighbours().iter().collect() } else { Vec::new() };
         // The state recovered from disk counts as sequence number 1.
-        DeltaState { session: ctx.restarts(), last_sequence_number: 1, awaiting_full_state, ..DeltaState::default() }
+        DeltaBuffer { session: ctx.restarts(), last_sequence_number: 1, awaiting_full_state, ..DeltaBuffer::default() }
     }
 
     /// Buffers a delta under the next sequence number, and evicts the oldest delta if the buffer is full.
     pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedContent<VersionedData>) {
         self.last_sequence_number += 1;
-        self.buffer.push_back((source, delta));
-        if self.buffer.len() > options.delta_buffer {
-            self.buffer.pop_front();
+        self.deltas.push_back((source, delta));
+        if self.deltas.len() > options.delta_buffer {
+            self.deltas.pop_front();
         }
     }
 
     /// The highest sequence number that is no longer in the buffer.
     fn highest_discarded(&self) -> u64 {
-        self.last_sequence_number - self.buffer.len() as u64
+        self.last_sequence_number - self.deltas.len() as u64
     }
 
-    /// Joins the buffered deltas after sequence number `acknowledged_upto` into one delta, leaving out the deltas that came from
+    /// Joins the buffered deltas after sequence number `acknowledged_up_to` into one delta, leaving out the deltas that came from
     /// `recipient`. Returns `None` if no delta remains.
     fn deltas_since(
         &self,
         options: &Options,
-        acknowledged_upto: u64,
+        acknowledged_up_to: u64,
         recipient: NodeSession,
     ) -> Option<SharedContent<VersionedData>> {
-        let first_index = (acknowledged_upto - self.highest_discarded()) as usize;
-        let mut missing = self.buffer.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
+        let first_index = (acknowledged_up_to - self.highest_discarded()) as usize;
+        let mut missing = self.deltas.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
         let first_delta = missing.next()?;
-        // Share a single delta instead of copying it.
+        // TransferRights a single delta instead of copying it.
         let Some(second_delta) = missing.next() else { return Some(first_delta.clone()) };
         let mut merged = VersionedData::clone(first_delta);
         for delta in std::iter::once(second_delta).chain(missing) {
             merged.data.merge(&options.config, &delta.data);
-            merged.history.merge(&delta.history);
+            merged.version_vector.merge(&delta.version_vector);
         }
         Some(SharedContent::new(merged))
     }
@@ -93,7 +93,7 @@ impl DeltaState {
             return;
         }
         let acknowledged_by_all = neighbours.iter().map(|peer| self.acknowledged_by(peer).1).min().unwrap_or(0);
-        while self.highest_discarded() < acknowledged_by_all && self.buffer.pop_front().is_some() {}
+        while self.highest_discarded() < acknowledged_by_all && self.deltas.pop_front().is_some() {}
     }
 }
 
@@ -102,18 +102,18 @@ impl Replica {
     pub(super) fn send_delta(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let options = ctx.options();
         let (their_session, acknowledged) = self.deltas.acknowledged_by(to);
-        let (sessions, upto) =
-            (Sessions { sender: self.deltas.session, receiver: their_session }, self.deltas.last_sequence_number);
-        if acknowledged >= upto || self.version_vector.is_empty() {
+        let sessions = Sessions { sender: self.deltas.session, receiver: their_session };
+        let up_to = self.deltas.last_sequence_number;
+        if acknowledged >= up_to || self.version_vector.is_empty() {
             return;
         }
         // Fall back to the full state if the neighbour has acknowledged nothing, or needs deltas that were evicted.
-        let (from, delta) = if acknowledged == 0 || acknowledged < self.deltas.highest_discarded() {
+        let (after, delta) = if acknowledged == 0 || acknowledged < self.deltas.highest_discarded() {
             (0, Some(self.snapshot()))
         } else {
             (acknowledged, self.deltas.deltas_since(options, acknowledged, (to, their_session)))
         };
-        ctx.send(to, Message::Delta { sessions, from, upto, delta });
+        ctx.send(to, Message::Delta { sessions, after, up_to, delta });
     }
 
     /// Called once per round. Requests the full state from one neighbour that has not sent it since this replica restarted.
@@ -133,46 +133,46 @@ impl Replica {
         self.send_delta(ctx, from);
     }
 
-    /// The paper's "on receive". Merges a delta that covers the peer's sequence numbers `after + 1..=upto`, unless earlier deltas
-    /// are missing, and acknowledges what has been received. If `after` is 0, the delta is the peer's full state.
+    /// The paper's "on receive". Merges a delta that covers the peer's sequence numbers `after + 1..=up_to`, unless earlier
+    /// deltas are missing, and acknowledges what has been received. If `after` is 0, the delta is the peer's full state.
     pub(super) fn handle_delta(
         &mut self,
         ctx: &mut Ctx<'_>,
         peer: NodeId,
         sessions: Sessions,
         after: u64,
-        upto: u64,
+        up_to: u64,
         delta: Option<SharedContent<VersionedData>>,
     ) {
         let Sessions { sender: their_session, receiver: our_assumed_session } = sessions;
         let reply_sessions = Sessions { sender: self.deltas.session, receiver: their_session };
-        let received_upto = match self.deltas.received.get(peer) {
-            Some((session, received_upto)) if *session == their_session => *received_upto,
+        let received_up_to = match self.deltas.received.get(peer) {
+            Some((session, received_up_to)) if *session == their_session => *received_up_to,
             _ => 0,
         };
         // The sender omits deltas that came from this replica. If this replica has since restarted, it may have lost them, so a
         // stale session also counts as a gap.
-        let has_gap = after > received_upto || (after > 0 && our_assumed_session != reply_sessions.sender);
+        let has_gap = after > received_up_to || (after > 0 && our_assumed_session != reply_sessions.sender);
         if has_gap && ctx.options().config.mistake != Some(Mistake::DeltaGap) {
-            let upto = if our_assumed_session == reply_sessions.sender { received_upto } else { 0 };
-            return ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, upto });
+            let up_to = if our_assumed_session == reply_sessions.sender { received_up_to } else { 0 };
+            return ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, up_to });
         }
         if after == 0 {
             self.deltas.awaiting_full_state.retain(|neighbour| *neighbour != peer);
         }
-        self.deltas.received.insert(peer, (their_session, received_upto.max(upto)));
+        self.deltas.received.insert(peer, (their_session, received_up_to.max(up_to)));
         if let Some(received) = delta
             && let Some(new_part) = self.merge_received(ctx, peer, &received)
         {
             self.deltas.push(ctx.options(), (peer, their_session), new_part);
         }
-        ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, upto: received_upto.max(upto) });
+        ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, up_to: received_up_to.max(up_to) });
     }
 
-    /// Records that a neighbour has our deltas up to sequence number `upto`. Ignores acknowledgements for our earlier sessions.
-    pub(super) fn handle_acknowledge(&mut self, ctx: &Ctx<'_>, from: NodeId, sessions: Sessions, upto: u64) {
-        if sessions.receiver == self.deltas.session && upto <= self.deltas.last_sequence_number {
-            self.deltas.acknowledged.insert(from, (sessions.sender, upto));
+    /// Records that a neighbour has our deltas up to sequence number `up_to`. Ignores acknowledgements for our earlier sessions.
+    pub(super) fn handle_acknowledge(&mut self, ctx: &Ctx<'_>, from: NodeId, sessions: Sessions, up_to: u64) {
+        if sessions.receiver == self.deltas.session && up_to <= self.deltas.last_sequence_number {
+            self.deltas.acknowledged.insert(from, (sessions.sender, up_to));
             self.deltas.discard_acknowledged(ctx);
         }
     }

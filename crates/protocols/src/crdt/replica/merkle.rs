@@ -4,7 +4,7 @@
 //! are nodes 16n to 16n + 15 of the next level.
 
 use super::super::types::Crdt;
-use super::message::{Descent, MerkleNode, Message, VersionedData};
+use super::message::{MerkleNode, MerkleProgress, Message, VersionedData};
 use super::node::{Ctx, Replica};
 use super::options::Comparison;
 use quorate_engine::{NodeId, SharedContent, Wire};
@@ -14,25 +14,26 @@ use std::rc::Rc;
 /// For each level, root first: the digests of the level's nodes, by node index. Empty subtrees are omitted and have the digest 0.
 type MerkleTree = Vec<BTreeMap<u32, u64>>;
 
-impl Descent {
-    /// The `Descent` for a reply at `level`, with the roles of sender and receiver swapped.
-    fn reply(self, level: u32) -> Descent {
-        Descent { sender_digest: self.receiver_digest, receiver_digest: self.sender_digest, level }
+impl MerkleProgress {
+    /// The comparison state for a reply at `level`, with the roles of sender and receiver swapped.
+    fn reply(self, level: u32) -> MerkleProgress {
+        MerkleProgress { sender_digest: self.receiver_digest, receiver_digest: self.sender_digest, level }
     }
 }
 
 impl Replica {
-    /// Compares a peer's state digest with the local digest. If they differ, starts a Merkle descent or sends the full state.
-    pub(super) fn handle_compare(&mut self, ctx: &mut Ctx<'_>, from: NodeId, their_digest: u64) {
+    /// Compares a peer's state digest with the local digest. If they differ, starts comparing Merkle trees or sends the full
+    /// state.
+    pub(super) fn handle_digest(&mut self, ctx: &mut Ctx<'_>, from: NodeId, their_digest: u64) {
         let own_digest = self.state.digest();
         if own_digest == their_digest {
             return;
         }
         match ctx.options().comparison {
             Comparison::Merkle => {
-                let root = self.nodes_with_child_digests(&self.build_tree(ctx.options().merkle_depth), 0, &[0]);
-                let descent = Descent { sender_digest: own_digest, receiver_digest: their_digest, level: 0 };
-                ctx.send(from, Message::MerkleNodes(descent, root));
+                let root = nodes_with_child_digests(&self.build_tree(ctx.options().merkle_depth), 0, &[0]);
+                let progress = MerkleProgress { sender_digest: own_digest, receiver_digest: their_digest, level: 0 };
+                ctx.send(from, Message::MerkleNodes(progress, root));
             }
             Comparison::Full | Comparison::Digest => ctx.send(from, Message::PushPull(self.snapshot())),
         }
@@ -40,27 +41,33 @@ impl Replica {
 
     /// Compares a peer's child digests with the local tree. Replies with the next level below the differing children, or with the
     /// pieces themselves if those children are leaves.
-    pub(super) fn handle_merkle_nodes(&mut self, ctx: &mut Ctx<'_>, from: NodeId, descent: Descent, nodes: &[MerkleNode]) {
-        if descent.receiver_digest != self.state.digest() {
-            return; // the state changed during the descent; a later round starts over
+    pub(super) fn handle_merkle_nodes(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        from: NodeId,
+        progress: MerkleProgress,
+        nodes: &[MerkleNode],
+    ) {
+        if progress.receiver_digest != self.state.digest() {
+            return; // the state changed during the comparison; a later round starts over
         }
         let depth = ctx.options().merkle_depth;
         let tree = self.build_tree(depth);
-        let level = descent.level + 1;
+        let level = progress.level + 1;
         let differing_children: Vec<u32> = nodes
             .iter()
             .flat_map(|node| (node.index * 16..).zip(&node.children))
             .filter(|(child, digest)| tree[level as usize].get(child).copied().unwrap_or(0) != **digest)
             .map(|(child, _)| child)
             .collect();
-        let descent = descent.reply(level);
+        let progress = progress.reply(level);
         if level == depth || differing_children.is_empty() {
             let leaves = if level == depth { differing_children } else { Vec::new() };
             let pieces = self.pieces_of_leaves(ctx, &leaves);
-            return ctx.send(from, Message::Pieces { descent, leaves: Rc::new(leaves), pieces, wants_reply: true });
+            return ctx.send(from, Message::Pieces { progress, leaves: Rc::new(leaves), pieces, wants_reply: true });
         }
-        let child_digests = self.nodes_with_child_digests(&tree, level, &differing_children);
-        ctx.send(from, Message::MerkleNodes(descent, child_digests));
+        let child_digests = nodes_with_child_digests(&tree, level, &differing_children);
+        ctx.send(from, Message::MerkleNodes(progress, child_digests));
     }
 
     /// Merges a peer's pieces of the differing leaves, and answers with this replica's pieces if the peer wants them.
@@ -68,26 +75,26 @@ impl Replica {
         &mut self,
         ctx: &mut Ctx<'_>,
         from: NodeId,
-        descent: Descent,
+        progress: MerkleProgress,
         leaves: &Rc<Vec<u32>>,
         their_pieces: &SharedContent<VersionedData>,
         wants_reply: bool,
     ) {
-        if self.state.digest() != descent.receiver_digest {
-            return; // the state changed during the descent
+        if self.state.digest() != progress.receiver_digest {
+            return; // the state changed during the comparison
         }
         if wants_reply {
             let pieces = self.pieces_of_leaves(ctx, leaves);
-            let descent = descent.reply(descent.level);
-            ctx.send(from, Message::Pieces { descent, leaves: Rc::clone(leaves), pieces, wants_reply: false });
+            let progress = progress.reply(progress.level);
+            ctx.send(from, Message::Pieces { progress, leaves: Rc::clone(leaves), pieces, wants_reply: false });
         }
         let (config, depth) = (&ctx.options().config, ctx.options().merkle_depth);
         let state_before = self.state.clone();
         self.state
             .merge_pieces(config, &their_pieces.data, &|piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok());
         let new_data = self.state.minimal_delta(config, &state_before);
-        if new_data.is_some() || !self.version_vector.covers(&their_pieces.history) {
-            self.finish_merge(ctx, new_data, &their_pieces.history);
+        if new_data.is_some() || !self.version_vector.covers(&their_pieces.version_vector) {
+            self.finish_merge(ctx, new_data, &their_pieces.version_vector);
         }
     }
 
@@ -95,7 +102,7 @@ impl Replica {
     fn pieces_of_leaves(&self, ctx: &Ctx<'_>, leaves: &[u32]) -> SharedContent<VersionedData> {
         let depth = ctx.options().merkle_depth;
         let data = self.state.extract_pieces(&|piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok());
-        SharedContent::new(VersionedData { data, history: self.version_vector.clone() })
+        SharedContent::new(VersionedData { data, version_vector: self.version_vector.clone() })
     }
 
     /// Builds the tree of the current state. A leaf's digest is the sum of its pieces' hashes. A parent's digest is the sum of
@@ -118,14 +125,14 @@ impl Replica {
         levels.reverse();
         levels
     }
+}
 
-    /// For each node in `parents`, which are on `level`, returns the node's index and the digests of its children.
-    fn nodes_with_child_digests(&self, tree: &MerkleTree, level: u32, parents: &[u32]) -> Rc<Vec<MerkleNode>> {
-        let next_level = &tree[level as usize + 1];
-        let child_digests =
-            |node: u32| std::array::from_fn(|child| next_level.get(&(node * 16 + child as u32)).copied().unwrap_or(0));
-        Rc::new(parents.iter().map(|index| MerkleNode { index: *index, children: child_digests(*index) }).collect())
-    }
+/// For each node in `parents`, which are on `level`, returns the node's index and the digests of its children.
+fn nodes_with_child_digests(tree: &MerkleTree, level: u32, parents: &[u32]) -> Rc<Vec<MerkleNode>> {
+    let next_level = &tree[level as usize + 1];
+    let child_digests =
+        |node: u32| std::array::from_fn(|child| next_level.get(&(node * 16 + child as u32)).copied().unwrap_or(0));
+    Rc::new(parents.iter().map(|index| MerkleNode { index: *index, children: child_digests(*index) }).collect())
 }
 
 /// The index of the leaf that holds a piece: the top `4 * depth` bits of the piece's id.

@@ -17,7 +17,7 @@ pub struct VersionedData {
     pub data: AnyCrdt,
     /// The operations that `data` includes. For a partial state, the operations that the receiver will have after merging it.
     #[wire(skip)]
-    pub history: VersionVector,
+    pub version_vector: VersionVector,
 }
 
 /// An operation with its id and its causal dependencies, as sent between replicas.
@@ -25,8 +25,8 @@ pub struct VersionedData {
 pub struct Envelope {
     /// The operation's unique id.
     pub dot: Dot,
-    /// The causal past: the operations that the source replica had already applied. Every replica must apply them first.
-    pub past: VersionVector,
+    /// The operations that the source replica had already applied. Every replica must apply them before this operation.
+    pub causal_past: VersionVector,
     pub operation: AnyOperation,
 }
 
@@ -42,23 +42,21 @@ pub enum Message {
     PushPull(SharedContent<VersionedData>),
     /// The answer to [`Message::PushPull`]: the sender's state.
     PushPullReply(SharedContent<VersionedData>),
-    /// The join of the sender's deltas with sequence numbers `from + 1..=upto`. If `from` is 0, the whole state.
+    /// The join of the sender's deltas with sequence numbers `after + 1..=up_to`. If `after` is 0, the whole state.
     Delta {
         sessions: Sessions,
-        /// Exclusive lower bound. The receiver must already have the sender's deltas up to this sequence number.
-        from: u64,
-        upto: u64,
+        /// The receiver must already have the sender's deltas up to this sequence number.
+        after: u64,
+        up_to: u64,
         /// `None` if all of these deltas came from the receiver.
         delta: Option<SharedContent<VersionedData>>,
     },
-    /// Acknowledges the receiver's deltas up to sequence number `upto`, and requests the later ones.
-    Acknowledge {
-        sessions: Sessions,
-        upto: u64,
-    },
-    /// Requests the whole state. The sender has restarted and may lack anything.
+    /// Acknowledges the receiver's deltas up to sequence number `up_to`, and requests the later ones.
+    Acknowledge { sessions: Sessions, up_to: u64 },
+    /// Requests the whole state. The sender has restarted and may have lost deltas.
     #[kind("want", recovery)]
     StateRequest,
+    /// Operations that the receiver may lack, for operation-based replication.
     Operations(Rc<Vec<Rc<Envelope>>>),
     /// The version vector of the operations that the sender has. The receiver answers with the missing ones.
     #[kind("have")]
@@ -68,13 +66,14 @@ pub enum Message {
         wants_reply: bool,
     },
     /// The digest of the sender's state, for anti-entropy.
-    Compare(u64),
-    /// The inner nodes of Merkle trees below which the two states differ.
+    #[kind("compare")]
+    Digest(u64),
+    /// The sender's Merkle tree nodes whose digests differ from the receiver's, each with the digests of its children.
     #[kind("nodes")]
-    MerkleNodes(Descent, Rc<Vec<MerkleNode>>),
+    MerkleNodes(MerkleProgress, Rc<Vec<MerkleNode>>),
     /// The parts of the sender's state (its pieces) that belong to the Merkle leaves where the two states differ.
     Pieces {
-        descent: Descent,
+        progress: MerkleProgress,
         leaves: Rc<Vec<u32>>,
         pieces: SharedContent<VersionedData>,
         /// Whether the receiver answers with its own pieces.
@@ -95,10 +94,10 @@ pub struct Sessions {
 /// The progress of a level-by-level comparison of two Merkle trees. The comparison is aborted if either replica's state changes,
 /// because it could then miss differences.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
-pub struct Descent {
+pub struct MerkleProgress {
     /// The digest of the sender's state.
     pub sender_digest: u64,
-    /// The digest of the receiver's state when the descent began.
+    /// The digest of the receiver's state when the comparison began.
     pub receiver_digest: u64,
     /// The level of the tree nodes in this message. The root has level 0.
     pub level: u32,
@@ -121,8 +120,8 @@ pub enum Record {
     ReceivedOperation(Rc<Envelope>),
     /// The new part of a state or delta received from another replica.
     MergedState(SharedContent<VersionedData>),
-    /// Starts a generation, in which the replica numbers its operations from 1 again. Every intact log begins with this record.
-    /// If it is missing, the log has lost its head and recovery ignores all records.
+    /// Starts a *generation*: the replica takes a new id, under which it numbers its operations from 1 again. Every intact log
+    /// begins with this record. If it is missing, the start of the log was lost and recovery ignores all records.
     Generation {
         number: u8,
         /// Whether the records before this one are still valid.
@@ -130,6 +129,7 @@ pub enum Record {
     },
 }
 
+/// A client request: an operation on the data type, and the edits that it must wait for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Request {
     pub data_request: types::Request,
@@ -148,49 +148,50 @@ pub enum Response {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A client's operation took effect.
+    /// A replica applied a local operation after it became durable.
     #[fact("did")]
     TookEffect(Rc<Envelope>, Option<OpId>),
-    /// A restarted replica has read one of its own operations from the log. If the replica crashed before it stated
-    /// [`Fact::TookEffect`], this is the first statement about the operation.
+    /// A restarted replica replayed one of its own operations from the log. If the replica crashed before it reported
+    /// [`Fact::TookEffect`], this is the first report of the operation.
     #[fact(unnamed, unkept)]
     Replayed(Rc<Envelope>, Option<OpId>),
+    /// A replica's state changed.
     #[fact(unnamed, unkept)]
     StateChanged {
-        /// A hash of the set of included operations.
-        history_hash: u64,
+        /// A hash of the version vector, which identifies the set of included operations.
+        version_vector_hash: u64,
         /// The number of included operations.
         operation_count: u64,
         digest: u64,
     },
-    /// A read was answered.
+    /// A replica answered a read.
     #[fact(unkept)]
     Read {
         key: u32,
         value: types::Value,
         /// The operations that the state included.
-        history: Rc<VersionVector>,
+        version_vector: Rc<VersionVector>,
     },
-    /// A message of another replica changed a counter.
+    /// A replica merged a peer's state or delta, which changed its counter.
     Merged {
         from: NodeId,
-        /// The first few changed contributions: origin, old value, new value.
+        /// The first few changed entries of the counter, as `(origin, old value, new value)`.
         changes: Vec<(Origin, i64, i64)>,
     },
-    /// A replica could not carry out a request.
+    /// A replica refused a request.
     #[fact(unkept)]
     Refused(&'static str),
-    /// A replica is about to edit a text; the operation is not durable yet. Contains the edits as the user sees them, or `None`
-    /// if the text is too long to be checked as a list.
+    /// A replica prepared a text edit, which is not durable yet. Contains the changes by position, or `None` if the text is too
+    /// long to be checked.
     #[fact(unnamed, unkept)]
     EditPrepared(Dot, Option<Rc<Vec<Change>>>),
-    /// A replica shows a new text, or has restarted.
+    /// The text that a replica displays after a change or a restart.
     #[fact(unnamed, unkept)]
     TextShown {
         /// The operations that the text includes.
-        history: Rc<VersionVector>,
-        /// The hashed ids of the characters. `None` if there are too many.
-        list: Option<Rc<Vec<u64>>>,
+        version_vector: Rc<VersionVector>,
+        /// Hashed ids in document order. `None` if the text is too long to be checked.
+        character_ids: Option<Rc<Vec<u64>>>,
         /// Whether the replica has just restarted, and has only what was on its disk.
         has_restarted: bool,
     },

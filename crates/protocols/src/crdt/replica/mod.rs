@@ -26,5 +26,5 @@ pub(super) mod texts;
 mod writes;
 
 pub use node::Replica;
-#[allow(unused_imports, reason = "the page above links to them")]
+#[allow(unused_imports, reason = "used by the links in the module documentation")]
 use options::{Dissemination, Replication};

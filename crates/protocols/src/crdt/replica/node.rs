@@ -6,7 +6,7 @@ use super::super::mistakes::Mistake;
 use super::super::monitor::CrdtMonitor;
 use super::super::types::dot::{Dot, Origin, VersionVector};
 use super::super::types::{self, Clock, Crdt, Value};
-use super::deltas::DeltaState;
+use super::deltas::DeltaBuffer;
 use super::message::{Fact, Message, Record, Request, Response, VersionedData};
 use super::operations::OperationBuffer;
 use super::options::{Comparison, Dissemination, Options, Replication};
@@ -27,26 +27,26 @@ pub struct Replica {
     /// The operations that `state` includes. State and delta replication track them mainly for the monitor (see
     /// [`VersionedData`]).
     pub(in crate::crdt) version_vector: VersionVector,
-    /// The id under which this replica numbers its operations: its node and its current generation.
+    /// The id under which this replica numbers its operations: its node and its generation, which changes when the log is lost.
     pub(in crate::crdt) origin: Origin,
     /// The number of records appended to the log.
     pub(super) record_count: u64,
     /// A cached snapshot of the current state that outgoing messages share. Every change of the state invalidates it.
     pub(super) snapshot: Option<SharedContent<VersionedData>>,
-    /// The snapshot taken at the start of the latest round. Only kept with [`Reply::RoundStart`].
+    /// The snapshot taken at the start of the latest round. Kept only with [`Reply::RoundStart`].
     pub(super) round_start_snapshot: Option<SharedContent<VersionedData>>,
     /// The local operation whose log record is being synced. There is at most one.
     pub(super) pending_write: Option<Box<PendingWrite>>,
     /// Client requests that have not started yet. When replaying a recorded editing session, they are sorted in recording order.
     pub(super) waiting_requests: VecDeque<(OpId, Request)>,
-    /// Replay only: whether the request for the next recorded edit was already missing in the previous round.
+    /// Recorded sessions only: whether the request for the next edit was already missing in the previous round.
     was_request_missing: bool,
-    /// Replay only: for each author, the number of recorded edits that `state` is known to include.
+    /// Recorded sessions only: for each author, the number of edits that `state` is known to include.
     pub(super) included_edit_counts: Vec<u32>,
     /// Messages that arrived while a local operation was being synced. They are deferred so that the operation is applied to the
     /// same state on which it was prepared.
     deferred_messages: VecDeque<(NodeId, Message)>,
-    pub(super) deltas: DeltaState,
+    pub(super) deltas: DeltaBuffer,
     pub(super) operations: OperationBuffer,
 }
 
@@ -69,11 +69,8 @@ impl Replica {
         for (origin, count) in operations.iter() {
             let first_new = self.version_vector.count(origin) + 1;
             if first_new <= count {
-                ctx.holds_range(
-                    origin.node,
-                    origin.dot(first_new).to_update_id().number,
-                    origin.dot(count).to_update_id().number,
-                );
+                let update_number = |number| origin.dot(number).to_update_id().number;
+                ctx.holds_range(origin.node, update_number(first_new), update_number(count));
             }
         }
         self.version_vector.merge(operations);
@@ -85,7 +82,7 @@ impl Replica {
         let digest = self.state.digest();
         ctx.publish(digest);
         ctx.fact(Fact::StateChanged {
-            history_hash: self.version_vector.wire_digest(),
+            version_vector_hash: self.version_vector.wire_digest(),
             operation_count: self.version_vector.operation_count(),
             digest,
         });
@@ -99,7 +96,7 @@ impl Replica {
             (Replication::Operation, _) => self.send_version_vector(ctx, peer, true),
             (Replication::Delta, _) => self.send_delta(ctx, peer),
             (Replication::State, Dissemination::AntiEntropy) if options.comparison != Comparison::Full => {
-                ctx.send(peer, Message::Compare(self.state.digest()));
+                ctx.send(peer, Message::Digest(self.state.digest()));
             }
             (Replication::State, Dissemination::Direct) => {
                 let state = self.snapshot();
@@ -152,7 +149,7 @@ impl Actor for Replica {
             was_request_missing: false,
             included_edit_counts: Vec::new(),
             deferred_messages: VecDeque::new(),
-            deltas: DeltaState::default(),
+            deltas: DeltaBuffer::default(),
             operations: OperationBuffer::default(),
         }
     }
@@ -176,7 +173,7 @@ impl Actor for Replica {
         self.report_text(ctx, true);
         self.publish_state(ctx);
         if options.replication == Replication::Delta {
-            self.deltas = DeltaState::start_session(ctx, ctx.restarts() > 0);
+            self.deltas = DeltaBuffer::start_session(ctx, ctx.restarts() > 0);
         }
         if options.rounds.reply == Reply::RoundStart {
             self.round_start_snapshot = Some(self.snapshot());
@@ -198,7 +195,7 @@ impl Actor for Replica {
         }
         if options.kind == CrdtKind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
             // Rebalance the rights of a bounded counter. No client is waiting for this operation, so a refusal can be ignored.
-            let _ = self.start_operation(ctx, None, &types::Request::Share);
+            let _ = self.start_operation(ctx, None, &types::Request::TransferRights);
         }
         if let Some(recording) = &options.recording {
             let next_request_id = self.next_recorded_edit(ctx).map(|next| next.request_id);
@@ -234,9 +231,9 @@ impl Actor for Replica {
         }
     }
 
-    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+    fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
         let Some(PendingWrite { request_id, envelope, .. }) =
-            self.pending_write.take_if(|write| write.required_records <= upto).map(|write| *write)
+            self.pending_write.take_if(|write| write.required_records <= durable_count).map(|write| *write)
         else {
             return;
         };
@@ -251,7 +248,7 @@ impl Actor for Replica {
     fn request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request) {
         if let types::Request::Read { key } = request.data_request {
             let value = self.state.read(&ctx.options().config, key);
-            ctx.fact(Fact::Read { key, value: value.clone(), history: Rc::new(self.version_vector.clone()) });
+            ctx.fact(Fact::Read { key, value: value.clone(), version_vector: Rc::new(self.version_vector.clone()) });
             return ctx.reply(request_id, Response::Value(value));
         }
         match request.seen_counts {
@@ -265,8 +262,8 @@ impl Actor for Replica {
         let Response::Value(result) = response else { return None };
         let types::Request::Read { key } = request.data_request else { return None };
         match result {
-            Value::Written(value) => value.map(|value| (key, value)),
-            Value::Several(values) => values.last().map(|value| (key, *value)),
+            Value::Register(value) => value.map(|value| (key, value)),
+            Value::Siblings(values) => values.last().map(|value| (key, *value)),
             _ => None,
         }
     }
@@ -301,27 +298,27 @@ impl Replica {
                 let state = self.snapshot_for_reply(ctx);
                 ctx.send(from, Message::PushPullReply(state));
             }
-            Message::Delta { sessions, from: after, upto, delta } => self.handle_delta(ctx, from, sessions, after, upto, delta),
-            Message::Acknowledge { sessions, upto } => self.handle_acknowledge(ctx, from, sessions, upto),
+            Message::Delta { sessions, after, up_to, delta } => self.handle_delta(ctx, from, sessions, after, up_to, delta),
+            Message::Acknowledge { sessions, up_to } => self.handle_acknowledge(ctx, from, sessions, up_to),
             Message::StateRequest => self.handle_state_request(ctx, from),
             Message::Operations(envelopes) => self.handle_operations(ctx, &envelopes),
             Message::VersionVector { vector, wants_reply } => self.handle_version_vector(ctx, from, &vector, wants_reply),
-            Message::Compare(digest) => self.handle_compare(ctx, from, digest),
-            Message::MerkleNodes(descent, nodes) => self.handle_merkle_nodes(ctx, from, descent, &nodes),
-            Message::Pieces { descent, leaves, pieces, wants_reply } => {
-                self.handle_pieces(ctx, from, descent, &leaves, &pieces, wants_reply)
+            Message::Digest(digest) => self.handle_digest(ctx, from, digest),
+            Message::MerkleNodes(progress, nodes) => self.handle_merkle_nodes(ctx, from, progress, &nodes),
+            Message::Pieces { progress, leaves, pieces, wants_reply } => {
+                self.handle_pieces(ctx, from, progress, &leaves, &pieces, wants_reply)
             }
         }
     }
 
-    /// Applies a record of the log after a restart.
+    /// Applies a log record after a restart.
     fn replay_record(&mut self, ctx: &mut Ctx<'_>, record: &Record) {
         let config = &ctx.options().config;
         let envelope = match record {
             Record::Generation { number, .. } => return self.origin.generation = *number,
             Record::MergedState(merged) => {
                 self.state.merge(config, &merged.data);
-                return self.mark_all_applied(ctx, &merged.history);
+                return self.mark_all_applied(ctx, &merged.version_vector);
             }
             Record::ReceivedOperation(envelope) => envelope,
             Record::OwnOperation(request_id, envelope) => {
@@ -342,7 +339,7 @@ impl Replica {
 }
 
 /// The part of the log to replay: the suffix that starts at the last `Generation` record with `continues_log: false`. If there is
-/// no such record, the log has lost its head and the result is empty.
+/// no such record, the start of the log was lost and the result is empty.
 fn replayable_records(records: &[Record]) -> &[Record] {
     let start = records.iter().rposition(|record| matches!(record, Record::Generation { continues_log: false, .. }));
     start.map_or(&[], |index| &records[index..])

@@ -1,6 +1,6 @@
 //! Operation-based replication by causal broadcast (Birman, Schiper and Stephenson 1991, with version vectors). Each operation is
 //! delivered exactly once, after all of its causal dependencies. Replicas detect lost operations by exchanging version vectors in
-//! every round, so they need no per-peer state.
+//! every round, so they need no per-peer state. A *dot* is the unique id of an operation.
 //!
 //! Operations are kept forever, because a replica that lost its disk needs all of them.
 
@@ -65,7 +65,7 @@ impl Replica {
         while let Some(Dot { origin, .. }) = first_of_origin {
             let dot = origin.dot(self.version_vector.count(origin) + 1);
             if let Some(envelope) = pending.get(&dot)
-                && self.version_vector.covers(&envelope.past)
+                && self.version_vector.covers(&envelope.causal_past)
                 && next_edit.is_none_or(|edit| edit.had_seen(dot))
             {
                 return Some(Rc::clone(envelope));

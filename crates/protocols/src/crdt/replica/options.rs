@@ -12,18 +12,18 @@ use std::rc::Rc;
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::check_combination)]
 pub struct Options {
-    /// What replicas send each other.
+    /// What replicas send each other: states, deltas or operations.
     #[option(default = Replication::State)]
     pub replication: Replication,
-    /// When and to which replicas updates are sent.
+    /// How updates are disseminated to other replicas.
     #[option(name = "spread", default = Dissemination::Gossip)]
     pub dissemination: Dissemination,
-    /// What two replicas compare during anti-entropy.
+    /// How two replicas find their differences during anti-entropy.
     #[option(name = "summary", default = Comparison::Digest)]
     pub comparison: Comparison,
     #[option(group)]
     pub rounds: Rounds,
-    /// Levels of the Merkle tree below its root; each node has 16 children.
+    /// Depth of the Merkle tree, not counting the root. Each tree node has 16 children.
     #[option(default = 2, range = 1..=4)]
     pub merkle_depth: u32,
     /// Number of deltas that a replica buffers for its peers. A peer that is further behind receives the whole state.
@@ -41,31 +41,31 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Replication {
-    /// Whole states, which are merged.
+    /// State-based: replicas send and merge whole states.
     State,
-    /// The changes since the peer's last acknowledgement, which are merged.
+    /// Delta-based: replicas send and merge the changes since the peer's last acknowledgement.
     Delta,
-    /// Operations, each delivered once and in causal order.
+    /// Operation-based: each operation is delivered exactly once, in causal order.
     Operation,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Dissemination {
-    /// At once to all neighbours; in every round again to those that may lack the update.
+    /// Send each update to all neighbours immediately, and repair losses in every round.
     Direct,
-    /// In every round to `fanout` random peers.
+    /// In every round, exchange updates with `fanout` random peers.
     Gossip,
-    /// Anti-entropy: in every round `fanout` random peers are compared by `summary`.
+    /// In every round, compare states with `fanout` random peers, using the method that `summary` selects.
     AntiEntropy,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Comparison {
-    /// Nothing is compared: states are exchanged.
+    /// Always exchange whole states, without comparing them first.
     Full,
-    /// A digest of the whole state; states are exchanged if it differs.
+    /// Compare digests of the whole state, and exchange states only if the digests differ.
     Digest,
-    /// A Merkle tree; the parts whose digests differ are exchanged.
+    /// Compare Merkle trees, and exchange only the parts of the state that differ.
     Merkle,
 }
 
@@ -93,7 +93,7 @@ impl Options {
         if self.kind == CrdtKind::Bounded { self.config.initial_sum() } else { 0 }
     }
 
-    /// Rejects combinations of options that make no sense together.
+    /// Rejects incompatible combinations of options.
     fn check_combination(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         let (field, message) = match (self.replication, self.dissemination) {
             (Replication::Delta, Dissemination::AntiEntropy) => (
@@ -101,13 +101,13 @@ impl Options {
                 "deltas are acknowledged, so they need no anti-entropy; use \"direct\" or \"gossip\", or replication = \"state\"",
             ),
             (Replication::Operation, Dissemination::AntiEntropy) if self.comparison == Comparison::Merkle => {
-                ("summary", "operations are compared by their version vectors; use \"digest\"")
+                ("summary", "operation-based replication compares version vectors, not Merkle trees; use \"digest\"")
             }
             (Replication::State, Dissemination::Gossip) => return Ok(()),
             _ if self.rounds.mode == Mode::PushPull => return Ok(()),
             _ => (
                 "mode",
-                "only the gossip of states can be pushed or pulled; use \"push-pull\", or spread = \"gossip\" with replication = \"state\"",
+                "push and pull apply only to state-based gossip; use \"push-pull\", or spread = \"gossip\" with replication = \"state\"",
             ),
         };
         Err(OptionError { field, message: message.to_string() })

@@ -6,7 +6,7 @@
 //! - With state or delta replication, a replica cannot hold back part of a merge, so its text may be ahead of the recording. All
 //!   edits are therefore prepared before the run, on a separate text per author.
 //!
-//! Edits depend only on the recording, so a replica that lost its disk repeats the same edits with the same ids.
+//! Edits depend only on the recording, so a replica that lost its disk repeats the same edits with the same ids (dots).
 
 use super::super::data::{AnyCrdt, AnyOperation};
 use super::super::types::dot::{Dot, Origin, VersionVector};
@@ -19,7 +19,6 @@ use crate::registry::{ClientOperation, ScheduledOperation};
 use quorate_engine::{NodeId, OpId};
 use std::rc::Rc;
 
-/// A recorded editing session.
 #[derive(Debug)]
 pub struct Recording {
     /// All edits. Invariant: each edit comes after all edits that its author had seen.
@@ -28,7 +27,6 @@ pub struct Recording {
     edits_by_author: Vec<Vec<usize>>,
 }
 
-/// An edit of a recorded session.
 #[derive(Debug)]
 pub struct RecordedEdit {
     /// The id of the client request for this edit.
@@ -108,7 +106,7 @@ impl Recording {
         config: &CrdtConfig,
         visit: &mut dyn FnMut(NodeId, ReplayStep<'_>, &Text),
     ) -> Vec<Result<Change, &'static str>> {
-        // Per author: (text, number of edits received from each author).
+        // For each author: (the author's text, number of edits received from each author).
         let mut texts = vec![(Text::default(), vec![0_u32; self.edits_by_author.len()]); self.edits_by_author.len()];
         let mut changes: Vec<Result<Change, &'static str>> = Vec::with_capacity(self.edits.len());
         for edit in &self.edits {
@@ -144,18 +142,17 @@ impl Recording {
 }
 
 impl RecordedEdit {
-    /// The request that makes this edit.
     fn request(&self) -> types::Request {
         types::Request::Edit(self.text_edits.clone())
     }
 
     /// Wraps the prepared `change` with this edit's id and causal past, ready to be replicated.
     fn to_envelope(&self, change: Change) -> Envelope {
-        let mut past = VersionVector::default();
+        let mut causal_past = VersionVector::default();
         for (node, count) in (0..).map(NodeId).zip(self.seen_counts.iter()).filter(|(_, count)| **count > 0) {
-            past.extend_to(Origin { node, generation: 0 }.dot(*count));
+            causal_past.extend_to(Origin { node, generation: 0 }.dot(*count));
         }
-        Envelope { dot: self.dot, past, operation: AnyOperation::Text(change) }
+        Envelope { dot: self.dot, causal_past, operation: AnyOperation::Text(change) }
     }
 
     /// Whether the author had seen the operation `dot` when making this edit.

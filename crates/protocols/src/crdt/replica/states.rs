@@ -16,9 +16,11 @@ const TALLIES_SEARCHED_MAX: usize = 64;
 impl Replica {
     /// A shared snapshot of the current state, cached until the state changes.
     pub(super) fn snapshot(&mut self) -> SharedContent<VersionedData> {
-        let (data, history) = (&self.state, &self.version_vector);
+        let (data, version_vector) = (&self.state, &self.version_vector);
         self.snapshot
-            .get_or_insert_with(|| SharedContent::new(VersionedData { data: data.clone(), history: history.clone() }))
+            .get_or_insert_with(|| {
+                SharedContent::new(VersionedData { data: data.clone(), version_vector: version_vector.clone() })
+            })
             .clone()
     }
 
@@ -40,12 +42,12 @@ impl Replica {
     ) -> Option<SharedContent<VersionedData>> {
         let config = &ctx.options().config;
         let new_data = received.data.minimal_delta(config, &self.state);
-        if new_data.is_none() && self.version_vector.covers(&received.history) {
+        if new_data.is_none() && self.version_vector.covers(&received.version_vector) {
             return None;
         }
         self.report_counter_changes(ctx, from, &received.data);
         self.state.merge(config, &received.data);
-        Some(self.finish_merge(ctx, new_data, &received.history))
+        Some(self.finish_merge(ctx, new_data, &received.version_vector))
     }
 
     /// Completes a merge: logs the newly merged data and operations, and reports the resulting state. Returns what was logged.
@@ -56,7 +58,7 @@ impl Replica {
         merged_operations: &VersionVector,
     ) -> SharedContent<VersionedData> {
         let data = new_data.unwrap_or_else(|| AnyCrdt::new(ctx.options().kind));
-        let new_part = SharedContent::new(VersionedData { data, history: merged_operations.clone() });
+        let new_part = SharedContent::new(VersionedData { data, version_vector: merged_operations.clone() });
         self.append(ctx, Record::MergedState(new_part.clone()));
         self.mark_all_applied(ctx, merged_operations);
         self.publish_state(ctx);

@@ -26,8 +26,8 @@ impl Replica {
     /// Reports the current text. Does nothing for other data types.
     pub(super) fn report_text(&self, ctx: &mut Ctx<'_>, has_restarted: bool) {
         let AnyCrdt::Text(text) = &self.state else { return };
-        let list = (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
-        ctx.fact(Fact::TextShown { history: Rc::new(self.version_vector.clone()), list, has_restarted });
+        let ids = (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
+        ctx.fact(Fact::TextShown { version_vector: Rc::new(self.version_vector.clone()), character_ids: ids, has_restarted });
     }
 
     /// The positional changes that a request makes. If the replica chose the position at random, finds it by diffing the texts.
@@ -37,7 +37,7 @@ impl Replica {
             Request::Edit(edits) if edits.iter().all(|edit| edit.place.is_some()) => apply_edits(&mut list, envelope.dot, edits),
             _ => {
                 let AnyOperation::Text(change) = &envelope.operation else {
-                    unreachable!("a text replica prepared an operation of another data type")
+                    unreachable!("a text replica prepares only text operations")
                 };
                 let mut edited_text = text.clone();
                 edited_text.apply(&ctx.options().config, envelope.dot, change);

@@ -58,13 +58,13 @@ impl Replica {
     ) -> Result<(), &'static str> {
         let number = self.version_vector.count(self.origin) + 1;
         if number > SEQUENCE_NUMBER_MAX {
-            return Err("this replica has used all ids for operations");
+            return Err("the replica has run out of operation ids");
         }
         let (dot, config) = (self.origin.dot(number), &ctx.options().config);
         let wall_clock = if config.clock == Clock::Lamport { 0 } else { ctx.wall() };
         let mut context = PrepareContext { dot, wall_clock, draw_below: &mut |bound| ctx.choose(bound) };
         let prepared = self.state.prepare(config, request, &mut context)?;
-        let envelope = Rc::new(Envelope { dot, past: self.version_vector.clone(), operation: prepared });
+        let envelope = Rc::new(Envelope { dot, causal_past: self.version_vector.clone(), operation: prepared });
         self.report_edit(ctx, &envelope, request);
         self.log_and_sync_operation(ctx, request_id, envelope);
         Ok(())
@@ -90,7 +90,11 @@ impl Replica {
         self.publish_state(ctx);
         if let Some(data) = delta {
             let source = (ctx.node(), self.deltas.session);
-            self.deltas.push(options, source, SharedContent::new(VersionedData { data, history: self.version_vector.clone() }));
+            self.deltas.push(
+                options,
+                source,
+                SharedContent::new(VersionedData { data, version_vector: self.version_vector.clone() }),
+            );
         }
         if options.replication == Replication::Operation {
             self.operations.delivered.insert(envelope.dot, Rc::clone(&envelope));

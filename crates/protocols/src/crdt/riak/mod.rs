@@ -62,22 +62,25 @@ impl Declaration for RiakCounters {
 
     const NAME: &'static str = "riak-counter";
     const FAMILY: &'static str = "crdt";
-    const SUMMARY: &'static str = "buckets of counters on a ring of vnodes: local updates, read repair, anti-entropy";
+    const SUMMARY: &'static str = "Riak-style counters on a consistent-hashing ring, with read repair and anti-entropy";
     const SOURCE: &'static str = "Basho riak_kv";
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(UNIQUE_ACTORS, "a vnode never counts again from a lower value under the same actor id"),
+        CheckInfo::new(UNIQUE_ACTORS, "a vnode never reuses an actor id with a lower count than that id had reached"),
         CheckInfo::new(
             FINAL_VALUE_CHECK,
-            "at the end each vnode of a key has the sum of all acknowledged increments, except those whose only disks were lost",
+            "at the end each vnode of a key has the sum of all acknowledged increments, except those lost with disks",
         ),
-        CheckInfo::new(SURVIVORS_KEPT_CHECK, "at the end each vnode of a key has everything that any disk has kept of it"),
+        CheckInfo::new(SURVIVORS_KEPT_CHECK, "at the end each vnode of a key has every increment that survived on any disk"),
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(LOST_WITH_DISKS_METRIC, "acknowledged increments that were lost with the only disks that had them"),
-        MetricInfo::count(READ_REPAIRS_METRIC, "vnodes that a read found out of date and repaired"),
+        MetricInfo::count(
+            LOST_WITH_DISKS_METRIC,
+            "acknowledged increments that were lost because every disk that held them was lost",
+        ),
+        MetricInfo::count(READ_REPAIRS_METRIC, "read repairs: stale vnodes that a read detected and updated"),
         MetricInfo::ratio(
             STALE_READS_METRIC,
-            "share of reads that returned less than had been acknowledged before they began; only for counters that never decrease",
+            "fraction of reads that returned less than the total acknowledged before they began; only for counters that never decrease",
         ),
         MetricInfo::seconds(
             REPLICATION_DELAY_METRIC,

@@ -1,4 +1,4 @@
-//! The events (facts) that vnodes report about their counters, and a monitor that detects reused actor ids and tracks what each
+//! The events (facts) that vnodes (replicas of a key) report, and a monitor that detects reused actor ids and tracks what each
 //! disk holds. A *tally* is one actor's entry in a counter: its total increments and total decrements.
 
 use super::node::RiakNode;
@@ -11,8 +11,9 @@ use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A vnode counted an increment.
-    Counted {
+    /// A vnode durably applied a client's increment.
+    #[fact("counted")]
+    Incremented {
         operation: OpId,
         key: u32,
         amount: i64,
@@ -23,13 +24,13 @@ pub enum Fact {
     },
     /// A vnode merged the counts of other vnodes.
     Merged { key: u32, changed_entries: Vec<(Origin, Tally)> },
-    /// A read found a vnode out of date and repaired it.
+    /// A read detected a stale vnode and repaired it.
     Repaired { key: u32, vnode: NodeId },
-    /// A node came back without its disk.
+    /// A node restarted after losing its disk.
     LostDisk,
 }
 
-/// The property that a vnode never counts again from a lower value under the same actor id.
+/// The property that a vnode never reuses an actor id with a lower count than that id had reached.
 pub const UNIQUE_ACTORS: &str = "unique-actors";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -38,9 +39,8 @@ pub struct CounterMonitor {
     latest_tallies: BTreeMap<(u32, Origin), Tally>,
     /// The tallies on each disk, by `(key, actor, node that owns the disk)`.
     pub(super) tallies_on_disk: BTreeMap<(u32, Origin, NodeId), Tally>,
-    /// Increments and disk losses, in the order of their occurrence.
+    /// Increments and disk losses, in chronological order.
     pub(super) events: Vec<Event>,
-    /// The number of vnodes that reads found out of date.
     pub(super) read_repair_count: u64,
 }
 
@@ -48,7 +48,7 @@ pub struct CounterMonitor {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Event {
     /// A node durably applied a client's increment.
-    Counted(OpId, NodeId),
+    Incremented(OpId, NodeId),
     LostDisk(NodeId),
 }
 
@@ -62,16 +62,16 @@ impl Monitor<RiakNode> for CounterMonitor {
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
-            Fact::Counted { operation, key, amount, actor, tally } => {
-                self.events.push(Event::Counted(*operation, node));
+            Fact::Incremented { operation, key, amount, actor, tally } => {
+                self.events.push(Event::Incremented(*operation, node));
                 self.tallies_on_disk.insert((*key, *actor, node), *tally);
                 let previous_total = self.latest_tallies.insert((*key, *actor), *tally).map_or(0, |before| gross_total(&before));
                 let expected_total = previous_total.saturating_add(amount.unsigned_abs());
                 let new_total = gross_total(tally);
                 if new_total < expected_total {
                     let evidence = format!(
-                        "{node} adds {amount} to counter {key} as actor {actor}, and the entry reaches {new_total}, but {expected_total} was \
-                         already counted under that id"
+                        "{node} reuses actor id {actor}: adding {amount} to counter {key} brings its entry to {new_total}, but that id \
+                         has counted {expected_total} in total"
                     );
                     return Err(PropertyViolation { property: UNIQUE_ACTORS, evidence });
                 }

@@ -1,4 +1,5 @@
-//! The Riak node actor. It stores the counters of its vnodes and coordinates client requests.
+//! The Riak node actor. It coordinates client requests and stores the counters of its *vnodes* (virtual nodes, each a replica of
+//! some keys). A key's *preference list* names the nodes that store the key.
 
 use super::message::{Message, Record, Request, Response, Tick};
 use super::monitor::{CounterMonitor, Fact};
@@ -20,7 +21,7 @@ pub struct RiakNode {
     /// The counters by key. They reflect only changes that are durable.
     pub(super) counters: BTreeMap<u32, PnCounter>,
     /// The ids of the client requests in the log, for deduplicating retries.
-    logged_operations: BTreeSet<OpId>,
+    logged_requests: BTreeSet<OpId>,
     journal: Journal,
     /// Changes that take effect when their records are durable.
     awaiting_sync: SyncQueue<LoggedChange>,
@@ -31,7 +32,7 @@ pub struct RiakNode {
     last_read_number: u32,
     /// Increments forwarded to another node and not yet acknowledged, as `(key, amount)`.
     pending_forwards: BTreeMap<OpId, (u32, i64)>,
-    /// The latest generation that each peer has reported. A missing entry means generation 0.
+    /// The latest generation (part of the actor id) that each peer has reported. A missing entry means generation 0.
     peer_generations: BTreeMap<NodeId, u8>,
 }
 
@@ -39,7 +40,7 @@ pub struct RiakNode {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum LoggedChange {
     /// A client's increment. `is_new` is false for a retry, which is acknowledged but not applied again.
-    Counted { operation: OpId, key: u32, amount: i64, is_new: bool, requester: Requester },
+    Increment { operation: OpId, key: u32, amount: i64, is_new: bool, requester: Requester },
     /// A counter from another vnode. `reply_to` is the node and request to acknowledge, if any.
     Merged { key: u32, counter: PnCounter, reply_to: Option<(NodeId, OpId)> },
 }
@@ -93,18 +94,18 @@ impl RiakNode {
 
     /// Logs an increment unless it is a duplicate. The increment is applied and replicated once it is durable.
     fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64, requester: Requester) {
-        let is_new = self.logged_operations.insert(operation);
+        let is_new = self.logged_requests.insert(operation);
         if is_new {
             let generation = self.actor_id.generation;
-            self.journal.append(ctx, Record::Counted { operation, key, amount, generation });
+            self.journal.append(ctx, Record::Increment { operation, key, amount, generation });
         }
-        self.awaiting_sync.push(&self.journal, LoggedChange::Counted { operation, key, amount, is_new, requester });
+        self.awaiting_sync.push(&self.journal, LoggedChange::Increment { operation, key, amount, is_new, requester });
         self.journal.force(ctx);
         self.apply_durable(ctx);
     }
 
-    /// Logs a received counter and merges it once the record is durable. If `reply_to` is set, then acknowledges that node's
-    /// request.
+    /// Logs a received counter. Once the record is durable, merges the counter and acknowledges the request in `reply_to`, if
+    /// any.
     fn log_merge(&mut self, ctx: &mut Ctx<'_>, key: u32, counter: PnCounter, reply_to: Option<(NodeId, OpId)>) {
         let current = self.counter(key);
         if join_counters(&current, &counter) != current {
@@ -119,11 +120,11 @@ impl RiakNode {
     fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(change) = self.awaiting_sync.pop_durable(&self.journal) {
             match change {
-                LoggedChange::Counted { operation, key, amount, is_new, requester } => {
+                LoggedChange::Increment { operation, key, amount, is_new, requester } => {
                     if is_new {
                         self.add_to_own_entry(key, amount);
                         let tally = self.counter(key).tally(self.actor_id);
-                        ctx.fact(Fact::Counted { operation, key, amount, actor: self.actor_id, tally });
+                        ctx.fact(Fact::Incremented { operation, key, amount, actor: self.actor_id, tally });
                     }
                     self.replicate(ctx, operation, key, requester);
                 }
@@ -214,7 +215,7 @@ impl RiakNode {
         }
     }
 
-    /// `(key, digest of our counter)` for each key that `partner` also stores.
+    /// `(key, digest of our counter)` for each key that `peer` also stores.
     fn shared_digests(&self, ctx: &Ctx<'_>, peer: NodeId) -> Vec<(u32, u64)> {
         let is_shared = |key: u32| ctx.options().preference_list(key).contains(&peer);
         let shared = self.counters.iter().filter(|(key, _)| is_shared(**key));
@@ -266,11 +267,7 @@ impl Actor for RiakNode {
         StateSummary {
             role: "",
             is_highlighted: false,
-            values: [
-                ("increments", self.logged_operations.len() as u64),
-                ("unfinished", self.pending_puts.len() as u64),
-                ("", 0),
-            ],
+            values: [("increments", self.logged_requests.len() as u64), ("unfinished", self.pending_puts.len() as u64), ("", 0)],
         }
     }
 
@@ -278,7 +275,7 @@ impl Actor for RiakNode {
         RiakNode {
             actor_id: Origin { node, generation: 0 },
             counters: BTreeMap::new(),
-            logged_operations: BTreeSet::new(),
+            logged_requests: BTreeSet::new(),
             journal: Journal::recovered(0),
             awaiting_sync: SyncQueue::default(),
             pending_puts: BTreeMap::new(),
@@ -295,10 +292,10 @@ impl Actor for RiakNode {
         self.journal = Journal::recovered(records.len());
         for record in records {
             match record {
-                Record::Counted { operation, key, amount, generation } => {
+                Record::Increment { operation, key, amount, generation } => {
                     // The `Generation` record may have been lost, so every increment also records its generation.
                     self.actor_id.generation = *generation;
-                    self.logged_operations.insert(*operation);
+                    self.logged_requests.insert(*operation);
                     self.add_to_own_entry(*key, *amount);
                 }
                 Record::Merged(key, counter) => {
@@ -308,7 +305,7 @@ impl Actor for RiakNode {
                 Record::Generation(generation) => self.actor_id.generation = *generation,
             }
         }
-        // Give each incarnation its own range of read numbers, so that a late response cannot match a new read.
+        // Give each restart its own range of read numbers, so that a late response cannot match a new read.
         self.last_read_number = ctx.restarts() << 16;
         if ctx.disk_is_new() {
             ctx.fact(Fact::LostDisk);
@@ -387,8 +384,8 @@ impl Actor for RiakNode {
         }
     }
 
-    fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
-        self.journal.synced(upto);
+    fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
+        self.journal.synced(durable_count);
         self.apply_durable(ctx);
         self.journal.force(ctx);
     }

@@ -11,19 +11,19 @@ use quorate_engine::{NodeId, OpId};
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::resolve_and_validate)]
 pub struct Options {
-    /// Number of partitions of the ring. They are assigned to the nodes in turn.
+    /// Number of partitions in the hash ring. Partitions are assigned to nodes round-robin.
     #[option(default = 64, range = 1..=1_024)]
     pub ring_size: u32,
-    /// Number of vnodes that store each key, all on different nodes.
+    /// Replication factor: the number of vnodes (virtual nodes) that store each key, all on different nodes.
     #[option(name = "n-val", default = 3, range = 1..=100)]
     pub replication_factor: u32,
-    /// Number of vnodes that must have an increment on disk before its client is answered. 1: no coordination.
+    /// Write quorum: the number of vnodes that must store an increment before it is acknowledged. 1 needs no coordination.
     #[option(name = "w", default = 1, range = 1..=100)]
     pub write_quorum: u32,
-    /// Number of vnodes whose states a read merges before its client is answered.
+    /// Read quorum: the number of vnodes whose states a read merges before it returns.
     #[option(name = "r", default = 1, range = 1..=100)]
     pub read_quorum: u32,
-    /// How often a node compares its counters with another node's (anti-entropy).
+    /// Interval between anti-entropy exchanges, in which a node compares its counters with those of a random peer.
     #[option(name = "interval", default = "1s")]
     pub anti_entropy_interval: Nanos,
     #[option(computed)]
@@ -47,8 +47,7 @@ impl Options {
         let vnode_count = self.replication_factor.min(self.node_count).min(self.ring_size);
         for (field, quorum) in [("w", self.write_quorum), ("r", self.read_quorum)] {
             if quorum > vnode_count {
-                let message =
-                    format!("a key is stored on {vnode_count} vnodes, but {quorum} are to answer; use at most {vnode_count}");
+                let message = format!("the quorum {quorum} exceeds the number of vnodes per key; use at most {vnode_count}");
                 return Err(OptionError { field, message });
             }
         }
@@ -95,13 +94,8 @@ mod tests {
         let mut keys_by_first_node = [0; 5];
         for key in 0..10_000 {
             let preference_list = options.preference_list(key);
-            assert!(
-                preference_list.len() == 3
-                    && preference_list[0] != preference_list[1]
-                    && preference_list[1] != preference_list[2]
-                    && preference_list[0] != preference_list[2],
-                "{key}: {preference_list:?}"
-            );
+            let distinct_nodes = std::collections::BTreeSet::from_iter(&preference_list);
+            assert_eq!((preference_list.len(), distinct_nodes.len()), (3, 3), "{key}: {preference_list:?}");
             keys_by_first_node[preference_list[0].index()] += 1;
         }
         assert!(keys_by_first_node.iter().all(|keys| (1_500..2_500).contains(keys)), "{keys_by_first_node:?}");

@@ -1,5 +1,5 @@
 //! Builds the report of a Riak counter run: checks the final counters, and computes the metrics and the JSON evidence. A key's
-//! *vnodes* are its replicas, which live on the nodes of the key's preference list.
+//! *vnodes* are its replicas, which live on the nodes of the key's preference list. A *tally* is one actor's entry in a counter.
 
 use super::super::percentile::percentile;
 use super::message::{Request, Response};
@@ -28,13 +28,12 @@ const INTERVALS_TO_CONVERGE: u64 = 20;
 struct Increment {
     operation: OpId,
     amount: i64,
-    invoked: Time,
-    acknowledged: Option<Time>,
+    invoked_at: Time,
+    acknowledged_at: Option<Time>,
     /// Whether every disk that held the increment may have been lost. If so, the final value need not include the increment.
     may_be_lost: bool,
 }
 
-/// Adds the checks, metrics and evidence of the counters to the report.
 pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
     let increments_by_key = collect_increments(run, report);
     let undecided_reason = find_undecided_reason(run, report);
@@ -44,9 +43,8 @@ pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
     report.checks.push(Check { name: SURVIVORS_KEPT_CHECK, verdict });
     let delays = replication_delays(run);
     report.metrics.push((READ_REPAIRS_METRIC, run.monitor.read_repair_count as f64));
-    report
-        .metrics
-        .extend(undecided_reason.is_none().then(|| (LOST_WITH_DISKS_METRIC, lost_amount(run, &increments_by_key) as f64)));
+    let lost = undecided_reason.is_none().then(|| lost_amount(run, &increments_by_key));
+    report.metrics.extend(lost.map(|lost| (LOST_WITH_DISKS_METRIC, lost as f64)));
     report.metrics.extend(stale_read_fraction(run, report, &increments_by_key).map(|fraction| (STALE_READS_METRIC, fraction)));
     let mean_delay = (!delays.is_empty()).then(|| delays.iter().map(|delay| seconds(*delay)).sum::<f64>() / delays.len() as f64);
     report.metrics.extend(mean_delay.map(|mean| (REPLICATION_DELAY_METRIC, mean)));
@@ -54,35 +52,35 @@ pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
 }
 
 /// Collects, by key, all increments that may have taken effect. An increment may legitimately be lost if, after it was applied, a
-/// write quorum of its preference list lost their disks, including the node that applied the increment.
+/// write quorum of its preference list lost their disks, among them the node that applied it.
 fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> BTreeMap<u32, Vec<Increment>> {
     // Both hold (index of the event, node), so that increments and disk losses can be ordered.
-    let mut counted_at: BTreeMap<OpId, (usize, NodeId)> = BTreeMap::new();
+    let mut applied_at: BTreeMap<OpId, (usize, NodeId)> = BTreeMap::new();
     let mut disk_losses: Vec<(usize, NodeId)> = Vec::new();
     for (event_index, event) in run.monitor.events.iter().enumerate() {
         match *event {
-            Event::Counted(operation, node) => _ = counted_at.insert(operation, (event_index, node)),
+            Event::Incremented(operation, node) => _ = applied_at.insert(operation, (event_index, node)),
             Event::LostDisk(node) => disk_losses.push((event_index, node)),
         }
     }
     let may_have_lost_all_copies = |operation: OpId, key: u32| {
-        let Some(&(event_index, counting_node)) = counted_at.get(&operation) else { return false };
+        let Some(&(event_index, applying_node)) = applied_at.get(&operation) else { return false };
         let preference_list = run.options.preference_list(key);
         let later_losses =
             disk_losses.iter().filter(|(loss_index, node)| *loss_index > event_index && preference_list.contains(node));
         let nodes_without_disk: BTreeSet<NodeId> = later_losses.map(|(_, node)| *node).collect();
-        nodes_without_disk.contains(&counting_node) && nodes_without_disk.len() >= run.options.write_quorum as usize
+        nodes_without_disk.contains(&applying_node) && nodes_without_disk.len() >= run.options.write_quorum as usize
     };
     let mut increments_by_key: BTreeMap<u32, Vec<Increment>> = BTreeMap::new();
-    for (number, ((request, _), outcome)) in (0..).zip(run.exchanges.iter().zip(&report.outcome.operations)) {
-        let (Request::Add { key, amount }, Some(invoked)) = (*request, outcome.invoked()) else { continue };
+    for (index, ((request, _), outcome)) in (0..).zip(run.exchanges.iter().zip(&report.outcome.operations)) {
+        let (Request::Add { key, amount }, Some(invoked_at)) = (*request, outcome.invoked()) else { continue };
         if outcome.status == OperationStatus::Refused {
             continue;
         }
-        let operation = OpId(number);
-        let acknowledged = outcome.completed().filter(|_| outcome.status == OperationStatus::Ok);
+        let operation = OpId(index);
+        let acknowledged_at = outcome.completed().filter(|_| outcome.status == OperationStatus::Ok);
         let increment =
-            Increment { operation, amount, invoked, acknowledged, may_be_lost: may_have_lost_all_copies(operation, key) };
+            Increment { operation, amount, invoked_at, acknowledged_at, may_be_lost: may_have_lost_all_copies(operation, key) };
         increments_by_key.entry(key).or_default().push(increment);
     }
     increments_by_key
@@ -99,7 +97,7 @@ fn find_undecided_reason(run: &RunView<'_, RiakNode>, report: &Report) -> Option
     let vnodes_differ = run.live().any(|(_, node)| node.counters.keys().any(|key| !vnodes_agree(run, *key)));
     let quiet_period = report.outcome.ended.0.saturating_sub(last_activity.0);
     (vnodes_differ && quiet_period < INTERVALS_TO_CONVERGE * run.options.anti_entropy_interval)
-        .then(|| "the vnodes had not settled at the end".to_string())
+        .then(|| "the vnodes were still converging when the run ended".to_string())
 }
 
 /// The live nodes in a key's preference list.
@@ -122,11 +120,11 @@ fn check_final_values(run: &RunView<'_, RiakNode>, increments_by_key: &BTreeMap<
     for (key, increments) in increments_by_key {
         if !vnodes_agree(run, *key) {
             let values: Vec<String> =
-                live_vnodes(run, *key).map(|(node, vnode)| format!("n{node} {}", vnode.counter(*key).sum())).collect();
-            return Verdict::Violation(format!("the vnodes of counter {key} do not agree: {}", values.join(", ")));
+                live_vnodes(run, *key).map(|(node, vnode)| format!("n{node} has {}", vnode.counter(*key).sum())).collect();
+            return Verdict::Violation(format!("the vnodes of counter {key} disagree: {}", values.join(", ")));
         }
         let to_checker_input = |increment: &Increment| {
-            let acknowledged = increment.acknowledged.is_some() && !increment.may_be_lost;
+            let acknowledged = increment.acknowledged_at.is_some() && !increment.may_be_lost;
             counter::Addition { amount: increment.amount, acknowledged }
         };
         let checker_input: Vec<counter::Addition> = increments.iter().map(to_checker_input).collect();
@@ -134,8 +132,8 @@ fn check_final_values(run: &RunView<'_, RiakNode>, increments_by_key: &BTreeMap<
             .map(|(replica, node)| counter::FinalValue { replica, value: node.counter(*key).sum() })
             .collect();
         // The vnodes agree, so their value is final and must include all mandatory increments.
-        let settled = true;
-        match counter::judge(&checker_input, &final_values, settled) {
+        let is_settled = true;
+        match counter::judge(&checker_input, &final_values, is_settled) {
             Verdict::Violation(reason) => return Verdict::Violation(format!("counter {key}: {reason}")),
             Verdict::Ok => {}
             unknown => undecided = Some(unknown),
@@ -151,7 +149,7 @@ fn check_surviving_increments(run: &RunView<'_, RiakNode>) -> Verdict {
             let final_tally = vnode.counter(key).tally(actor);
             if final_tally.added < tally.added || final_tally.removed < tally.removed {
                 return Verdict::Violation(format!(
-                    "{holder} has {} of actor {actor} under counter {key} on its disk, but n{node} ends with {}",
+                    "counter {key}, actor {actor}: {holder} has a count of {} on disk, but n{node} ends with {}",
                     gross_total(tally),
                     gross_total(&final_tally)
                 ));
@@ -165,7 +163,7 @@ fn check_surviving_increments(run: &RunView<'_, RiakNode>) -> Verdict {
 fn lost_amount(run: &RunView<'_, RiakNode>, increments_by_key: &BTreeMap<u32, Vec<Increment>>) -> i64 {
     let lost_of_key = |(key, increments): (&u32, &Vec<Increment>)| {
         let acknowledged_sum: i64 =
-            increments.iter().filter(|increment| increment.acknowledged.is_some()).map(|increment| increment.amount).sum();
+            increments.iter().filter(|increment| increment.acknowledged_at.is_some()).map(|increment| increment.amount).sum();
         live_vnodes(run, *key).map(|(_, node)| acknowledged_sum - node.counter(*key).sum()).max().unwrap_or(0).max(0)
     };
     increments_by_key.iter().map(lost_of_key).sum()
@@ -180,7 +178,7 @@ fn replication_delays(run: &RunView<'_, RiakNode>) -> Vec<Nanos> {
     let mut delays = Vec::new();
     for (time, node, fact) in run.facts {
         match fact {
-            Fact::Counted { key, actor, tally, .. } => {
+            Fact::Incremented { key, actor, tally, .. } => {
                 increments.entry((*key, *actor)).or_default().push((*time, gross_total(tally)))
             }
             Fact::Merged { key, changed_entries } => {
@@ -209,7 +207,7 @@ fn stale_read_fraction(
     let mut acknowledged: BTreeMap<u32, Vec<(Time, i64)>> = BTreeMap::new();
     for (key, increments) in increments_by_key {
         let mut amounts_by_time: Vec<(Time, i64)> =
-            increments.iter().filter_map(|increment| Some((increment.acknowledged?, increment.amount))).collect();
+            increments.iter().filter_map(|increment| Some((increment.acknowledged_at?, increment.amount))).collect();
         if amounts_by_time.iter().any(|(_, amount)| *amount < 0) {
             return None;
         }
@@ -256,12 +254,12 @@ fn build_evidence(
     let increments_with_keys =
         increments_by_key.iter().flat_map(|(key, increments)| increments.iter().map(move |increment| (*key, increment)));
     let first_acknowledged = increments_with_keys
-        .filter(|(_, increment)| increment.acknowledged.is_some())
+        .filter(|(_, increment)| increment.acknowledged_at.is_some())
         .min_by_key(|(_, increment)| increment.operation);
     let Some((key, increment)) = first_acknowledged else { return json!({ "riak_crdt_operation": null }) };
     let waits_for_quorum = run.options.write_quorum > 1;
-    let counting_node = run.monitor.events.iter().find_map(|event| match event {
-        Event::Counted(operation, node) if *operation == increment.operation => Some(*node),
+    let applying_node = run.monitor.events.iter().find_map(|event| match event {
+        Event::Incremented(operation, node) if *operation == increment.operation => Some(*node),
         _ => None,
     });
     let percentile_seconds = |percent| percentile(delays, percent).map(seconds);
@@ -275,10 +273,10 @@ fn build_evidence(
             "operation": "increment",
             "amount": increment.amount,
             "coordination": waits_for_quorum,
-            "answered_after_sec": increment.acknowledged.map(|time| seconds(time.0 - increment.invoked.0)),
+            "answered_after_sec": increment.acknowledged_at.map(|time| seconds(time.0 - increment.invoked_at.0)),
             "preference_list": run.options.preference_list(key).iter().map(NodeId::to_string).collect::<Vec<_>>(),
             "replicas_updated": {
-                "local_vnode": counting_node.map(|node| format!("{node}: before the answer")),
+                "local_vnode": applying_node.map(|node| format!("{node}: before the answer")),
                 "remote_vnodes": if waits_for_quorum { format!("{} before the answer, the others async", run.options.write_quorum - 1) } else { "async".to_string() },
             },
             "consistency": {

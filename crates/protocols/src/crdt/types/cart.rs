@@ -1,7 +1,7 @@
 //! A shopping cart with one PN-Counter per item. Each counter stores the units added and removed separately for each replica.
 //! Quantities are not clamped, so the cart shows a negative quantity if more units are removed than were added.
 //!
-//! Three common implementation bugs are planted as variants: all replicas use the cart's id as their actor id
+//! Scenarios can enable three common implementation bugs: all replicas use the cart's id as their actor id
 //! ([`Mistake::SharedCartId`]), a removal that arrives before the addition is dropped ([`Mistake::DropEarlyRemoval`]), and
 //! negative quantities are shown as zero ([`Mistake::ClampNegative`]).
 
@@ -17,7 +17,7 @@ pub type Cart = LatticeMap<CartSemantics>;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct CartSemantics;
 
-/// The replica id under which all replicas count if [`Mistake::SharedCartId`] is planted.
+/// The replica id that all replicas use under [`Mistake::SharedCartId`].
 const SHARED_ORIGIN: Origin = Origin { node: NodeId(0), generation: 0 };
 
 impl MapSemantics for CartSemantics {
@@ -36,7 +36,7 @@ impl MapSemantics for CartSemantics {
     }
 
     fn updated_entries(cart: &Cart, config: &CrdtConfig, dot: Dot, &(item, amount): &(u32, i64)) -> Vec<((u32, Dot), Tally)> {
-        // The planted mistake ignores removals of items that are not in the cart.
+        // This deliberate bug ignores removals of items that are not in the cart.
         if config.mistake == Some(Mistake::DropEarlyRemoval) && amount < 0 && cart.entries.entries_of(item).next().is_none() {
             return Vec::new();
         }

@@ -87,7 +87,7 @@ impl<S: CausalSemantics> CausalStore<S> {
 
     /// Yields `(dot, key)` for each dot that is live in this store, but that `other` has seen and removed.
     fn dots_removed_by(&self, other: &CausalStore<S>) -> impl Iterator<Item = (Dot, u32)> {
-        // Within the ranges that the version vector of `other` covers, walk the two sorted stores in step.
+        // Walk the two sorted stores in step, over each range that the version vector of `other` covers.
         let removed_in_vector = other.context.vector.iter().flat_map(|(origin, count)| {
             let covered_range = origin.dot(0)..=origin.dot(count);
             let mut their_dots = other.key_of_dot.range(covered_range.clone()).map(|(dot, _)| dot).peekable();
@@ -96,7 +96,7 @@ impl<S: CausalSemantics> CausalStore<S> {
                 their_dots.next_if_eq(dot).is_none()
             })
         });
-        // The rest of the context of `other` is its dot cloud: dots that are not contiguous, so look each one up.
+        // The context of `other` also has a dot cloud: isolated dots beyond its version vector. Look up each of them.
         let cloud_dots = other.context.cloud.iter().filter(|dot| !other.key_of_dot.contains_key(dot));
         let removed_in_cloud = cloud_dots.filter_map(|dot| self.key_of_dot.get_key_value(dot));
         removed_in_vector.chain(removed_in_cloud).map(|(dot, key)| (*dot, *key))
@@ -159,7 +159,7 @@ impl<S: CausalSemantics> Crdt for CausalStore<S> {
             return None;
         }
         let mut delta = CausalStore::default();
-        for dot in self.context.difference_from(&known.context) {
+        for dot in self.context.difference(&known.context) {
             if let Some(key) = self.key_of_dot.get(&dot)
                 && let Some(payload) = self.payloads.get((*key, dot))
             {

@@ -3,25 +3,25 @@
 use super::Mistake;
 use quorate_derive::{Choice, Options};
 
-/// The parameters of a data type, equal at all replicas. A protocol has only the options that apply to its type.
+/// The parameters of the data types. Each protocol exposes only the options that apply to its type.
 #[derive(Clone, Default, Debug, Options)]
 pub struct CrdtConfig {
-    /// The source of a write's timestamp.
+    /// The clock from which writes get their timestamps.
     #[option(default = Clock::Lamport)]
     pub clock: Clock,
-    /// Whether a replica refuses a decrement that would bring its local view of the sum below 0.
+    /// Whether a replica refuses a decrement that would make its local value negative.
     #[option(name = "floor", default = false)]
     pub refuses_overdraft: bool,
-    /// Which write a register keeps.
+    /// Which of two writes a register keeps: the later or the earlier one.
     #[option(name = "wins", default = Winner::Last)]
     pub winner: Winner,
     /// The amount that each replica may initially subtract. The counter starts at the sum of these amounts.
     #[option(name = "rights", default = 10, range = 0..=1_000_000)]
     pub initial_rights: u64,
-    /// How the set remembers removed elements.
+    /// How the set represents removed elements.
     #[option(name = "form", default = SetForm::Optimised)]
     pub set_form: SetForm,
-    /// How concurrent insertions at the same position are ordered.
+    /// The algorithm that orders concurrent insertions at the same position.
     #[option(name = "order", default = TextOrder::Rga)]
     pub text_order: TextOrder,
     #[option(computed)]
@@ -34,40 +34,40 @@ pub struct CrdtConfig {
 pub enum Clock {
     /// The local wall clock.
     Wall,
-    /// One more than any timestamp that the replica knows.
+    /// A Lamport clock: one more than the highest timestamp that the replica has seen.
     // Lamport 1978.
     #[default]
     Lamport,
-    /// The wall clock, but always later than any timestamp that the replica knows.
+    /// A hybrid logical clock: the wall clock, but always above the highest timestamp that the replica has seen.
     // The hybrid logical clock of Kulkarni et al. 2014, except that the logical counter is added to the nanoseconds.
     Hybrid,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Choice)]
 pub enum Winner {
-    /// The write with the latest timestamp.
+    /// Last writer wins: keep the write with the highest timestamp.
     #[default]
     Last,
-    /// The write with the earliest timestamp.
+    /// First writer wins: keep the write with the lowest timestamp.
     First,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Choice)]
 pub enum SetForm {
-    /// Each removed addition leaves its tag forever.
+    /// Keep a tombstone forever for each removed addition.
     Tombstones,
-    /// Removed additions are remembered only by the version vector.
+    /// Keep no tombstones: a version vector records which additions the replica has seen.
     #[default]
     Optimised,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Choice)]
 pub enum TextOrder {
-    /// Replicated growable array: runs that two users type backwards at one place are interleaved.
+    /// Replicated growable array. Passages that two users type backwards at the same position can be interleaved.
     // Roh et al. 2011.
     #[default]
     Rga,
-    /// A tree with left and right children: runs that two users type at one place are not interleaved.
+    /// Fugue, a tree with left and right children. Passages that two users type at the same position are not interleaved.
     // Weidner and Kleppmann 2023.
     Fugue,
 }

@@ -27,7 +27,7 @@ impl CausalSemantics for CounterMapSemantics {
             Request::Add { key, amount, .. } => Ok(Change { key, removed: Vec::new(), added: Some(amount) }),
             Request::Remove { key, amount } => Ok(Change { key, removed: Vec::new(), added: Some(-amount) }),
             Request::Clear { key } => Ok(map.prepare_replace(key, None)),
-            _ => Err("a map supports only additions, subtractions and removals of entries"),
+            _ => Err("a map supports only additions, subtractions and the removal of entries"),
         }
     }
 

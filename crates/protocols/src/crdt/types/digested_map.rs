@@ -1,4 +1,5 @@
-//! A sorted map that maintains its digest incrementally, so that a large state need not be rehashed after every change.
+//! A sorted map that maintains its digest (a hash of its contents) incrementally, so that a large state need not be rehashed
+//! after every change.
 
 use super::dot::Dot;
 use quorate_derive::Wire;
@@ -105,8 +106,8 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
         self.iter().fold(0, |digest_sum, (key, value)| digest_sum.wrapping_add(entry_digest(&key, value)))
     }
 
-    /// Splits the map into Merkle tree pieces, and calls `visit(id, digest)` for each piece. A piece consists of adjacent entries
-    /// for which `piece_id_of` returns the same id.
+    /// Splits the map into the *pieces* that a Merkle tree compares, and calls `visit(id, digest)` for each piece. A piece
+    /// consists of adjacent entries for which `piece_id_of` returns the same id.
     pub fn for_each_piece(&self, piece_id_of: impl Fn(K) -> u64, visit: &mut dyn FnMut(u64, u64)) {
         let mut entries = self.iter().map(|(key, value)| (piece_id_of(key), entry_digest(&key, value))).peekable();
         while let Some((id, mut digest_sum)) = entries.next() {

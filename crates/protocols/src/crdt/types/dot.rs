@@ -1,4 +1,4 @@
-//! Ids of operations and sets of them: dots, version vectors, and causal contexts (Almeida, Shoker and Baquero 2018, §7.1).
+//! Operation ids (dots) and sets of them (version vectors and causal contexts) after Almeida, Shoker and Baquero 2018, §7.1.
 
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
@@ -148,7 +148,7 @@ impl CausalContext {
     }
 
     /// The set difference `self - other`. Skips the prefix that both version vectors cover, so the cost depends only on the rest.
-    pub fn difference_from(&self, other: &CausalContext) -> impl Iterator<Item = Dot> {
+    pub fn difference(&self, other: &CausalContext) -> impl Iterator<Item = Dot> {
         let after_prefix = self
             .vector
             .iter()
@@ -258,7 +258,7 @@ mod tests {
                 assert_eq!(union, context_from_mask(our_mask | their_mask), "{our_mask:b} {their_mask:b}");
                 assert_eq!(ours.covers(&theirs), our_mask & their_mask == their_mask, "{our_mask:b} {their_mask:b}");
                 let mut difference = CausalContext::default();
-                ours.difference_from(&theirs).for_each(|dot| difference.insert(dot));
+                ours.difference(&theirs).for_each(|dot| difference.insert(dot));
                 assert_eq!(difference, context_from_mask(our_mask & !their_mask), "{our_mask:b} {their_mask:b}");
             }
             for (bit, dot) in sample_dots().into_iter().enumerate() {

@@ -14,7 +14,7 @@ use std::hash::Hash;
 
 /// Defines a data type on top of [`LatticeMap`]: what an entry holds, how operations change entries, and what clients read.
 pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
-    /// The key of a map entry. If one client key has several entries, the client key must sort first, so that they are adjacent.
+    /// The key of a map entry. Entries that belong to the same client-visible key must be adjacent in the sort order.
     type Key: Copy + Ord + Hash + Debug + Wire + 'static;
     type Payload: Clone + Eq + Hash + Debug + Wire + 'static;
     /// See [`Crdt::Operation`].
@@ -39,7 +39,7 @@ pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
     /// Joins two versions of the same entry. Must be commutative, associative and idempotent.
     fn join(config: &CrdtConfig, ours: &Self::Payload, theirs: &Self::Payload) -> Self::Payload;
 
-    /// A hook that runs after each operation is applied. Only planted mistakes override it.
+    /// A hook that runs after each operation is applied. Only types with a deliberate bug override it.
     fn after_apply(_map: &mut LatticeMap<Self>, _config: &CrdtConfig, _dot: Dot, _operation: &Self::Operation) {}
 
     /// Groups entries for the Merkle tree: entries with the same number form one piece (see [`Crdt::for_each_piece`]).

@@ -10,9 +10,9 @@
 //!
 //! | Type | Description |
 //! |---|---|
-//! | [`numbers`] | counters, an event log, and a read-modify-write number |
+//! | [`numbers`] | counters, an event log, and a naive read-modify-write counter |
 //! | [`sets`] | grow-only, two-phase, observed-remove with and without tombstones, remove-wins |
-//! | [`registers`] | last or first writer wins, multi-value |
+//! | [`registers`] | last-writer-wins, first-writer-wins, multi-value |
 //! | [`CounterMap`], [`Cart`] | one counter per key; only the map can remove keys |
 //! | [`Text`] | a collaboratively edited text (RGA or Fugue) |
 //! | [`Tree`] | a tree with concurrent moves |
@@ -95,7 +95,7 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
         self.value(config)
     }
 
-    /// A digest of the state; different states have different digests, up to collisions. Types that grow large update it
+    /// A hash of the state: different states have different digests, barring collisions. Types with large states maintain it
     /// incrementally.
     fn digest(&self) -> u64 {
         self.wire_digest()

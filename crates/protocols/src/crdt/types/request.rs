@@ -46,21 +46,22 @@ pub enum Request {
         value: u64,
         replaced: Vec<u64>,
     },
-    /// Asks a bounded counter replica to transfer half of its rights to the replica that appears to have the fewest.
-    Share,
+    /// Asks a replica of a bounded counter to transfer half of its decrement rights to the replica that appears to have the
+    /// fewest.
+    TransferRights,
 }
 
-/// A value of a data type as users see it.
+/// The client-visible value of a data type, or of one of its keys.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub enum Value {
     /// The value of a counter.
     Number(i64),
     /// The value of a register; `None` before the first write.
-    Written(Option<u64>),
+    Register(Option<u64>),
     /// The siblings (concurrent values) of a multi-value register, in ascending order.
-    Several(Vec<u64>),
+    Siblings(Vec<u64>),
     /// Whether an element is in the set.
-    Present(bool),
+    IsPresent(bool),
     /// The elements of a set, in ascending order.
     Elements(Vec<u32>),
     /// `(key, value)` for each entry of a map, cart or set of registers, sorted by key.
@@ -74,10 +75,10 @@ impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Value::Number(number) => write!(f, "{number}"),
-            Value::Written(Some(value)) => write!(f, "{value}"),
-            Value::Written(None) => f.write_str("nothing"),
-            Value::Several(values) => write!(f, "{values:?}"),
-            Value::Present(present) => write!(f, "{present}"),
+            Value::Register(Some(value)) => write!(f, "{value}"),
+            Value::Register(None) => f.write_str("nothing"),
+            Value::Siblings(values) => write!(f, "{values:?}"),
+            Value::IsPresent(is_present) => write!(f, "{is_present}"),
             Value::Elements(elements) => write!(f, "{elements:?}"),
             Value::Entries(entries) => write_in_braces(f, entries.iter().map(|(key, value)| format!("{key}: {value}"))),
             Value::Text(text) => write!(f, "{text:?}"),

@@ -54,7 +54,7 @@ pub(super) fn two_replicas<T: Crdt + Default>(config: &CrdtConfig) -> [TestRepli
     [0, 1].map(|node| TestReplica::new(node, config))
 }
 
-/// A step of an example with two replicas.
+/// A step of a scripted test with two replicas.
 pub(super) enum Step {
     /// The replica with this index executes the request.
     OnReplica(usize, Request),

@@ -1,6 +1,6 @@
 //! A tree with concurrent moves (Kleppmann, Mulligan, Gomes and Beresford 2022): every replica applies all moves in the order of
 //! their timestamps. When a move arrives out of order, the replica undoes all moves with higher timestamps, applies the new move,
-//! and redoes the undone moves (§3.3). A move that would put a node below itself is skipped. All replicas skip the same moves,
+//! and redoes the undone moves (§3.3). A move that would create a cycle is skipped. All replicas skip the same moves,
 //! because they apply them to the same tree.
 //!
 //! The first move of a node creates it. Nodes are never destroyed: to delete a node, move it below a node that the application
@@ -37,8 +37,8 @@ pub struct Tree {
 /// Moves `node` and its subtree below `parent`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Operation {
-    /// The clock reading of the replica that issued the move.
-    pub stamp: i64,
+    /// The time of the move on the clock of the replica that issued it.
+    pub clock_reading: i64,
     pub node: u32,
     pub parent: u32,
 }
@@ -83,7 +83,7 @@ impl Tree {
     /// batch). `new_moves` must be sorted, and none may be in the log yet.
     fn add_moves(&mut self, config: &CrdtConfig, new_moves: &[(MoveTimestamp, Move)]) {
         if config.mistake == Some(Mistake::UncheckedMove) {
-            // The planted mistake trusts the source replica's cycle check, which cannot see concurrent moves.
+            // This deliberate bug trusts the source replica's cycle check, which cannot see concurrent moves.
             for (timestamp, (node, parent)) in new_moves {
                 self.moves.insert(*timestamp, (*node, *parent));
                 self.parents.insert(*node, *parent);
@@ -132,14 +132,14 @@ impl Crdt for Tree {
             return Err("the new parent does not exist");
         }
         if self.is_in_subtree(parent, node) {
-            return Err("the node would be below itself");
+            return Err("the move would create a cycle");
         }
-        let latest_stamp = self.moves.iter().next_back().map_or(0, |((stamp, _), _)| stamp);
-        Ok(Operation { stamp: config.clock.next_timestamp(context.wall_clock, latest_stamp), node, parent })
+        let latest_reading = self.moves.iter().next_back().map_or(0, |((reading, _), _)| reading);
+        Ok(Operation { clock_reading: config.clock.next_timestamp(context.wall_clock, latest_reading), node, parent })
     }
 
     fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &Operation) {
-        let timestamp = (operation.stamp, dot);
+        let timestamp = (operation.clock_reading, dot);
         if !self.moves.contains(timestamp) {
             self.add_moves(config, &[(timestamp, (operation.node, operation.parent))]);
         }
@@ -223,7 +223,7 @@ mod tests {
         assert_eq!(replicas.map(|replica| replica.state.parent(3)), [Some(2), Some(2)]);
     }
 
-    /// The paper's figure 5: a late move is applied in timestamp order.
+    /// The example in the paper's figure 5.
     #[test]
     fn a_late_move_is_applied_in_timestamp_order() {
         let late_move = OnReplica(0, move_below(1, 2));
@@ -241,8 +241,8 @@ mod tests {
         replica.execute(move_below(2, 1));
         for (request, reason) in [
             (move_below(ROOT, 1), "the root cannot be moved"),
-            (move_below(1, 1), "the node would be below itself"),
-            (move_below(1, 2), "the node would be below itself"),
+            (move_below(1, 1), "the move would create a cycle"),
+            (move_below(1, 2), "the move would create a cycle"),
             (move_below(1, 9), "the new parent does not exist"),
         ] {
             assert_eq!(replica.try_execute(request).err(), Some(reason));

@@ -1,4 +1,5 @@
-//! Checks the CRDT laws against one generated history of operations.
+//! Checks the CRDT laws against one generated history of operations. A *dot* is an operation's id, and a *piece* is a part of a
+//! state that a Merkle tree compares as a unit.
 
 use super::history::{AppliedOperation, History, set_bits};
 use super::orders::{random_topological_order, topological_orders};
@@ -37,11 +38,11 @@ impl<T: Crdt> LawChecker<'_, T> {
         let deltas = operations.iter().map(|applied| applied.source_state.delta(config, applied.dot, &applied.operation));
         let states_and_deltas: Vec<T> = states.iter().map(|(state, _)| state.clone()).chain(deltas).collect();
         for _ in 0..SAMPLE_COUNT {
-            let mut draw_state = || &states_and_deltas[choose(states_and_deltas.len() as u64) as usize];
-            let (x, y, z) = (draw_state(), draw_state(), draw_state());
+            let mut sample_state = || &states_and_deltas[choose(states_and_deltas.len() as u64) as usize];
+            let (x, y, z) = (sample_state(), sample_state(), sample_state());
             self.check_lattice_laws(x, y, z);
-            let mut draw_state = || &states[choose(states.len() as u64) as usize];
-            let (x, y) = (draw_state(), draw_state());
+            let mut sample_state = || &states[choose(states.len() as u64) as usize];
+            let (x, y) = (sample_state(), sample_state());
             self.check_replica_merge(x, y);
         }
         for (law, trials_before) in self.laws.iter_mut().zip(trials_before) {
@@ -79,18 +80,18 @@ impl<T: Crdt> LawChecker<'_, T> {
             history.apply(&mut applied_once, index);
             let mut applied_twice = applied_once.clone();
             history.apply(&mut applied_twice, index);
-            let describe_state = || format!("at {}", state.value(config));
+            let describe_state = || format!("in state {}", state.value(config));
             self.expect_same_state(APPLY_IDEMPOTENT, &applied_twice, &applied_once, || {
-                format!("{dot} twice {}", describe_state())
+                format!("applying {dot} twice {}", describe_state())
             });
             self.expect_same_state(DELTA_EQUALS_APPLY, &state.merged(config, &delta), &applied_once, || {
-                format!("the delta of {dot} {}", describe_state())
+                format!("merging the delta of {dot} {}", describe_state())
             });
             // A delta computed from this state must have the same effect as the delta computed at the source replica.
             let local_delta = state.delta(config, *dot, operation);
             let merged = state.merged(config, &local_delta);
             self.expect_same_state(DELTA_EQUALS_APPLY, &merged, &applied_once, || {
-                format!("the delta of {dot}, made from the state {}", describe_state())
+                format!("computing and merging the delta of {dot} {}", describe_state())
             });
             let merged = state.merged(config, &applied_once);
             self.expect_same_state(MERGE_MONOTONE, &merged, &applied_once, || {
@@ -122,7 +123,7 @@ impl<T: Crdt> LawChecker<'_, T> {
             format!("the digest of {}", value_of(&xy))
         });
         self.expect_equal(DIGEST_IDENTIFIES_STATE, &(x.digest() == y.digest()), &(x == y), || {
-            format!("the equality of the digests of {} and {}", value_of(x), value_of(y))
+            format!("comparing the digests of {} and {}", value_of(x), value_of(y))
         });
     }
 
@@ -141,24 +142,24 @@ impl<T: Crdt> LawChecker<'_, T> {
         let delta = x.minimal_delta(config, y);
         let with_delta = delta.as_ref().map_or_else(|| y.clone(), |delta| y.merged(config, delta));
         self.expect_same_state(MINIMAL_DELTA_SUFFICES, &with_delta, &merged, || {
-            format!("{} by a minimal delta", describe_merge())
+            format!("{} via a minimal delta", describe_merge())
         });
         self.expect_equal(MINIMAL_DELTA_SUFFICES, &delta.is_none(), &(merged == *y), || {
-            format!("the absence of a minimal delta for {}", describe_merge())
+            format!("testing for an empty minimal delta in {}", describe_merge())
         });
         let differing = differing_pieces(x, y);
         let is_wanted = |piece_id: u64| differing.contains(&piece_id);
         let mut with_pieces = y.clone();
         with_pieces.merge_pieces(config, &x.extract_pieces(&is_wanted), &is_wanted);
         self.expect_same_state(PIECEWISE_MERGE, &with_pieces, &merged, || {
-            format!("{} by the pieces {differing:x?}", describe_merge())
+            format!("{} via the pieces {differing:x?}", describe_merge())
         });
         self.expect_equal(PIECEWISE_MERGE, &differing.is_empty(), &(x == y), || {
-            format!("the equality of all pieces in {}", describe_merge())
+            format!("comparing all pieces in {}", describe_merge())
         });
     }
 
-    /// Records whether two states are equal, as `law` requires. A counterexample prints the client-visible values, or the
+    /// Records whether two states are equal, as a law requires. A counterexample prints the client-visible values, or the
     /// internal states if only those differ.
     fn expect_same_state(&mut self, law_index: usize, actual: &T, expected: &T, description: impl FnOnce() -> String) {
         let config = self.history.config;

@@ -7,14 +7,14 @@ use quorate_engine::random::{Draw, StreamKey};
 /// A source of choices: given `bound`, returns a number in `0..bound`.
 pub type ChoiceSource<'a> = dyn FnMut(u64) -> u64 + 'a;
 
-/// A kind of request. Each data type supports only some kinds.
+/// A variant of [`Request`], without its fields. Each data type supports only some kinds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RequestKind {
     Add,
     Remove,
     Clear,
     Write,
-    Share,
+    TransferRights,
     Edit,
     Move,
 }
@@ -26,7 +26,7 @@ pub enum RequestKind {
 pub fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_>) -> Request {
     let kind = kinds[choose(kinds.len() as u64) as usize];
     let key = match kind {
-        RequestKind::Share | RequestKind::Edit | RequestKind::Move => 0,
+        RequestKind::TransferRights | RequestKind::Edit | RequestKind::Move => 0,
         _ => choose(2) as u32,
     };
     let mut choose_amount = || 1 + choose(2) as i64;
@@ -43,7 +43,7 @@ pub fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_>) -> R
             let replaced = (0..choose(3)).map(|_| 1 + choose(2)).collect();
             Request::Write { key, value, replaced }
         }
-        RequestKind::Share => Request::Share,
+        RequestKind::TransferRights => Request::TransferRights,
         RequestKind::Edit => {
             // An insertion, a deletion or a replacement, as (characters to delete, text to insert).
             let (deleted, inserted) = [(0, "a"), (1, ""), (1, "bc")][choose(3) as usize];
@@ -86,7 +86,7 @@ impl ChoiceEnumerator {
         self.choices[self.position - 1].0
     }
 
-    /// Advances to the next sequence. Returns false after the last one.
+    /// Advances to the next sequence. Returns `false` after the last one.
     pub(super) fn advance(&mut self) -> bool {
         self.position = 0;
         while let Some((choice, bound)) = self.choices.pop() {

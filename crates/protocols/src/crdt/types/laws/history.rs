@@ -1,4 +1,4 @@
-//! Generates the operation histories on which the laws are checked.
+//! Generates the operation histories on which the CRDT laws are checked. A *dot* is the unique id of an operation.
 
 use super::ChoiceSource;
 use crate::crdt::types::dot::{Dot, Origin};
@@ -60,7 +60,7 @@ impl<'a, T: Crdt> History<'a, T> {
             history.operations.push(AppliedOperation { dot, request, operation, causal_past: *applied_mask, source_state });
             *issued_count = dot.number;
             history.deliver(state, applied_mask, *applied_mask | 1 << (history.operations.len() - 1));
-            // `deliver` has already recorded this state. Recording it again makes it twice as likely to be sampled.
+            // `deliver` has already recorded this state. Recording it again doubles its chance of being sampled.
             history.states.push((state.clone(), *applied_mask));
         }
         history

@@ -21,16 +21,16 @@ pub use orders::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results
 /// The name and description of each law, in report order.
 const LAWS: [(&str, &str); 12] = [
     ("operations commute", "concurrent operations may be applied in either order"),
-    ("operations need no order", "an operation may even be applied before one that its source had seen"),
+    ("operations need no order", "operations may be applied in any order, even against causal order"),
     ("operations are idempotent", "applying an operation twice has the same effect as applying it once"),
     ("merge is commutative", "merging a into b gives the same state as merging b into a"),
-    ("merge is associative", "the order in which several states are merged makes no difference"),
+    ("merge is associative", "the grouping of several merges does not affect the result"),
     ("merge is idempotent", "merging a state again changes nothing"),
-    ("merge is monotone", "a state only grows: merging an earlier one changes nothing"),
+    ("merge is monotone", "states only grow: merging an earlier state changes nothing"),
     ("merge is the union of operations", "merging two states gives the same state as applying the operations of both"),
     ("delta", "merging an operation's delta gives the same state as applying the operation"),
-    ("beyond", "merging only what a state lacks gives the same state as merging everything"),
-    ("pieces", "states can be compared and merged piece by piece"),
+    ("beyond", "merging a minimal delta gives the same state as merging the whole state"),
+    ("pieces", "states can be compared and merged piece by piece (Merkle trees)"),
     ("digest", "states have equal digests if and only if they are equal"),
 ];
 
@@ -106,7 +106,7 @@ pub fn test_laws<T: Crdt>(
 }
 
 /// Derives which replication styles (states, deltas, operations) converge without coordination, and which delivery guarantees
-/// each style needs from the network.
+/// each style needs from the network. A [`Way`] describes one style.
 pub fn replication_styles(laws: &[Law]) -> Vec<Way> {
     let all_hold = |indices: &[usize]| indices.iter().all(|index| laws[*index].holds);
     let broken: Vec<&str> = laws.iter().filter(|law| law.required && !law.holds).map(|law| law.name).collect();
@@ -121,22 +121,19 @@ pub fn replication_styles(laws: &[Law]) -> Vec<Way> {
     let states_work = all_hold(&[MERGE_COMMUTATIVE, MERGE_ASSOCIATIVE, MERGE_IDEMPOTENT, MERGE_MONOTONE, MERGE_IS_UNION]);
     let deltas_work = states_work && all_hold(&[DELTA_EQUALS_APPLY, MINIMAL_DELTA_SUFFICES]);
     let delivery_guarantee = if all_hold(&[APPLY_IDEMPOTENT]) { "at least once" } else { "exactly once" };
-    let delivery_order = if all_hold(&[OPERATIONS_COMMUTE, OPERATIONS_IN_ANY_ORDER]) {
-        "in any order"
-    } else {
-        "after all that its source had seen"
-    };
+    let delivery_order =
+        if all_hold(&[OPERATIONS_COMMUTE, OPERATIONS_IN_ANY_ORDER]) { "in any order" } else { "in causal order" };
     vec![
         replication_style(
             "states",
             states_work,
-            "a network that keeps delivering some states; it may lose, repeat and reorder them",
+            "a network that may lose, duplicate and reorder states, but keeps delivering some",
         ),
-        replication_style("deltas", deltas_work, "a network that may repeat and reorder deltas; lost ones must be sent again"),
+        replication_style("deltas", deltas_work, "a network that may duplicate and reorder deltas; lost deltas must be resent"),
         replication_style(
             "operations",
             all_hold(&[OPERATIONS_COMMUTE]),
-            &format!("a network that delivers each {delivery_guarantee}, {delivery_order}"),
+            &format!("a network that delivers each operation {delivery_guarantee}, {delivery_order}"),
         ),
     ]
 }

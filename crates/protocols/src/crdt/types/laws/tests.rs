@@ -39,12 +39,12 @@ fn assert_broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKi
 #[test]
 fn the_counter_obeys_the_crdt_laws_but_its_operations_are_not_idempotent() {
     let [broken] = &broken_laws::<PnCounter>(&CrdtConfig::default(), &ADD_REMOVE)[..] else {
-        panic!("not exactly one law is broken")
+        panic!("expected exactly one broken law")
     };
     assert_eq!((broken.name, broken.required), (LAWS[APPLY_IDEMPOTENT].0, false));
-    let counterexample = broken.counterexample.as_deref().expect("a broken law without a counterexample");
+    let counterexample = broken.counterexample.as_deref().expect("every broken law has a counterexample");
     assert!(
-        counterexample.starts_with("n0#1: Add { key: 0, amount: 1, value: 1 }: n0#1 twice at 0 gives 2, not 1"),
+        counterexample.starts_with("n0#1: Add { key: 0, amount: 1, value: 1 }: applying n0#1 twice in state 0 gives 2, not 1"),
         "{counterexample}"
     );
 }
@@ -57,7 +57,7 @@ fn rga_and_fugue_obey_the_crdt_laws() {
 }
 
 #[test]
-fn a_merge_that_adds_tallies_breaks_the_laws_of_merging() {
+fn a_summing_merge_breaks_the_merge_laws() {
     let broken_laws =
         [MERGE_IDEMPOTENT, MERGE_MONOTONE, MERGE_IS_UNION, DELTA_EQUALS_APPLY, MINIMAL_DELTA_SUFFICES].map(|law| LAWS[law].0);
     assert_mistake_breaks::<PnCounter>(Mistake::SumMerge, &ADD_REMOVE, &broken_laws);

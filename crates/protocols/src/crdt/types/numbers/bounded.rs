@@ -5,7 +5,7 @@
 
 use super::super::dot::{Dot, Origin};
 use super::super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
-use super::{entries_missing_from, saturate_to_i64};
+use super::{minimal_delta_entries, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 use quorate_engine::NodeId;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 pub struct BoundedCounter {
     /// The paper's matrix `R`: the total rights transferred, keyed by `(from, to)`. The entry `(o, o)` counts the rights that `o`
     /// created by increments. Only `from` increases an entry.
-    given: Sorted<(Origin, Origin), u64>,
+    transferred: Sorted<(Origin, Origin), u64>,
     /// The paper's vector `U`: the rights that each origin has consumed. Only the origin itself increases its entry.
     used: Sorted<Origin, u64>,
 }
@@ -24,17 +24,17 @@ pub struct BoundedCounter {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Operation {
     /// Increments the counter and creates the same amount of rights.
-    Add(u64),
+    Increment(u64),
     /// Decrements the counter and consumes the same amount of rights.
-    Take(u64),
+    Decrement(u64),
     /// Transfers rights to another origin.
-    Give(Origin, u64),
+    Transfer(Origin, u64),
 }
 
 impl BoundedCounter {
     /// The rights that `from` has transferred to `to`, or has created if `from == to`.
     fn rights_transferred(&self, from: Origin, to: Origin) -> u64 {
-        self.given.get((from, to)).copied().unwrap_or(0)
+        self.transferred.get((from, to)).copied().unwrap_or(0)
     }
 
     fn rights_used(&self, origin: Origin) -> u64 {
@@ -46,7 +46,7 @@ impl BoundedCounter {
         // Only a node's first generation gets initial rights: after losing its disk, the node cannot know how many it had used.
         let has_initial_rights = origin.generation == 0 && origin.node.0 < config.replica_count;
         let mut rights = if has_initial_rights { i128::from(config.initial_rights) } else { 0 };
-        for ((from, to), amount) in self.given.iter() {
+        for ((from, to), amount) in self.transferred.iter() {
             rights += if to == origin { i128::from(*amount) } else { 0 };
             rights -= if from == origin && to != origin { i128::from(*amount) } else { 0 };
         }
@@ -55,14 +55,15 @@ impl BoundedCounter {
 
     /// The counter's value: initial rights plus created rights minus used rights.
     fn current_value(&self, config: &CrdtConfig) -> i64 {
-        let created: i128 = self.given.iter().filter(|((from, to), _)| from == to).map(|(_, amount)| i128::from(*amount)).sum();
+        let created: i128 =
+            self.transferred.iter().filter(|((from, to), _)| from == to).map(|(_, amount)| i128::from(*amount)).sum();
         let used: i128 = self.used.iter().map(|(_, amount)| i128::from(*amount)).sum();
         saturate_to_i64(config.initial_sum() + created - used)
     }
 
     /// The possible recipients of rights: every other replica, in its latest known generation.
     fn recipients(&self, config: &CrdtConfig, own_origin: Origin) -> Vec<Origin> {
-        let known_origins = self.given.keys().flat_map(|(from, to)| [from, to]).chain(self.used.keys());
+        let known_origins = self.transferred.keys().flat_map(|(from, to)| [from, to]).chain(self.used.keys());
         let mut generations: BTreeMap<NodeId, u8> = (0..config.replica_count).map(|node| (NodeId(node), 0)).collect();
         for origin in known_origins {
             let latest = generations.entry(origin.node).or_default();
@@ -73,11 +74,11 @@ impl BoundedCounter {
     }
 
     /// Prepares a transfer of half of this replica's rights to the replica that appears to have the fewest. Breaks ties randomly.
-    fn transfer_to_poorest(&self, config: &CrdtConfig, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
+    fn prepare_transfer(&self, config: &CrdtConfig, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         let own_origin = context.dot.origin;
         let half_of_own_rights = self.available_rights(config, own_origin) / 2;
         if half_of_own_rights == 0 {
-            return Err("this replica has no rights to give away");
+            return Err("the replica has no rights to transfer");
         }
         let candidates: Vec<(u64, Origin)> = self
             .recipients(config, own_origin)
@@ -88,11 +89,11 @@ impl BoundedCounter {
             return Err("there is no other replica");
         };
         if half_of_own_rights <= fewest_rights {
-            return Err("no other replica has notably fewer rights");
+            return Err("no other replica has less than half as many rights");
         }
         let poorest: Vec<Origin> =
             candidates.into_iter().filter(|(rights, _)| *rights == fewest_rights).map(|(_, origin)| origin).collect();
-        Ok(Operation::Give(poorest[(context.draw_below)(poorest.len() as u64) as usize], half_of_own_rights))
+        Ok(Operation::Transfer(poorest[(context.draw_below)(poorest.len() as u64) as usize], half_of_own_rights))
     }
 }
 
@@ -102,13 +103,13 @@ impl Crdt for BoundedCounter {
     fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         match *request {
             Request::Add { amount, .. } => {
-                u64::try_from(amount).map(Operation::Add).map_err(|_| "an addition must not be negative")
+                u64::try_from(amount).map(Operation::Increment).map_err(|_| "the amount to add must not be negative")
             }
             Request::Remove { amount, .. } => match u64::try_from(amount) {
-                Ok(amount) if amount <= self.available_rights(config, context.dot.origin) => Ok(Operation::Take(amount)),
-                _ => Err("this replica has too few rights"),
+                Ok(amount) if amount <= self.available_rights(config, context.dot.origin) => Ok(Operation::Decrement(amount)),
+                _ => Err("the replica has too few rights"),
             },
-            Request::Share => self.transfer_to_poorest(config, context),
+            Request::TransferRights => self.prepare_transfer(config, context),
             _ => Err("a bounded counter supports only additions, subtractions and transfers of rights"),
         }
     }
@@ -117,27 +118,27 @@ impl Crdt for BoundedCounter {
         let own_origin = dot.origin;
         let mut delta = BoundedCounter::default();
         match *operation {
-            Operation::Add(amount) => {
+            Operation::Increment(amount) => {
                 let created = self.rights_transferred(own_origin, own_origin).saturating_add(amount);
-                delta.given.insert((own_origin, own_origin), created);
+                delta.transferred.insert((own_origin, own_origin), created);
             }
-            Operation::Take(amount) => delta.used.insert(own_origin, self.rights_used(own_origin).saturating_add(amount)),
-            Operation::Give(to, amount) => {
-                delta.given.insert((own_origin, to), self.rights_transferred(own_origin, to).saturating_add(amount))
+            Operation::Decrement(amount) => delta.used.insert(own_origin, self.rights_used(own_origin).saturating_add(amount)),
+            Operation::Transfer(to, amount) => {
+                delta.transferred.insert((own_origin, to), self.rights_transferred(own_origin, to).saturating_add(amount))
             }
         }
         delta
     }
 
     fn merge(&mut self, _: &CrdtConfig, other: &BoundedCounter) {
-        self.given.merge_in_place(&other.given, join_by_max);
+        self.transferred.merge_in_place(&other.transferred, join_by_max);
         self.used.merge_in_place(&other.used, join_by_max);
     }
 
     fn minimal_delta(&self, _: &CrdtConfig, known: &BoundedCounter) -> Option<BoundedCounter> {
-        let given = entries_missing_from(&known.given, &self.given, join_by_max);
-        let used = entries_missing_from(&known.used, &self.used, join_by_max);
-        (!given.is_empty() || !used.is_empty()).then_some(BoundedCounter { given, used })
+        let transferred = minimal_delta_entries(&known.transferred, &self.transferred, join_by_max);
+        let used = minimal_delta_entries(&known.used, &self.used, join_by_max);
+        (!transferred.is_empty() || !used.is_empty()).then_some(BoundedCounter { transferred, used })
     }
 
     fn value(&self, config: &CrdtConfig) -> Value {

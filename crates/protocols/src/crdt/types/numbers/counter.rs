@@ -4,7 +4,7 @@
 
 use super::super::dot::{Dot, Origin};
 use super::super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
-use super::{entries_missing_from, prepare_subtraction, saturate_to_i64};
+use super::{minimal_delta_entries, prepare_subtraction, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 
@@ -97,7 +97,7 @@ impl Crdt for PnCounter {
     }
 
     fn minimal_delta(&self, _: &CrdtConfig, known: &PnCounter) -> Option<PnCounter> {
-        let tallies = entries_missing_from(&known.tallies, &self.tallies, Tally::join);
+        let tallies = minimal_delta_entries(&known.tallies, &self.tallies, Tally::join);
         (!tallies.is_empty()).then_some(PnCounter { tallies })
     }
 

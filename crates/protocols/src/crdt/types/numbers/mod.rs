@@ -1,4 +1,4 @@
-//! Numeric data types: plain, resettable and bounded counters, an event log, and a read-modify-write number.
+//! Numeric data types: plain, resettable and bounded counters, an event log, and a naive read-modify-write counter.
 
 mod bounded;
 mod counter;
@@ -11,7 +11,7 @@ use crate::sorted::Sorted;
 pub use bounded::{BoundedCounter, Operation as BoundedOperation};
 pub use counter::{PnCounter, Tally};
 pub use event_log::{EventLog, EventLogSemantics};
-pub use read_add_write::{Operation as ReadAddWriteOperation, ReadAddWrite};
+pub use read_add_write::{Operation as ReadModifyWriteOperation, ReadModifyWrite};
 pub use resettable::{Operation as ResettableOperation, ResettableCounter};
 
 pub(super) fn saturate_to_i64(sum: i128) -> i64 {
@@ -26,8 +26,8 @@ fn prepare_subtraction(config: &CrdtConfig, amount: i64, local_sum: impl FnOnce(
     if would_overdraw { Err("the sum would go below 0") } else { Ok(-amount) }
 }
 
-/// The minimal delta: returns the entries of `ours` that `known` lacks, or that would change its version of the entry.
-fn entries_missing_from<K: Ord + Copy, V: PartialEq + Clone>(
+/// Returns the entries of `ours` that `known` lacks, or that would change its version of the entry.
+fn minimal_delta_entries<K: Ord + Copy, V: PartialEq + Clone>(
     known: &Sorted<K, V>,
     ours: &Sorted<K, V>,
     join: impl Fn(&V, &V) -> V,
@@ -50,7 +50,7 @@ mod tests {
     #[test]
     fn numbers_obey_the_crdt_laws_with_non_default_options() {
         assert_crdt_laws::<EventLog>(&CrdtConfig { refuses_overdraft: true, ..CrdtConfig::default() }, &ADD_REMOVE);
-        assert_crdt_laws::<ReadAddWrite>(&CrdtConfig { clock: Clock::Wall, ..CrdtConfig::default() }, &ADD_REMOVE);
+        assert_crdt_laws::<ReadModifyWrite>(&CrdtConfig { clock: Clock::Wall, ..CrdtConfig::default() }, &ADD_REMOVE);
     }
 
     #[test]
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn an_addition_of_zero_is_part_of_minimal_deltas() {
+    fn a_minimal_delta_includes_an_addition_of_zero() {
         let config = CrdtConfig::default();
         let [mut first, second] = two_replicas::<PnCounter>(&config);
         first.execute(add(0, 0));
@@ -102,11 +102,11 @@ mod tests {
         assert_value_after_overdraft::<EventLog>(&config, -6);
         assert_value_after_overdraft::<ResettableCounter>(&config, -6);
         // One of the subtractions is lost, so the balance is too high.
-        assert_value_after_overdraft::<ReadAddWrite>(&config, 2);
+        assert_value_after_overdraft::<ReadModifyWrite>(&config, 2);
     }
 
     #[test]
-    fn only_read_add_write_loses_concurrent_additions() {
+    fn only_read_modify_write_loses_concurrent_additions() {
         fn assert_merged_value<T: Crdt + Default>(expected: i64) {
             let [replica, _] =
                 replicas_after::<T>(&CrdtConfig::default(), [OnReplica(0, add(0, 3)), OnReplica(1, add(0, 3)), Exchange]);
@@ -114,7 +114,7 @@ mod tests {
         }
         assert_merged_value::<EventLog>(6);
         assert_merged_value::<PnCounter>(6);
-        assert_merged_value::<ReadAddWrite>(3);
+        assert_merged_value::<ReadModifyWrite>(3);
     }
 
     #[test]
@@ -126,14 +126,17 @@ mod tests {
         };
         assert_eq!(replicas[0].value(), Value::Number(20));
         replicas[0].execute(remove(0, 8));
-        assert_eq!(replicas[0].try_execute(remove(0, 8)).err(), Some("this replica has too few rights"));
-        assert_eq!(replicas[1].try_execute(Request::Share).err(), Some("no other replica has notably fewer rights"));
+        assert_eq!(replicas[0].try_execute(remove(0, 8)).err(), Some("the replica has too few rights"));
+        assert_eq!(
+            replicas[1].try_execute(Request::TransferRights).err(),
+            Some("no other replica has less than half as many rights")
+        );
         exchange_states(&mut replicas);
-        replicas[1].execute(Request::Share);
+        replicas[1].execute(Request::TransferRights);
         exchange_states(&mut replicas);
         assert_eq!((replicas[0].value(), rights(&replicas)), (Value::Number(12), [7, 5]));
         replicas[0].execute(remove(0, 7));
-        assert_eq!(replicas[0].try_execute(Request::Share).err(), Some("this replica has no rights to give away"));
+        assert_eq!(replicas[0].try_execute(Request::TransferRights).err(), Some("the replica has no rights to transfer"));
         replicas[0].execute(add(0, 1));
         assert_eq!((replicas[0].value(), rights(&replicas)), (Value::Number(6), [1, 5]));
     }

@@ -9,24 +9,24 @@ use quorate_derive::Wire;
 
 /// Holds the write with the latest timestamp. The number is zero before the first write.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
-pub struct ReadAddWrite {
+pub struct ReadModifyWrite {
     latest: Option<Write<i64>>,
 }
 
-/// Overwrites the number with `sum`, unless a write with a later timestamp (`stamp`) is known.
+/// Overwrites the number with `new_value`, unless a write with a later timestamp is known.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Operation {
-    pub stamp: i64,
-    pub sum: i64,
+    pub timestamp: i64,
+    pub new_value: i64,
 }
 
-impl ReadAddWrite {
+impl ReadModifyWrite {
     fn current_value(&self) -> i64 {
         self.latest.map_or(0, |write| write.value)
     }
 }
 
-impl Crdt for ReadAddWrite {
+impl Crdt for ReadModifyWrite {
     type Operation = Operation;
 
     fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
@@ -35,20 +35,20 @@ impl Crdt for ReadAddWrite {
             Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.current_value())?,
             _ => return Err("a number supports only additions and subtractions"),
         };
-        let latest_stamp = self.latest.map_or(0, |write| write.stamp);
-        let stamp = config.clock.next_timestamp(context.wall_clock, latest_stamp);
-        Ok(Operation { stamp, sum: self.current_value().saturating_add(amount) })
+        let latest_timestamp = self.latest.map_or(0, |write| write.timestamp);
+        let timestamp = config.clock.next_timestamp(context.wall_clock, latest_timestamp);
+        Ok(Operation { timestamp, new_value: self.current_value().saturating_add(amount) })
     }
 
-    fn delta(&self, _: &CrdtConfig, dot: Dot, operation: &Operation) -> ReadAddWrite {
-        ReadAddWrite { latest: Some(Write { stamp: operation.stamp, dot, value: operation.sum }) }
+    fn delta(&self, _: &CrdtConfig, dot: Dot, operation: &Operation) -> ReadModifyWrite {
+        ReadModifyWrite { latest: Some(Write { timestamp: operation.timestamp, dot, value: operation.new_value }) }
     }
 
-    fn merge(&mut self, _: &CrdtConfig, other: &ReadAddWrite) {
+    fn merge(&mut self, _: &CrdtConfig, other: &ReadModifyWrite) {
         self.latest = self.latest.max(other.latest);
     }
 
-    fn minimal_delta(&self, _: &CrdtConfig, known: &ReadAddWrite) -> Option<ReadAddWrite> {
+    fn minimal_delta(&self, _: &CrdtConfig, known: &ReadModifyWrite) -> Option<ReadModifyWrite> {
         (self.latest > known.latest).then(|| self.clone())
     }
 

@@ -2,22 +2,22 @@
 //! concurrent additions survive.
 //!
 //! The paper tags each addition with a unique id, and a reset drops the ids that it has observed. This implementation instead
-//! keeps two grow-only tallies (running totals) for each origin, that is, for each replica id: the total counted, and the part of
-//! the total that resets have undone. Concurrent resets merge by maximum, so no addition is undone twice. The size of the state
-//! does not depend on the number of resets. For comparison, the paper needs one tally per origin plus a causal context.
+//! keeps two grow-only *tallies* (running totals) for each *origin* (replica id): everything that the origin has added, and the
+//! part that resets have undone. Concurrent resets merge by maximum, so no addition is undone twice, and the state does not grow
+//! with the number of resets. For comparison, the paper needs one tally per origin plus a causal context.
 
 use super::super::dot::{Dot, Origin};
 use super::super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
-use super::{Tally, entries_missing_from, prepare_subtraction, saturate_to_i64};
+use super::{Tally, minimal_delta_entries, prepare_subtraction, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct ResettableCounter {
     /// All additions and subtractions of each origin.
-    counted: Sorted<Origin, Tally>,
+    totals: Sorted<Origin, Tally>,
     /// Each origin's tally as of the latest reset. Invariant: never exceeds the origin's true tally.
-    reset: Sorted<Origin, Tally>,
+    totals_at_reset: Sorted<Origin, Tally>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -29,10 +29,10 @@ pub enum Operation {
 }
 
 impl ResettableCounter {
-    /// The value: everything counted minus everything reset.
+    /// The counter's value: the totals minus the part that resets have undone.
     fn sum(&self) -> i64 {
         let sum_of = |tallies: &Sorted<Origin, Tally>| tallies.iter().map(|(_, tally)| tally.value()).sum::<i128>();
-        saturate_to_i64(sum_of(&self.counted) - sum_of(&self.reset))
+        saturate_to_i64(sum_of(&self.totals) - sum_of(&self.totals_at_reset))
     }
 }
 
@@ -43,7 +43,7 @@ impl Crdt for ResettableCounter {
         match *request {
             Request::Add { amount, .. } => Ok(Operation::Add(amount)),
             Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.sum()).map(Operation::Add),
-            Request::Clear { .. } => Ok(Operation::Reset(self.counted.iter().map(|(origin, tally)| (origin, *tally)).collect())),
+            Request::Clear { .. } => Ok(Operation::Reset(self.totals.iter().map(|(origin, tally)| (origin, *tally)).collect())),
             _ => Err("a counter supports only additions, subtractions and resets"),
         }
     }
@@ -51,7 +51,7 @@ impl Crdt for ResettableCounter {
     fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &Operation) {
         match operation {
             Operation::Reset(observed_tallies) if config.mistake == Some(Mistake::ResetToZero) => {
-                observed_tallies.iter().for_each(|(origin, _)| self.counted.insert(*origin, Tally::default()));
+                observed_tallies.iter().for_each(|(origin, _)| self.totals.insert(*origin, Tally::default()));
             }
             _ => self.merge(config, &self.delta(config, dot, operation)),
         }
@@ -60,31 +60,31 @@ impl Crdt for ResettableCounter {
     fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &Operation) -> ResettableCounter {
         let mut delta = ResettableCounter::default();
         match operation {
-            // Each origin's additions are applied in order, so our copy of its tally is up to date, unless the planted mistake
+            // Each origin's additions are applied in order, so our copy of its tally is up to date, unless `ResetToZero`
             // has zeroed the tally.
             Operation::Add(amount) => {
-                let tally = self.counted.get(dot.origin).copied().unwrap_or_default();
-                delta.counted.insert(dot.origin, tally.after_adding(*amount));
+                let tally = self.totals.get(dot.origin).copied().unwrap_or_default();
+                delta.totals.insert(dot.origin, tally.after_adding(*amount));
             }
             Operation::Reset(observed_tallies) if config.mistake == Some(Mistake::ResetToZero) => {
-                observed_tallies.iter().for_each(|(origin, _)| delta.counted.insert(*origin, Tally::default()));
+                observed_tallies.iter().for_each(|(origin, _)| delta.totals.insert(*origin, Tally::default()));
             }
             Operation::Reset(observed_tallies) => {
-                observed_tallies.iter().for_each(|(origin, tally)| delta.reset.insert(*origin, *tally))
+                observed_tallies.iter().for_each(|(origin, tally)| delta.totals_at_reset.insert(*origin, *tally))
             }
         }
         delta
     }
 
     fn merge(&mut self, _: &CrdtConfig, other: &ResettableCounter) {
-        self.counted.merge_in_place(&other.counted, Tally::join);
-        self.reset.merge_in_place(&other.reset, Tally::join);
+        self.totals.merge_in_place(&other.totals, Tally::join);
+        self.totals_at_reset.merge_in_place(&other.totals_at_reset, Tally::join);
     }
 
     fn minimal_delta(&self, _: &CrdtConfig, known: &ResettableCounter) -> Option<ResettableCounter> {
-        let counted = entries_missing_from(&known.counted, &self.counted, Tally::join);
-        let reset = entries_missing_from(&known.reset, &self.reset, Tally::join);
-        (!counted.is_empty() || !reset.is_empty()).then_some(ResettableCounter { counted, reset })
+        let totals = minimal_delta_entries(&known.totals, &self.totals, Tally::join);
+        let totals_at_reset = minimal_delta_entries(&known.totals_at_reset, &self.totals_at_reset, Tally::join);
+        (!totals.is_empty() || !totals_at_reset.is_empty()).then_some(ResettableCounter { totals, totals_at_reset })
     }
 
     fn value(&self, _: &CrdtConfig) -> Value {

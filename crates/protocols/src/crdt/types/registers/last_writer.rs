@@ -19,7 +19,7 @@ pub struct LwwSemantics;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Write<V = u64> {
     /// The timestamp, read from the writer's clock.
-    pub stamp: i64,
+    pub timestamp: i64,
     pub dot: Dot,
     pub value: V,
 }
@@ -29,7 +29,7 @@ pub struct Write<V = u64> {
 pub struct Operation {
     pub key: u32,
     /// The timestamp, read from the writer's clock.
-    pub stamp: i64,
+    pub timestamp: i64,
     pub value: u64,
 }
 
@@ -46,21 +46,21 @@ impl MapSemantics for LwwSemantics {
     ) -> PrepareResult<Operation> {
         // Registers treat `Add` as a write.
         let Request::Add { key, value, .. } = *request else { return Err("a register supports only writes") };
-        let latest_stamp = map.entries.get(key).map_or(0, |write| write.stamp);
-        Ok(Operation { key, stamp: config.clock.next_timestamp(context.wall_clock, latest_stamp), value })
+        let latest_timestamp = map.entries.get(key).map_or(0, |write| write.timestamp);
+        Ok(Operation { key, timestamp: config.clock.next_timestamp(context.wall_clock, latest_timestamp), value })
     }
 
     fn updated_entries(_: &LwwRegisters, _: &CrdtConfig, dot: Dot, write: &Operation) -> Vec<(u32, Write)> {
-        vec![(write.key, Write { stamp: write.stamp, dot, value: write.value })]
+        vec![(write.key, Write { timestamp: write.timestamp, dot, value: write.value })]
     }
 
     fn join(config: &CrdtConfig, ours: &Write, theirs: &Write) -> Write {
-        let order = match config.mistake {
-            // The planted mistake has no tie-breaker, so on equal timestamps each replica keeps the write that arrived first.
-            Some(Mistake::NoTieBreak) => theirs.stamp.cmp(&ours.stamp),
+        let ordering = match config.mistake {
+            // This deliberate bug omits the tie-breaker, so on equal timestamps each replica keeps the write that arrived first.
+            Some(Mistake::NoTieBreak) => theirs.timestamp.cmp(&ours.timestamp),
             _ => theirs.cmp(ours),
         };
-        let theirs_wins = if config.winner == Winner::First { order.is_lt() } else { order.is_gt() };
+        let theirs_wins = if config.winner == Winner::First { ordering.is_lt() } else { ordering.is_gt() };
         if theirs_wins { *theirs } else { *ours }
     }
 
@@ -69,11 +69,11 @@ impl MapSemantics for LwwSemantics {
     }
 
     fn value(map: &LwwRegisters, _: &CrdtConfig) -> Value {
-        let written = map.entries.iter().map(|(key, write)| (key, Value::Written(Some(write.value))));
+        let written = map.entries.iter().map(|(key, write)| (key, Value::Register(Some(write.value))));
         Value::Entries(written.collect())
     }
 
     fn read(map: &LwwRegisters, _: &CrdtConfig, key: u32) -> Value {
-        Value::Written(map.entries.get(key).map(|write| write.value))
+        Value::Register(map.entries.get(key).map(|write| write.value))
     }
 }

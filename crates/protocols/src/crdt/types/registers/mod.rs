@@ -1,4 +1,4 @@
-//! Keyed registers. [`LwwRegisters`] keeps one of several concurrent writes; [`MvRegisters`] keeps them all.
+//! Registers, one per key. [`LwwRegisters`] keeps one of several concurrent writes; [`MvRegisters`] keeps them all.
 
 mod last_writer;
 mod multi_value;
@@ -39,7 +39,7 @@ mod tests {
             let first_before_merge = first.clone();
             first.merge(&second);
             second.merge(&first_before_merge);
-            assert_eq!([first, second].map(|replica| replica.read(5)), expected.map(|value| Value::Written(Some(value))));
+            assert_eq!([first, second].map(|replica| replica.read(5)), expected.map(|value| Value::Register(Some(value))));
         };
         assert_values_after_merge(&CrdtConfig::default(), [11, 11]);
         assert_values_after_merge(&CrdtConfig { winner: Winner::First, ..CrdtConfig::default() }, [10, 10]);
@@ -54,7 +54,7 @@ mod tests {
             fast.execute(write(5, 10));
             slow.merge(&fast);
             slow.execute(write(5, 11));
-            assert_eq!(slow.read(5), Value::Written(Some(expected)), "{clock:?}");
+            assert_eq!(slow.read(5), Value::Register(Some(expected)), "{clock:?}");
         }
     }
 
@@ -62,10 +62,10 @@ mod tests {
     fn concurrent_writes_are_kept_until_a_write_has_seen_them() {
         let concurrent_writes = || vec![OnReplica(0, write(5, 10)), OnReplica(1, write(5, 11)), Exchange];
         let [replica, _] = replicas_after::<MvRegisters>(&CrdtConfig::default(), concurrent_writes());
-        assert_eq!(replica.read(5), Value::Several(vec![10, 11]));
+        assert_eq!(replica.read(5), Value::Siblings(vec![10, 11]));
         let steps = concurrent_writes().into_iter().chain([OnReplica(0, write(5, 12)), Exchange]);
         let [_, replica] = replicas_after::<MvRegisters>(&CrdtConfig::default(), steps);
-        assert_eq!([5, 6].map(|key| replica.read(key)), [Value::Several(vec![12]), Value::Several(vec![])]);
+        assert_eq!([5, 6].map(|key| replica.read(key)), [Value::Siblings(vec![12]), Value::Siblings(vec![])]);
     }
 
     /// The example of Preguiça et al. 2010: two clients write through the same server without reading first.
@@ -76,9 +76,9 @@ mod tests {
             let mut server = TestReplica::<MvRegisters>::new(0, &config);
             server.execute(Request::Write { key: 5, value: 10, replaced: vec![] });
             server.execute(Request::Write { key: 5, value: 11, replaced: vec![] });
-            assert_eq!(server.read(5), Value::Several(expected.clone()));
+            assert_eq!(server.read(5), Value::Siblings(expected.clone()));
             server.execute(Request::Write { key: 5, value: 12, replaced: expected });
-            assert_eq!(server.read(5), Value::Several(vec![12]));
+            assert_eq!(server.read(5), Value::Siblings(vec![12]));
         }
     }
 }

@@ -24,7 +24,7 @@ impl CausalSemantics for MultiValueSemantics {
         match request {
             Request::Add { key, value, .. } => Ok(store.prepare_replace(*key, Some(*value))),
             Request::Write { key, value, replaced } => {
-                // The planted mistake models a version vector with one counter per server, which cannot express "this server's
+                // This deliberate bug models a version vector with one counter per server, which cannot express "this server's
                 // second write, but not its first" (Preguiça et al. 2010, §2). A write then supersedes all earlier writes through
                 // the same server, including writes that its client has not read.
                 let uses_per_server_versions = config.mistake == Some(Mistake::PerServerVersions);
@@ -40,6 +40,6 @@ impl CausalSemantics for MultiValueSemantics {
     fn read<'a>(payloads: impl Iterator<Item = &'a u64>) -> Value {
         let mut values: Vec<u64> = payloads.copied().collect();
         values.sort_unstable();
-        Value::Several(values)
+        Value::Siblings(values)
     }
 }

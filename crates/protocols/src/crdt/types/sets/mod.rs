@@ -1,4 +1,5 @@
-//! Sets of integers. They differ in how they resolve a concurrent addition and removal of the same element.
+//! Sets of integers. They differ in how they resolve a concurrent addition and removal of the same element. A *dot* is the unique
+//! id of an operation, and the *causal context* is the set of all dots that a replica has seen.
 //!
 //! | Set | Concurrent add and remove | Metadata kept for a removed element |
 //! |---|---|---|
@@ -35,7 +36,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_tombstones_break_the_laws_of_merging() {
+    fn missing_tombstones_break_the_merge_laws() {
         for mistake in [Mistake::MissingTombstone, Mistake::EarlyTombstoneRemoval] {
             let broken_laws = ["merge is monotone", "merge is the union of operations", "delta"];
             assert_mistake_breaks::<TombstoneSet>(mistake, &ADD_REMOVE, &broken_laws);
@@ -51,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn a_removed_element_returns_without_tombstones() {
+    fn a_removed_element_reappears_only_if_tombstones_are_missing() {
         let only_alice = Value::Elements(vec![ALICE]);
         assert_eq!(value_after_removing_bob::<TombstoneSet>(None), only_alice);
         assert_eq!(value_after_removing_bob::<AddWinsSet>(None), only_alice);
@@ -68,11 +69,11 @@ mod tests {
             vec![OnReplica(0, add(ALICE, 1)), Exchange, OnReplica(0, add(ALICE, 1)), OnReplica(1, remove(ALICE, 1)), Exchange];
         let later = vec![OnReplica(0, add(ALICE, 1)), OnReplica(0, remove(ALICE, 1)), OnReplica(0, add(ALICE, 1))];
         [concurrently, later]
-            .map(|steps| replicas_after::<T>(&CrdtConfig::default(), steps)[0].read(ALICE) == Value::Present(true))
+            .map(|steps| replicas_after::<T>(&CrdtConfig::default(), steps)[0].read(ALICE) == Value::IsPresent(true))
     }
 
     #[test]
-    fn conflicts_are_decided_as_each_set_promises() {
+    fn each_set_resolves_a_concurrent_add_and_remove_as_specified() {
         assert_eq!(is_present_after_adding_again::<TombstoneSet>(), [true, true]);
         assert_eq!(is_present_after_adding_again::<AddWinsSet>(), [true, true]);
         assert_eq!(is_present_after_adding_again::<RemoveWinsSet>(), [false, true]);
@@ -88,7 +89,7 @@ mod tests {
             first.execute(remove(ALICE, 1));
             (10..14).for_each(|element| first.execute(add(element, 1)));
             first.merge(&outdated);
-            assert_eq!(first.read(ALICE), Value::Present(should_reappear), "{mistake:?}");
+            assert_eq!(first.read(ALICE), Value::IsPresent(should_reappear), "{mistake:?}");
         }
     }
 
@@ -120,7 +121,8 @@ mod tests {
         second.merge(&first);
         second.execute(remove(7, 1));
         second.execute(add(20_000, 1));
-        let delta = second.state.minimal_delta(&config, &first.state).expect("the second set lacks nothing");
+        let delta =
+            second.state.minimal_delta(&config, &first.state).expect("the second set has two updates that the first lacks");
         assert!(delta.wire_len() < 200, "{delta:?}");
         first.state.merge(&config, &delta);
         assert_eq!(first.state, second.state);

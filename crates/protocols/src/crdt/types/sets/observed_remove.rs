@@ -26,7 +26,7 @@ impl CausalSemantics for AddWinsSemantics {
     }
 
     fn read<'a>(mut payloads: impl Iterator<Item = &'a ()>) -> Value {
-        Value::Present(payloads.next().is_some())
+        Value::IsPresent(payloads.next().is_some())
     }
 
     fn value(values: impl Iterator<Item = (u32, Value)>) -> Value {
@@ -61,7 +61,7 @@ impl CausalSemantics for RemoveWinsSemantics {
 
     fn read<'a>(payloads: impl Iterator<Item = &'a ElementUpdate>) -> Value {
         let mut updates = payloads.peekable();
-        Value::Present(updates.peek().is_some() && updates.all(|update| *update == ElementUpdate::Addition))
+        Value::IsPresent(updates.peek().is_some() && updates.all(|update| *update == ElementUpdate::Addition))
     }
 
     fn value(values: impl Iterator<Item = (u32, Value)>) -> Value {
@@ -70,5 +70,5 @@ impl CausalSemantics for RemoveWinsSemantics {
 }
 
 fn present_elements(values: impl Iterator<Item = (u32, Value)>) -> Value {
-    Value::Elements(values.filter(|(_, is_present)| *is_present == Value::Present(true)).map(|(element, _)| element).collect())
+    Value::Elements(values.filter(|(_, value)| *value == Value::IsPresent(true)).map(|(element, _)| element).collect())
 }

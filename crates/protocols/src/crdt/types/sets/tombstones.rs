@@ -64,7 +64,7 @@ impl MapSemantics for TombstoneSetSemantics {
 
     fn after_apply(set: &mut TombstoneSet, config: &CrdtConfig, dot: Dot, operation: &Operation) {
         match (config.mistake, operation) {
-            // The planted mistake deletes the tags and leaves no tombstones.
+            // This deliberate bug deletes the tags and leaves no tombstones.
             (Some(Mistake::MissingTombstone), Operation::Remove(element, tags)) => {
                 set.entries.remove_all(tags.iter().map(|tag| (*element, *tag)));
             }
@@ -85,11 +85,11 @@ impl MapSemantics for TombstoneSetSemantics {
     }
 
     fn read(set: &TombstoneSet, _: &CrdtConfig, element: u32) -> Value {
-        Value::Present(live_tags(set, element).next().is_some())
+        Value::IsPresent(live_tags(set, element).next().is_some())
     }
 }
 
-/// Garbage-collects the old tombstones created by the replica that issued `latest_dot`. This is the planted mistake: other
+/// Garbage-collects the old tombstones created by the replica that issued `latest_dot`. This is a deliberate bug: other
 /// replicas may not have seen the tombstones yet.
 fn discard_old_tombstones(set: &mut TombstoneSet, latest_dot: Dot) {
     let is_old = |removal: &Dot| removal.origin == latest_dot.origin && removal.number + TOMBSTONE_LIFETIME <= latest_dot.number;

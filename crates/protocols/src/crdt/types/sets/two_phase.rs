@@ -41,7 +41,7 @@ impl MapSemantics for GrowSetSemantics {
     }
 
     fn read(set: &GrowSet, _: &CrdtConfig, element: u32) -> Value {
-        Value::Present(set.entries.contains(element))
+        Value::IsPresent(set.entries.contains(element))
     }
 }
 
@@ -52,7 +52,6 @@ pub type TwoPhaseSet = LatticeMap<TwoPhaseSetSemantics>;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct TwoPhaseSetSemantics;
 
-/// Adds or removes an element.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Operation {
     pub element: u32,
@@ -91,10 +90,10 @@ impl MapSemantics for TwoPhaseSetSemantics {
     }
 
     fn value(set: &TwoPhaseSet, _: &CrdtConfig) -> Value {
-        Value::Elements(set.entries.iter().filter(|(_, removed)| !**removed).map(|(element, _)| element).collect())
+        Value::Elements(set.entries.iter().filter(|(_, is_removed)| !**is_removed).map(|(element, _)| element).collect())
     }
 
     fn read(set: &TwoPhaseSet, _: &CrdtConfig, element: u32) -> Value {
-        Value::Present(set.entries.get(element) == Some(&false))
+        Value::IsPresent(set.entries.get(element) == Some(&false))
     }
 }

@@ -1,5 +1,5 @@
-//! The replicated state of a text: the inserted runs of characters and the deleted spans. This state is independent of the order
-//! in which operations arrive. The document order of the characters is derived from it in `order.rs`.
+//! The replicated state of a text: the inserted *runs* (strings) of characters and the deleted spans. This state is independent
+//! of the order in which operations arrive. `order.rs` derives the document order from it. A *dot* is the id of an operation.
 
 use crate::crdt::types::dot::Dot;
 use quorate_derive::Wire;
@@ -38,7 +38,7 @@ pub struct Run {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Insertion {
     /// A Lamport timestamp, greater than the timestamp of every insertion that the author had seen.
-    pub stamp: u64,
+    pub timestamp: u64,
     /// Character offsets are numbered consecutively across the runs. A run's parent may be in an earlier run of the insertion.
     pub runs: Rc<[Run]>,
 }
@@ -94,7 +94,7 @@ impl Insertion {
 
     /// Hashes the insertion's timestamp, and the ids, parents and characters of its runs.
     pub(super) fn hash(&self, dot: Dot) -> u64 {
-        self.runs_with_ids(dot).fold(mix(dot_hash(dot), self.stamp), |sum, (first, run)| {
+        self.runs_with_ids(dot).fold(mix(dot_hash(dot), self.timestamp), |sum, (first, run)| {
             let parent = run.parent.map_or(0, CharacterId::hash);
             let header_hash = mix(first.hash(), mix(parent, u64::from(run.side == Side::Right)));
             let run_hash = run.text.chars().fold(header_hash, |hash, character| mix(hash, u64::from(character)));
@@ -106,7 +106,7 @@ impl Insertion {
 impl Span {
     /// The sum of the characters' hashes, so that the total does not depend on how deletions are split into spans.
     pub(super) fn hash(self) -> u64 {
-        (0..self.length).fold(0, |sum, step| sum.wrapping_add(mix(1, self.first.offset_by(step).hash())))
+        (0..self.length).fold(0, |sum, offset| sum.wrapping_add(mix(1, self.first.offset_by(offset).hash())))
     }
 }
 
@@ -115,9 +115,8 @@ impl Content {
         self.inserted.is_empty() && self.deleted.is_empty()
     }
 
-    /// The greatest timestamp of all insertions.
-    pub(super) fn latest_stamp(&self) -> u64 {
-        self.inserted.values().map(|inserted| inserted.stamp).max().unwrap_or(0)
+    pub(super) fn latest_timestamp(&self) -> u64 {
+        self.inserted.values().map(|insertion| insertion.timestamp).max().unwrap_or(0)
     }
 
     /// All deleted characters, as maximal spans.
@@ -162,7 +161,7 @@ impl Content {
     /// The insertions and deletions that this text has and `known` lacks.
     pub(super) fn difference(&self, known: &Content) -> Content {
         let inserted = self.inserted.iter().filter(|(dot, _)| !known.inserted.contains_key(dot));
-        let inserted = inserted.map(|(dot, inserted)| (*dot, inserted.clone())).collect();
+        let inserted = inserted.map(|(dot, insertion)| (*dot, insertion.clone())).collect();
         let mut missing = Content { inserted, deleted: BTreeMap::new() };
         self.deleted_spans().flat_map(|span| known.undeleted_parts(span)).for_each(|span| missing.delete(span));
         missing
@@ -183,7 +182,7 @@ impl Content {
 
     /// For each operation, a combined hash of the characters that it inserted and of the later deletions of those characters.
     pub(super) fn hashes_by_operation(&self) -> BTreeMap<Dot, u64> {
-        let mut hashes: BTreeMap<Dot, u64> = self.inserted.iter().map(|(dot, inserted)| (*dot, inserted.hash(*dot))).collect();
+        let mut hashes: BTreeMap<Dot, u64> = self.inserted.iter().map(|(dot, insertion)| (*dot, insertion.hash(*dot))).collect();
         for span in self.deleted_spans() {
             let hash = hashes.entry(span.first.dot).or_default();
             *hash = hash.wrapping_add(span.hash());

@@ -34,9 +34,8 @@ pub struct Text {
     /// parents before children.
     #[wire(skip)]
     unplaced: BTreeSet<(u64, Dot)>,
-    /// The greatest timestamp of all insertions.
     #[wire(skip)]
-    latest_stamp: u64,
+    latest_timestamp: u64,
     /// The sum of the hashes of all insertions and deletions.
     #[wire(skip)]
     content_digest: u64,
@@ -71,22 +70,22 @@ impl Text {
         if self.content.inserted.contains_key(&dot) {
             return;
         }
-        self.latest_stamp = self.latest_stamp.max(insertion.stamp);
+        self.latest_timestamp = self.latest_timestamp.max(insertion.timestamp);
         self.content_digest = self.content_digest.wrapping_add(insertion.hash(dot));
-        self.unplaced.insert((insertion.stamp, dot));
+        self.unplaced.insert((insertion.timestamp, dot));
         self.content.inserted.insert(dot, insertion.clone());
     }
 
     /// Adds each unplaced insertion whose parents have all arrived to the document order.
     fn place_insertions(&mut self, config: &CrdtConfig) {
-        for (stamp, dot) in std::mem::take(&mut self.unplaced) {
+        for (timestamp, dot) in std::mem::take(&mut self.unplaced) {
             let insertion = &self.content.inserted[&dot];
             let mut parents = insertion.runs.iter().filter_map(|run| run.parent);
             if !parents.all(|parent| parent.dot == dot || self.order.contains(parent)) {
-                self.unplaced.insert((stamp, dot));
+                self.unplaced.insert((timestamp, dot));
                 continue;
             }
-            insertion.runs_with_ids(dot).for_each(|(first, run)| self.order.insert(config, stamp, first, run));
+            insertion.runs_with_ids(dot).for_each(|(first, run)| self.order.insert(config, timestamp, first, run));
             self.content.deleted_spans_of(dot).for_each(|span| self.order.mark_deleted(span));
         }
     }
@@ -102,7 +101,7 @@ impl Text {
 
     /// Adds the insertions and deletions of another text.
     fn merge_content(&mut self, config: &CrdtConfig, other: &Content) {
-        other.inserted.iter().for_each(|(dot, inserted)| self.store_insertion(*dot, inserted));
+        other.inserted.iter().for_each(|(dot, insertion)| self.store_insertion(*dot, insertion));
         self.place_insertions(config);
         other.deleted_spans().for_each(|span| self.delete(span));
     }
@@ -152,7 +151,7 @@ impl Crdt for Text {
         self.content.hash_sum().wrapping_add(self.order.recompute_digest())
     }
 
-    /// There is one piece per operation.
+    /// The Merkle tree has one piece per operation.
     fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
         self.content.hashes_by_operation().into_iter().for_each(|(dot, hash)| visit(content::dot_hash(dot), hash));
     }
@@ -162,8 +161,8 @@ impl Crdt for Text {
         // Computing the document order needs a `CrdtConfig`, which is not available here. The insertions stay unplaced until the
         // next merge.
         Text {
-            unplaced: content.inserted.iter().map(|(dot, inserted)| (inserted.stamp, *dot)).collect(),
-            latest_stamp: content.latest_stamp(),
+            unplaced: content.inserted.iter().map(|(dot, inserted)| (inserted.timestamp, *dot)).collect(),
+            latest_timestamp: content.latest_timestamp(),
             content_digest: content.hash_sum(),
             content,
             order: CharacterOrder::default(),

@@ -77,7 +77,7 @@ impl CharacterOrder {
     pub(super) fn parent_at(&self, config: &CrdtConfig, position: u32) -> (Option<CharacterId>, Side) {
         let first_of = |index: u32| self.sequence.fragment(index).first;
         // `left` is the visible character before the position, and `run_continues` is false if `left` ends its run. `next` is the
-        // character that follows `left`, and may be deleted.
+        // character that follows `left`, even if that character is deleted.
         let (left, run_continues, next) = match position.checked_sub(1).map(|previous| self.sequence.find_visible(previous)) {
             None => (None, false, self.sequence.after(None).map(first_of)),
             Some((index, offset)) => {
@@ -99,25 +99,25 @@ impl CharacterOrder {
     }
 
     /// Places a run in the order. Its parent must be placed already.
-    pub(super) fn insert(&mut self, config: &CrdtConfig, stamp: u64, first: CharacterId, run: &Run) {
+    pub(super) fn insert(&mut self, config: &CrdtConfig, timestamp: u64, first: CharacterId, run: &Run) {
         let previous_fragment = match (config.mistake, config.text_order) {
             (Some(Mistake::SortById), _) => self.fragment_by_first_id.range(..first).next_back().map(|(_, index)| *index),
             (Some(Mistake::IgnoreConcurrentInserts), TextOrder::Rga) => self.split_after(run.parent),
-            (_, TextOrder::Rga) => self.find_rga_position(stamp, first, run),
+            (_, TextOrder::Rga) => self.find_rga_position(timestamp, first, run),
             (_, TextOrder::Fugue) => self.find_fugue_position(first, run),
         };
         let next_fragment = self.sequence.after(previous_fragment);
-        let index = self.sequence.insert(previous_fragment, first, stamp, &run.text);
+        let index = self.sequence.insert(previous_fragment, first, timestamp, &run.text);
         self.fragment_by_first_id.insert(first, index);
         self.update_digest(previous_fragment, index, next_fragment);
     }
 
     /// Returns the fragment after which RGA inserts the run. Starts at the parent, and skips all fragments with greater ids.
-    fn find_rga_position(&mut self, stamp: u64, first: CharacterId, run: &Run) -> Option<u32> {
+    fn find_rga_position(&mut self, timestamp: u64, first: CharacterId, run: &Run) -> Option<u32> {
         let mut previous_fragment = self.split_after(run.parent);
         while let Some(next) = self.sequence.after(previous_fragment) {
             let fragment = self.sequence.fragment(next);
-            if (fragment.stamp, fragment.first) < (stamp, first) {
+            if (fragment.timestamp, fragment.first) < (timestamp, first) {
                 break;
             }
             previous_fragment = Some(next);
@@ -196,7 +196,7 @@ impl CharacterOrder {
     /// Ensures that `character` ends its fragment, splitting the fragment if necessary. Returns the index of that fragment.
     fn split_after(&mut self, character: Option<CharacterId>) -> Option<u32> {
         let character = character?;
-        let index = self.find_fragment(character).expect("the character is not placed in the order");
+        let index = self.find_fragment(character).expect("a character is placed before its fragment is split");
         let fragment = self.sequence.fragment(index);
         if fragment.last() != character {
             self.split(index, character.offset - fragment.first.offset + 1);
@@ -207,7 +207,7 @@ impl CharacterOrder {
     /// Ensures that `character` starts its fragment, splitting the fragment if necessary. Returns the index of the preceding
     /// fragment.
     fn split_before(&mut self, character: CharacterId) -> Option<u32> {
-        let index = self.find_fragment(character).expect("the character is not placed in the order");
+        let index = self.find_fragment(character).expect("a character is placed before its fragment is split");
         let fragment = self.sequence.fragment(index);
         if fragment.first == character {
             return self.sequence.before(index);
@@ -245,8 +245,7 @@ impl CharacterOrder {
     }
 }
 
-/// The ids of a fragment's characters.
 fn character_ids(fragment: &Fragment) -> impl Iterator<Item = CharacterId> + use<> {
     let first = fragment.first;
-    (0..fragment.length).map(move |step| first.offset_by(step))
+    (0..fragment.length).map(move |offset| first.offset_by(offset))
 }

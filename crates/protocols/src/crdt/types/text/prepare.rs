@@ -14,15 +14,17 @@ pub(super) fn prepare_change(
     request: &Request,
     context: &mut PrepareContext<'_>,
 ) -> PrepareResult<Change> {
-    let mut edit_anywhere =
+    let mut edit_at_random_position =
         |deleted, inserted| prepare_edits(text, config, &[TextEdit { place: None, deleted, inserted }], context);
     match request {
         Request::Edit(edits) => prepare_edits(text, config, edits, context),
-        Request::Add { value, .. } => edit_anywhere(0, char::from(b'a' + (value % 26) as u8).to_string()),
+        Request::Add { value, .. } => edit_at_random_position(0, char::from(b'a' + (value % 26) as u8).to_string()),
         Request::Remove { .. } if text.length() == 0 => Err("the text is empty"),
-        Request::Remove { .. } => edit_anywhere(1, String::new()),
+        Request::Remove { .. } => edit_at_random_position(1, String::new()),
         Request::Clear { .. } => Ok(Change { inserted: None, deleted: text.order.visible_spans(0, text.length()) }),
-        Request::Move { .. } | Request::Write { .. } | Request::Share | Request::Read { .. } => Err("a text supports only edits"),
+        Request::Move { .. } | Request::Write { .. } | Request::TransferRights | Request::Read { .. } => {
+            Err("a text supports only edits")
+        }
     }
 }
 
@@ -33,7 +35,7 @@ fn prepare_edits(
     edits: &[TextEdit],
     context: &mut PrepareContext<'_>,
 ) -> PrepareResult<Change> {
-    let stamp = text.latest_stamp + 1;
+    let timestamp = text.latest_timestamp + 1;
     let mut order = Cow::Borrowed(&text.order);
     let mut next_id = CharacterId { dot: context.dot, offset: 0 };
     let (mut runs, mut deleted): (Vec<Run>, Vec<Span>) = Default::default();
@@ -48,13 +50,13 @@ fn prepare_edits(
         if edit_index + 1 < edits.len() {
             let order = order.to_mut();
             deleted_spans.iter().for_each(|span| order.mark_deleted(*span));
-            run.iter().for_each(|run| order.insert(config, stamp, next_id, run));
+            run.iter().for_each(|run| order.insert(config, timestamp, next_id, run));
         }
         next_id = next_id.offset_by(edit.inserted.chars().count() as u32);
         deleted.extend(deleted_spans);
         runs.extend(run);
     }
-    let inserted = (!runs.is_empty()).then(|| Insertion { stamp, runs: runs.into() });
+    let inserted = (!runs.is_empty()).then(|| Insertion { timestamp, runs: runs.into() });
     Ok(Change { inserted, deleted })
 }
 
@@ -63,7 +65,7 @@ fn prepare_edits(
 fn resolve_edit_range(length: u32, edit: &TextEdit, context: &mut PrepareContext<'_>) -> PrepareResult<(u32, u32)> {
     match edit.place {
         Some(position) if position > length => Err("the position is beyond the end of the text"),
-        Some(position) if edit.deleted > length - position => Err("fewer characters follow the position than are to be deleted"),
+        Some(position) if edit.deleted > length - position => Err("the deletion extends beyond the end of the text"),
         Some(position) => Ok((position, edit.deleted)),
         None => {
             let deleted = edit.deleted.min(length);

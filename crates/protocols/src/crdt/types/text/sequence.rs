@@ -21,7 +21,7 @@ pub(super) struct Fragment {
     /// The id of the first character. The remaining characters have consecutive offsets.
     pub(super) first: CharacterId,
     /// The Lamport timestamp of the insertion.
-    pub(super) stamp: u64,
+    pub(super) timestamp: u64,
     /// At least 1.
     pub(super) length: u32,
     /// False once the characters are deleted.
@@ -82,7 +82,7 @@ impl Sequence {
     /// # Panics
     /// If the position is beyond the last visible character.
     pub(super) fn find_visible(&self, position: u32) -> (u32, u32) {
-        assert!(position < self.visible_count(), "position {position} in a text of {} visible characters", self.visible_count());
+        assert!(position < self.visible_count(), "position {position} is outside a text of {} characters", self.visible_count());
         let (mut index, mut remaining) = (self.root, position);
         loop {
             let fragment = self.fragment(index);
@@ -135,13 +135,13 @@ impl Sequence {
 
     /// Inserts visible characters after `previous_fragment`, or at the beginning if that is `None`. Returns the new fragment's
     /// index.
-    pub(super) fn insert(&mut self, previous_fragment: Option<u32>, first: CharacterId, stamp: u64, text: &str) -> u32 {
+    pub(super) fn insert(&mut self, previous_fragment: Option<u32>, first: CharacterId, timestamp: u64, text: &str) -> u32 {
         let start = self.characters.len() as u32;
         self.characters.extend(text.chars());
         let length = self.characters.len() as u32 - start;
         let fragment = Fragment {
             first,
-            stamp,
+            timestamp,
             length,
             is_visible: true,
             ends_run: true,
@@ -156,7 +156,7 @@ impl Sequence {
     /// Splits a fragment after its first `length` characters. Returns the index of the new fragment that holds the rest.
     pub(super) fn split(&mut self, index: u32, length: u32) -> u32 {
         let fragment = self.fragment(index).clone();
-        assert!(0 < length && length < fragment.length, "{length} characters cannot be split off {fragment:?}");
+        assert!(0 < length && length < fragment.length, "cannot split {fragment:?} after {length} characters");
         let tail = Fragment {
             first: fragment.first.offset_by(length),
             length: fragment.length - length,
@@ -171,7 +171,6 @@ impl Sequence {
         self.insert_fragment(Some(index), tail)
     }
 
-    /// Marks all characters of a fragment as deleted.
     pub(super) fn mark_deleted(&mut self, index: u32) {
         self.fragments[index as usize].is_visible = false;
         self.update_visible_counts(index);

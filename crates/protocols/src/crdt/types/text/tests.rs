@@ -22,7 +22,7 @@ fn visible_text(text: &Text) -> String {
 
 /// A character as a node of the trees in the RGA and Fugue papers.
 struct TreeNode {
-    stamp: u64,
+    timestamp: u64,
     id: CharacterId,
     parent: Option<CharacterId>,
     side: Side,
@@ -30,14 +30,14 @@ struct TreeNode {
 }
 
 /// All characters of a text, including deleted ones.
-fn nodes(text: &Text) -> Vec<TreeNode> {
+fn tree_nodes(text: &Text) -> Vec<TreeNode> {
     let mut nodes = Vec::new();
     for (dot, inserted) in &text.content.inserted {
         for (first, run) in inserted.runs_with_ids(*dot) {
-            for (character, step) in run.text.chars().zip(0..) {
+            for (character, offset) in run.text.chars().zip(0..) {
                 let (parent, side) =
-                    if step == 0 { (run.parent, run.side) } else { (Some(first.offset_by(step - 1)), Side::Right) };
-                nodes.push(TreeNode { stamp: inserted.stamp, id: first.offset_by(step), parent, side, character });
+                    if offset == 0 { (run.parent, run.side) } else { (Some(first.offset_by(offset - 1)), Side::Right) };
+                nodes.push(TreeNode { timestamp: inserted.timestamp, id: first.offset_by(offset), parent, side, character });
             }
         }
     }
@@ -54,7 +54,7 @@ fn visit_descendants(
 ) {
     let mut children: Vec<&TreeNode> = nodes.iter().filter(|node| (node.parent, node.side) == (parent, side)).collect();
     match order {
-        TextOrder::Rga => children.sort_by_key(|node| std::cmp::Reverse((node.stamp, node.id))),
+        TextOrder::Rga => children.sort_by_key(|node| std::cmp::Reverse((node.timestamp, node.id))),
         TextOrder::Fugue => children.sort_by_key(|node| node.id),
     }
     for node in children {
@@ -67,7 +67,7 @@ fn visit_descendants(
 /// The visible characters in the order that the papers define.
 fn oracle_characters(order: TextOrder, text: &Text) -> Vec<(CharacterId, char)> {
     let mut visited = Vec::new();
-    visit_descendants(order, &nodes(text), None, Side::Right, &mut visited);
+    visit_descendants(order, &tree_nodes(text), None, Side::Right, &mut visited);
     let deleted: Vec<Span> = text.content.deleted_spans().collect();
     let is_deleted = |id: CharacterId| {
         deleted.iter().any(|span| span.first <= id && id.dot == span.first.dot && id < span.first.offset_by(span.length))
@@ -99,7 +99,7 @@ impl EditingSession {
         let text = &mut self.replicas[replica];
         let change = text
             .prepare(&self.config, &request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 })
-            .expect("a position outside the text");
+            .expect("the edits lie within the text");
         let counts_before = self.applied_counts[replica].clone();
         text.apply(&self.config, dot, &change);
         self.applied_counts[replica][replica] += 1;
@@ -164,7 +164,7 @@ fn assert_same(a: &Text, b: &Text, case: &str) {
 }
 
 #[test]
-fn all_ways_of_replication_match_the_oracle() {
+fn all_replication_styles_match_the_oracle() {
     for (order, seed) in TEXT_ORDERS.into_iter().flat_map(|order| (0..150).map(move |seed| (order, seed))) {
         let config = &config_with(order);
         let mut session = EditingSession::random(config.clone(), seed);
@@ -180,7 +180,7 @@ fn all_ways_of_replication_match_the_oracle() {
             assert_eq!(text.characters().collect::<Vec<_>>(), oracle_characters(order, text), "{case}");
         }
         // Merge full states in two orders, then minimal deltas, then only the differing pieces.
-        let [a, b, c] = &session.replicas[..] else { panic!("not three replicas") };
+        let [a, b, c] = &session.replicas[..] else { panic!("expected three replicas") };
         let mut results = [[a, b, c], [c, a, b]]
             .map(|texts| texts.into_iter().fold(Text::default(), |merged, text| merged.merged(config, text)))
             .to_vec();
@@ -191,8 +191,8 @@ fn all_ways_of_replication_match_the_oracle() {
             }
             assert_eq!(text.minimal_delta(config, &by_minimal_deltas), None, "{case}");
             let differing = differing_pieces(&by_pieces, text);
-            let wanted = |id| differing.contains(&id);
-            by_pieces.merge_pieces(config, &text.extract_pieces(&wanted), &wanted);
+            let is_wanted = |id| differing.contains(&id);
+            by_pieces.merge_pieces(config, &text.extract_pieces(&is_wanted), &is_wanted);
         }
         // Merge deltas in random order, some twice, without causal delivery.
         let mut choose = random_choices(seed, 1);
@@ -260,7 +260,7 @@ fn edits_outside_the_text_are_refused() {
         )
     };
     assert_eq!(prepare(Some(4), 0), Err("the position is beyond the end of the text"));
-    assert_eq!(prepare(Some(2), 2), Err("fewer characters follow the position than are to be deleted"));
+    assert_eq!(prepare(Some(2), 2), Err("the deletion extends beyond the end of the text"));
     assert!(prepare(Some(3), 0).is_ok() && prepare(None, 1).is_ok() && prepare(None, 9).is_ok());
     assert_eq!(bounds, [3, 1]);
     session.edit(0, vec![TextEdit { place: None, deleted: 9, inserted: "x".to_string() }]);
@@ -280,10 +280,10 @@ fn session_with_mistake(mistake: Mistake) -> EditingSession {
 #[test]
 fn ignoring_concurrent_inserts_makes_texts_differ() {
     let session = session_with_mistake(Mistake::IgnoreConcurrentInserts);
-    let [first, _, last] = &session.replicas[..] else { panic!("not three replicas") };
+    let [first, _, last] = &session.replicas[..] else { panic!("expected three replicas") };
     assert_eq!((visible_text(first), visible_text(last)), ("ba".to_string(), "ab".to_string()));
-    assert_eq!(first, last, "the contents differ");
-    assert_ne!(first.digest(), last.digest(), "the digest lacks the order");
+    assert_eq!(first, last, "both replicas must have the same operations");
+    assert_ne!(first.digest(), last.digest(), "the digest must depend on the character order");
     assert_eq!(first.digest(), first.recompute_digest());
 }
 
