@@ -9,7 +9,7 @@ use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
 use quorate_engine::{Actor, Fact, Message};
 
-/// The options of a declared protocol.
+/// The options type of a declared protocol.
 pub(crate) type OptionsOf<D> = <<D as Declaration>::Actor as Actor>::Options;
 pub(crate) type RequestOf<D> = <<D as Declaration>::Actor as Actor>::Request;
 
@@ -27,7 +27,7 @@ pub trait Declaration: 'static {
     const SUMMARY: &'static str;
     /// The papers that define the protocol.
     const SOURCE: &'static str = "";
-    /// The family under which the protocol is listed.
+    /// The family under which the protocol is listed. The default, `own`, is for user-defined protocols.
     const FAMILY: &'static str = "own";
     /// The checks that the history of every run must pass. `quorate history check --list` shows the valid names.
     const GUARANTEES: &'static [&'static str] = <Self::Object as Object>::GUARANTEES;
@@ -70,7 +70,7 @@ pub trait Declaration: 'static {
         Self::Object::request(number, operation)
     }
 
-    /// Translates requests and responses into a history.
+    /// Returns the adapter that translates requests and responses into a history.
     fn history(_options: &OptionsOf<Self>) -> HistoryAdapter<Self::Actor> {
         HistoryAdapter::of::<Self::Object>()
     }
@@ -80,8 +80,8 @@ pub trait Declaration: 'static {
 }
 
 impl Protocol {
-    /// Builds the registry entry of a declared protocol. The compiler builds a copy of the engine for the protocol, which gives
-    /// the fastest runs. WebAssembly builds share one engine instead, because a page has to download each copy.
+    /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
+    /// runs. WebAssembly builds share one type-erased engine instead, to keep the download small.
     pub const fn of<D: Declaration>() -> Protocol {
         if cfg!(target_family = "wasm") {
             return Protocol::erased::<D>();
@@ -89,8 +89,8 @@ impl Protocol {
         Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::erased::<D>() }
     }
 
-    /// Like [`Protocol::of`], but the protocol runs on a precompiled engine ([`quorate_engine::erased`]). The results are the
-    /// same. The protocol compiles several times faster, and each message takes a little longer.
+    /// Like [`Protocol::of`], but the protocol runs on the shared, type-erased engine ([`quorate_engine::erased`]). The results
+    /// are the same. The protocol compiles several times faster, and each message takes a little longer.
     pub const fn erased<D: Declaration>() -> Protocol {
         Protocol {
             name: D::NAME,
@@ -125,7 +125,7 @@ struct CheckList<D>(D);
 impl<D: Declaration> CheckList<D> {
     const CONVERGENCE: &'static [CheckInfo] = if D::CONVERGES { &[CONVERGES, VERIFIED] } else { &[] };
     const COUNT: usize = Self::CONVERGENCE.len() + D::CHECKS.len() + D::GUARANTEES.len();
-    /// Only the first [`CheckList::COUNT`] entries are valid. The rest are padding, because an array's length cannot depend on `D`.
+    /// Only the first [`CheckList::COUNT`] entries are valid. The rest is padding, as an array's length cannot depend on `D`.
     const ALL: &'static [CheckInfo; CHECKS_MAX] = &{
         let mut joined = [CheckInfo::new("", ""); CHECKS_MAX];
         let mut index = 0;
@@ -168,11 +168,11 @@ const fn history_check_info(name: &str, model: Model) -> CheckInfo {
 }
 
 /// Compares strings in a const context, where `==` is not available.
-const fn const_str_eq(one: &str, other: &str) -> bool {
-    let (one, other) = (one.as_bytes(), other.as_bytes());
+const fn const_str_eq(left: &str, right: &str) -> bool {
+    let (left, right) = (left.as_bytes(), right.as_bytes());
     let mut index = 0;
-    while index < one.len() && index < other.len() && one[index] == other[index] {
+    while index < left.len() && index < right.len() && left[index] == right[index] {
         index += 1;
     }
-    index == one.len() && index == other.len()
+    index == left.len() && index == right.len()
 }

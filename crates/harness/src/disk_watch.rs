@@ -42,9 +42,9 @@ mod tests {
             (0..checks).for_each(|_| disk.check(&Journal::writing(durable, appended)));
             disk.is_hung(1)
         };
-        assert!(!is_hung(1, 2, 10), "the first check only records how far the disk is");
+        assert!(!is_hung(1, 2, 10), "the first check only records the number of durable records");
         assert!(is_hung(1, 2, 1));
-        assert!(!is_hung(2, 3, 10), "a write has finished: the disk is only slow");
+        assert!(!is_hung(2, 3, 10), "a write has completed, so the disk is merely slow");
         assert!(!is_hung(3, 3, 20), "there is nothing to write");
         assert!(!is_hung(3, 4, 9));
         assert!(is_hung(3, 4, 1));

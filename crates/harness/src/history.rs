@@ -1,4 +1,4 @@
-//! Turns the operations of a run into a [`History`], which checkers and other programs read.
+//! Turns the client operations of a run into a [`History`], the input of the consistency checkers and of history exports.
 
 use crate::objects::Object;
 use crate::run::RunView;
@@ -11,9 +11,9 @@ use quorate_engine::{Actor, Time};
 pub struct HistoryAdapter<A: Actor> {
     /// The kind of object that clients access, such as a register or a counter.
     pub model: Model,
-    /// Returns whether a request accesses the object. Other requests are omitted from the history.
+    /// A filter: returns whether the history includes a request. Requests that do not access the object are omitted.
     pub concerns: fn(&A::Request) -> bool,
-    /// Translates a request into its key (null if the object has no keys) and its call.
+    /// Translates a request into its key (null if the object has no keys) and its call, interning values in the table.
     pub call: fn(&A::Request, &mut ValueTable) -> (Value, Call),
     /// Translates a response into an answer, or into `None` if the operation had no effect.
     pub answer: fn(&A::Response, &mut ValueTable) -> Option<Answer>,
@@ -52,14 +52,14 @@ pub fn history<A: Actor>(adapter: &HistoryAdapter<A>, run: &RunView<'_, A>, outc
     History { model: adapter.model, init: Init::Default, source, time: TimeUnit::Picoseconds, operations, names }
 }
 
-/// Formats each operation as a generic call, such as `write 5`, rather than as the protocol's own request type.
+/// Formats each operation for traces as a generic call, such as `write 5`, rather than as the protocol's own request type.
 pub fn describe_operations<A: Actor>(
     adapter: &HistoryAdapter<A>,
     exchanges: &[(A::Request, Option<A::Response>)],
 ) -> Vec<OperationTexts> {
     let mut names = ValueTable::default();
-    let mut read_call = |request| (adapter.concerns)(request).then(|| (adapter.call)(request, &mut names));
-    let calls: Vec<Option<(Value, Call)>> = exchanges.iter().map(|(request, _)| read_call(request)).collect();
+    let mut translate = |request| (adapter.concerns)(request).then(|| (adapter.call)(request, &mut names));
+    let calls: Vec<Option<(Value, Call)>> = exchanges.iter().map(|(request, _)| translate(request)).collect();
     // Mention keys only if the run uses more than one.
     let mut keys = calls.iter().flatten().map(|(key, _)| *key);
     let first_key = keys.next();
@@ -96,9 +96,9 @@ fn describe_call(call: &Call, names: &ValueTable) -> String {
         Call::Transfer { from, to, amount } => format!("{amount} from {} to {}", names.describe(*from), names.describe(*to)),
         Call::Send(value) => format!("send {}", names.describe(*value)),
         Call::Poll => "poll".to_string(),
-        Call::Assign(keys) | Call::Subscribe(keys) => format!("follow {} logs", keys.len()),
+        Call::Assign(keys) | Call::Subscribe(keys) => format!("subscribe to {} logs", keys.len()),
         Call::Echo(value) => format!("echo {}", names.describe(*value)),
-        Call::Transaction(accesses) => format!("transaction of {}", accesses.len()),
+        Call::Transaction(accesses) => format!("transaction of size {}", accesses.len()),
     }
 }
 
@@ -144,31 +144,37 @@ pub fn picoseconds(time: Time) -> i64 {
     i64::try_from(time.0).unwrap_or(i64::MAX).saturating_mul(1_000)
 }
 
-/// Assigns operations to processes of the history.
+/// Assigns operations to the sequential processes of the history.
 struct Processes {
-    /// Indexed by client: the reusable processes as (process, time of its last response), and the number of processes created.
-    by_client: Vec<(Vec<(i64, i64)>, i64)>,
+    by_client: Vec<ClientProcesses>,
+}
+
+#[derive(Clone, Default)]
+struct ClientProcesses {
+    /// The processes that can be reused, as (process, time of its last response).
+    reusable: Vec<(i64, i64)>,
+    created_count: i64,
 }
 
 impl Processes {
     fn new(outcomes: &[OperationOutcome]) -> Processes {
         let clients = outcomes.iter().map(|outcome| outcome.client + 1).max().unwrap_or(0);
-        Processes { by_client: vec![(Vec::new(), 0); clients as usize] }
+        Processes { by_client: vec![ClientProcesses::default(); clients as usize] }
     }
 
     /// Returns one of the client's processes that is idle at time `invoke`, creating a new process if none is.
     fn assign(&mut self, client: u32, invoke: i64, response: Option<i64>) -> i64 {
         let client_count = self.by_client.len() as i64;
-        let (idle, process_count) = &mut self.by_client[client as usize];
-        let process = match idle.iter().position(|(_, end)| *end <= invoke) {
-            Some(index) => idle.remove(index).0,
+        let ClientProcesses { reusable, created_count } = &mut self.by_client[client as usize];
+        let process = match reusable.iter().position(|(_, end)| *end <= invoke) {
+            Some(index) => reusable.remove(index).0,
             None => {
-                *process_count += 1;
-                i64::from(client) + client_count * (*process_count - 1)
+                *created_count += 1;
+                i64::from(client) + client_count * (*created_count - 1)
             }
         };
         // A process is never reused after an unknown outcome, because that operation may still be in progress.
-        idle.extend(response.map(|end| (process, end)));
+        reusable.extend(response.map(|end| (process, end)));
         process
     }
 }

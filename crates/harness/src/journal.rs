@@ -5,7 +5,7 @@
 use quorate_engine::{Actor, Context};
 use std::collections::VecDeque;
 
-/// Tracks how much of a node's log is durable. All counts start at the first record ever appended.
+/// Tracks how much of a node's log is durable. All counts are absolute: they include every record ever appended.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Journal {
     /// Number of appended records. Invariant: `durable <= forcing <= appended`.
@@ -45,8 +45,7 @@ impl Journal {
         must_start
     }
 
-    /// Forces the record that was just appended. With `group_commit`, the record waits for the next shared write if one is
-    /// already in flight.
+    /// Calls [`Journal::force`] if `group_commit` is set, and [`Journal::force_now`] otherwise.
     pub fn force_for<A: Actor>(&mut self, ctx: &mut Context<'_, A>, group_commit: bool) {
         if group_commit {
             self.force(ctx);
@@ -107,7 +106,7 @@ impl<T> SyncQueue<T> {
 
     /// Adds an action that waits for record number `record`, which must not be lower than the record of the previous action.
     pub fn push_after(&mut self, record: u64, action: T) {
-        debug_assert!(self.queue.back().is_none_or(|(last, _)| *last <= record), "record {record} was waited for before");
+        debug_assert!(self.queue.back().is_none_or(|(last, _)| *last <= record), "record {record} is queued out of order");
         self.queue.push_back((record, action));
     }
 

@@ -1,4 +1,4 @@
-//! Checks of the client history, shared by all protocols that replicate the standard state machine.
+//! The history checks of all protocols that replicate the standard state machine ([`crate::machine`]).
 
 mod locks;
 
@@ -16,41 +16,41 @@ pub use locks::{Hold, lock_holds};
 
 pub const LINEARIZABLE: CheckInfo = CheckInfo::new(
     "linearizable",
-    "all responses are consistent with one order of the operations in which each takes effect between its call and its response",
+    "all responses fit one total order of the operations, in which each takes effect between its invocation and its response",
 );
 
 pub const NOTHING_LOST: CheckInfo = CheckInfo::new(
     "nothing-lost",
-    "every acknowledged write is in the log at the end, once, in an order that clients could observe",
+    "the final log contains every acknowledged write exactly once, in an order consistent with what clients observed",
 );
 
+/// Read validity: reads return no values out of thin air.
 pub const WRITTEN: CheckInfo = CheckInfo::new(
     "written",
-    "every value that a client read had been written there; a counter's value lies between the additions that must and those that can have taken effect",
+    "every value read was written to that key; a counter's value is bounded by the additions that must and that may have taken effect",
 );
 
 pub const SESSIONS: CheckInfo = CheckInfo::new(
     "session-guarantees",
-    "every client sees its own writes, never reads backwards, and its writes take effect in order",
+    "every client reads its own writes, never sees older state than before, and has its writes applied in order",
 );
 
-pub const STRICT: CheckInfo = CheckInfo::new(
-    "strict-serializable",
-    "transactions on lists are strictly serialisable, judged by the dependencies between them",
-);
+pub const STRICT: CheckInfo =
+    CheckInfo::new("strict-serializable", "transactions on lists are strictly serialisable, according to their dependency graph");
 
-pub const EXCLUSION: CheckInfo = CheckInfo::new("mutual-exclusion", "no two clients certainly hold a lock at the same time");
+pub const EXCLUSION: CheckInfo =
+    CheckInfo::new("mutual-exclusion", "no two clients provably hold the same lock at the same time");
 
 pub const FENCING: CheckInfo =
-    CheckInfo::new("fencing-tokens", "every lock holder gets a token of its own, greater than all earlier ones");
+    CheckInfo::new("fencing-tokens", "every lock holder gets a unique token that is greater than all earlier tokens");
 
 /// The linearizability search gives up after this many steps. A step is one attempt to linearize an operation.
-const STEPS_MAX: u64 = 20_000_000;
-/// The check of session guarantees gives up after reading this many 64-bit words. A hundred words take about as long as one step
-/// of the linearizability search.
-const WORDS_MAX: u64 = 2_000_000_000;
+const SEARCH_STEPS_MAX: u64 = 20_000_000;
+/// The check of session guarantees gives up after reading this many 64-bit words. Reading a hundred words takes about as long as
+/// one step of the linearizability search.
+const SESSION_WORDS_MAX: u64 = 2_000_000_000;
 /// The memory that a check may use, in bytes.
-const BYTES_MAX: u64 = 1 << 30;
+const MEMORY_BYTES_MAX: u64 = 1 << 30;
 
 /// An actor that serves requests to the replicated state machine.
 pub trait ServesObject: Actor<Request = Request, Response = Response> {}
@@ -62,8 +62,8 @@ pub fn history<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &R
     history::history(&history_adapter(object), run, &report.outcome.operations)
 }
 
-/// Runs the checks for a protocol that totally orders operations. Checks that do not apply to `object` are reported as not
-/// judged.
+/// Runs the checks for a protocol that totally orders operations. `holds` are the intervals in which clients held locks. Checks
+/// that do not apply to `object` are reported as not judged.
 pub fn order_checks(object: Object, history: &History, holds: &[Hold]) -> Vec<Check> {
     let run_check = |info: &CheckInfo| run_history_check(info.name, history);
     let linearizable = check_linearizable(history);
@@ -73,23 +73,23 @@ pub fn order_checks(object: Object, history: &History, holds: &[Hold]) -> Vec<Ch
         } else {
             sessions::judge_all_guarantees
         };
-        Check { name: SESSIONS.name, verdict: judge(history, &mut Budget::new(WORDS_MAX, BYTES_MAX)).verdict }
+        Check { name: SESSIONS.name, verdict: judge(history, &mut Budget::new(SESSION_WORDS_MAX, MEMORY_BYTES_MAX)).verdict }
     };
     let not_judged = |info: &CheckInfo, reason: &str| Check { name: info.name, verdict: Verdict::NotJudged(reason.to_string()) };
-    let [no_lock, no_lists] = ["there are no locks", "there are no lists"];
+    let [no_locks, no_lists] = ["the workload has no locks", "the workload has no lists"];
     let [session_guarantees, strict, exclusion, fencing] = match object {
         Object::Kv => [
             sessions(),
             not_judged(&STRICT, "`linearizable` covers registers and their transactions"),
-            not_judged(&EXCLUSION, no_lock),
-            not_judged(&FENCING, no_lock),
+            not_judged(&EXCLUSION, no_locks),
+            not_judged(&FENCING, no_locks),
         ],
-        Object::ListAppend => [sessions(), run_check(&STRICT), not_judged(&EXCLUSION, no_lock), not_judged(&FENCING, no_lock)],
+        Object::ListAppend => [sessions(), run_check(&STRICT), not_judged(&EXCLUSION, no_locks), not_judged(&FENCING, no_locks)],
         Object::Counter => [
-            not_judged(&SESSIONS, "a sum does not show which additions it contains"),
+            not_judged(&SESSIONS, "a counter's value does not reveal which additions it contains"),
             not_judged(&STRICT, no_lists),
-            not_judged(&EXCLUSION, no_lock),
-            not_judged(&FENCING, no_lock),
+            not_judged(&EXCLUSION, no_locks),
+            not_judged(&FENCING, no_locks),
         ],
         Object::Lock => [
             not_judged(&SESSIONS, "clients cannot read a lock"),
@@ -106,12 +106,12 @@ pub fn order_checks(object: Object, history: &History, holds: &[Hold]) -> Vec<Ch
 
 /// Runs the history check called `name`.
 pub fn run_history_check(name: &'static str, history: &History) -> Check {
-    let check = checks::find_check(name).expect("a name in the list of history checks");
-    Check { name, verdict: (check.judge)(history, &mut Budget::new(STEPS_MAX, BYTES_MAX)).verdict }
+    let check = checks::find_check(name).expect("the name must belong to a history check");
+    Check { name, verdict: (check.judge)(history, &mut Budget::new(SEARCH_STEPS_MAX, MEMORY_BYTES_MAX)).verdict }
 }
 
-/// Runs [`order_checks`] plus the `written` check. For registers and lists, linearizability implies `written`, so the second
-/// check is skipped if the first passes.
+/// Runs [`order_checks`] and [`check_written`]. The latter is skipped for a linearizable history of registers or lists, because
+/// linearizability implies it.
 pub fn order_and_written_checks(object: Object, history: &History, holds: &[Hold]) -> Vec<Check> {
     let mut checks = order_checks(object, history, holds);
     let is_linearizable = checks.iter().any(|check| check.name == LINEARIZABLE.name && check.verdict == Verdict::Ok);
@@ -137,7 +137,7 @@ pub fn truncate_history(history: &History, end: Time) -> History {
 
 /// Checks that the history is linearizable.
 pub fn check_linearizable(history: &History) -> Check {
-    let mut budget = Budget::new(STEPS_MAX, BYTES_MAX);
+    let mut budget = Budget::new(SEARCH_STEPS_MAX, MEMORY_BYTES_MAX);
     Check { name: LINEARIZABLE.name, verdict: linearizable::judge(history, &mut budget).verdict }
 }
 
@@ -159,7 +159,7 @@ pub fn possible_writes<A: ServesObject>(run: &RunView<'_, A>, report: &Report) -
             let invoke = operation.invoked()?;
             let acknowledged = operation.completed().filter(|_| operation.status == OperationStatus::Ok);
             let answered = acknowledged.map_or_else(String::new, |time| format!(", answered at {time}"));
-            let name = format!("client {}'s {request:?} (operation {number}, asked at {invoke}{answered})", operation.client);
+            let name = format!("client {}'s {request:?} (operation {number}, invoked at {invoke}{answered})", operation.client);
             Some(durable::Write { number, name, invoke: invoke.0, acknowledged: acknowledged.map(|at| at.0) })
         })
         .collect()
@@ -184,10 +184,10 @@ fn operations<'a, A: ServesObject>(
     exchanges.map(|((number, (request, response)), operation)| (number, request, response.as_ref(), operation))
 }
 
-/// Translates a request into a call of the history.
+/// Translates a request into its key and call in a history.
 type TranslateRequest = fn(&Request, &mut ValueTable) -> (Value, Call);
 
-/// Translates a response into an answer of the history.
+/// Translates a response into its answer in a history.
 type TranslateResponse = fn(&Response, &mut ValueTable) -> Option<Answer>;
 
 /// Returns the functions that translate the requests and responses of `object` for a history.
@@ -242,7 +242,7 @@ fn translate_request(request: &Request, names: &mut ValueTable) -> (Value, Call)
         Request::Add(key, amount) => (history::intern_key(*key, names), Call::Increment(*amount)),
         Request::Acquire { key, .. } => (history::intern_key(*key, names), Call::Acquire),
         Request::Release { key, .. } => (history::intern_key(*key, names), Call::Release),
-        Request::Change(_) => unreachable!("histories contain no commands of operators"),
+        Request::Change(_) => unreachable!("histories exclude admin commands"),
     }
 }
 
@@ -252,12 +252,12 @@ fn translate_response(response: &Response, names: &mut ValueTable) -> Option<Ans
         Response::Done | Response::Granted(_) => Answer::Done,
         Response::List(values) => Answer::Found(Box::new([list(values)])),
         Response::Lists(lists) => Answer::Found(lists.iter().map(|values| list(values)).collect()),
-        Response::Value(held) => Answer::Value(history::intern_optional_value(*held, names)),
+        Response::Value(value) => Answer::Value(history::intern_optional_value(*value, names)),
         Response::Swapped => Answer::Flag(true),
         // The history format cannot record the actual value after a failed compare-and-set.
         Response::Held(_) => Answer::Flag(false),
         Response::Values(values) => {
-            Answer::Found(values.iter().map(|held| ReadResult::Value(history::intern_optional_value(*held, names))).collect())
+            Answer::Found(values.iter().map(|value| ReadResult::Value(history::intern_optional_value(*value, names))).collect())
         }
         Response::Count(sum) => Answer::Number(*sum),
         Response::Busy | Response::NotHeld => return None,

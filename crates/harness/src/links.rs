@@ -4,7 +4,7 @@
 //! them exactly once and in order, and sends cumulative acknowledgements. A single timer retransmits unacknowledged messages with
 //! exponential backoff.
 //!
-//! An actor sends its messages in [`Packet`]s and keeps a [`Links`]:
+//! An actor wraps its messages in [`Packet`]s and keeps a [`Links`] value in its state:
 //!
 //! ```standalone_crate
 //! # extern crate quorate_harness as quorate;
@@ -17,7 +17,7 @@
 //!
 //! #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 //! enum Body {
-//!     /// Reports then count acknowledgements and retransmissions as kinds of their own.
+//!     /// Required, so that reports count acknowledgements and retransmissions separately.
 //!     #[kind(embedded)]
 //!     Links(LinkKinds),
 //!     Greeting,
@@ -51,8 +51,8 @@
 //! }
 //! ```
 //!
-//! Links do not survive a crash: a restarted node has lost its sequence numbers, so it is out of step with its peers. Use links
-//! only if nodes never restart, or persist the state of the links.
+//! Links do not survive a crash: a restarted node has lost its sequence numbers, so they no longer match those of its peers. Use
+//! links only if nodes never restart, or persist the state of the links.
 
 #[cfg(test)]
 mod tests;
@@ -72,8 +72,12 @@ pub enum Packet<B> {
     Again { number: u64, body: B },
 }
 
-/// Declares the message kinds for acknowledgements and retransmissions. A protocol's message enum must embed this type, as in the
-/// module example. It has no values, because both kinds travel as [`Packet`] variants.
+/// Declares the message kinds for acknowledgements and retransmissions. It has no values, because both travel as [`Packet`]
+/// variants.
+///
+/// `Packet::kind` assumes that these are the kinds 0 and 1 of the protocol's message enum, which must therefore embed this type
+/// as its only `#[kind(embedded)]` variant. The derive numbers embedded kinds first, so the variant may stand anywhere in the
+/// enum. A hand-written [`Message`] implementation must list them first in `KINDS`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum LinkKinds {}
 
@@ -85,7 +89,7 @@ pub struct LinkOptions<T> {
     pub acknowledged: bool,
     /// Whether messages are delivered in order. If not, each is delivered on arrival.
     pub ordered: bool,
-    /// Time between two checks for unacknowledged messages, in ns.
+    /// The retransmission interval: the time between two checks for unacknowledged messages, in ns.
     pub resend: Nanos,
     /// The timer for these checks. When it fires, the protocol must call [`Links::resend`].
     pub timer: T,
@@ -111,8 +115,8 @@ struct Peer<B> {
     acknowledged: u64,
     /// The retransmission buffer: messages from sequence number `acknowledged + 1` on.
     unacknowledged: VecDeque<B>,
-    /// Number of retransmission checks since an acknowledgement last made progress, or since the buffer became non-empty.
-    checks: u32,
+    /// Number of timer ticks since an acknowledgement last made progress, or since the buffer became non-empty.
+    ticks: u32,
     /// Number of sent messages. Invariant: with acknowledgements, it equals `acknowledged + unacknowledged.len()`.
     sent: u64,
     /// Highest sequence number received without a gap.
@@ -123,13 +127,13 @@ struct Peer<B> {
 
 impl<B> Default for Peer<B> {
     fn default() -> Peer<B> {
-        Peer { acknowledged: 0, unacknowledged: VecDeque::new(), checks: 0, sent: 0, received: 0, out_of_order: BTreeMap::new() }
+        Peer { acknowledged: 0, unacknowledged: VecDeque::new(), ticks: 0, sent: 0, received: 0, out_of_order: BTreeMap::new() }
     }
 }
 
-/// Cap of the exponential backoff, in checks. The backoff avoids flooding a peer that is down, and the cap ensures that the peer
-/// is reached soon after it recovers.
-const BACKOFF_CHECKS_MAX: u32 = 16;
+/// Cap of the exponential backoff, in timer ticks. The backoff avoids flooding a peer that is down, and the cap ensures that the
+/// peer is reached soon after it recovers.
+const BACKOFF_TICKS_MAX: u32 = 16;
 
 impl<B: Clone> Peer<B> {
     /// Stores a received message. Returns the messages that can be delivered now.
@@ -155,16 +159,16 @@ impl<B: Clone> Peer<B> {
     fn acknowledge(&mut self, number: u64) {
         while self.acknowledged < number && self.unacknowledged.pop_front().is_some() {
             self.acknowledged += 1;
-            self.checks = 0;
+            self.ticks = 0;
         }
     }
 
-    /// Counts a retransmission check and returns whether to retransmit now. Retransmissions happen at checks 2, 4, 8 and then
-    /// every 16. Skipping check 1 gives each message at least one full interval to be acknowledged.
+    /// Counts a timer tick and returns whether to retransmit now. Retransmissions happen at ticks 2, 4, 8 and then every 16.
+    /// Skipping tick 1 gives each message at least one full interval to be acknowledged.
     fn tick_backoff(&mut self) -> bool {
-        self.checks = self.checks.saturating_add(1);
-        let checks = self.checks;
-        (checks > 1 && checks.is_power_of_two() && checks < BACKOFF_CHECKS_MAX) || checks.is_multiple_of(BACKOFF_CHECKS_MAX)
+        self.ticks = self.ticks.saturating_add(1);
+        let ticks = self.ticks;
+        (ticks > 1 && ticks.is_power_of_two() && ticks < BACKOFF_TICKS_MAX) || ticks.is_multiple_of(BACKOFF_TICKS_MAX)
     }
 }
 
@@ -181,7 +185,7 @@ impl<B: Clone> Links<B> {
         peer.sent += 1;
         if options.acknowledged {
             if peer.unacknowledged.is_empty() {
-                peer.checks = 0;
+                peer.ticks = 0;
             }
             peer.unacknowledged.push_back(body.clone());
             if !self.is_timer_set {
@@ -258,6 +262,7 @@ impl<B: Message> Message for Packet<B> {
     const KINDS: &'static [MessageKind] = B::KINDS;
 
     fn kind(&self) -> usize {
+        // 0 and 1 are the indices in `LinkKinds::KINDS`, which must come first in `B::KINDS`.
         match self {
             Packet::Ack(_) => 0,
             Packet::Again { .. } => 1,

@@ -5,7 +5,7 @@ use quorate_engine::{Actor, Context};
 
 /// Whether a restarted node has lost durable records. Call this from [`Actor::recover`].
 pub fn is_disk_lost<A: Actor>(ctx: &Context<'_, A>) -> bool {
-    // An unreadable tail alone may be a torn write from the crash, which loses nothing that was durable.
+    // Damage counts only if readable records follow it. A damaged tail may be a torn write, which was never durable.
     ctx.disk_is_new() || ctx.damage().is_some_and(|damage| damage.readable_after > 0)
 }
 

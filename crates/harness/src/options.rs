@@ -33,6 +33,7 @@ impl Field {
     }
 }
 
+/// The type of an option, with its allowed values.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum FieldKind {
     /// An integer within these inclusive bounds.
@@ -44,6 +45,7 @@ pub enum FieldKind {
     Flag,
 }
 
+/// One allowed value of a choice option.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Choice {
     pub name: &'static str,
@@ -51,6 +53,7 @@ pub struct Choice {
     pub doc: &'static str,
 }
 
+/// The default value of an option.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Default {
     Integer(u64),
@@ -60,7 +63,7 @@ pub enum Default {
     Flag(bool),
 }
 
-/// A checked value of one option.
+/// The validated value of an option.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Value {
     Integer(u64),
@@ -99,7 +102,7 @@ impl Values {
         self.by_name.insert(name, value);
     }
 
-    /// Removes an option whose value differs from run to run.
+    /// Removes an option, for example because its value differs from run to run and should not be reported.
     pub fn remove(&mut self, name: &str) {
         self.by_name.remove(name);
     }
@@ -115,7 +118,7 @@ impl Values {
     pub fn integer(&self, name: &str) -> u64 {
         match self.by_name.get(name) {
             Some(Value::Integer(value)) => *value,
-            other => panic!("option {name} is not an integer but {other:?}"),
+            other => panic!("option {name} must be an integer, found {other:?}"),
         }
     }
 
@@ -123,7 +126,7 @@ impl Values {
     pub fn duration(&self, name: &str) -> Nanos {
         match self.by_name.get(name) {
             Some(Value::Duration(value)) => *value,
-            other => panic!("option {name} is not a duration but {other:?}"),
+            other => panic!("option {name} must be a duration, found {other:?}"),
         }
     }
 
@@ -134,7 +137,7 @@ impl Values {
     pub fn range(&self, low: &Field, high: &Field) -> Result<(Nanos, Nanos), OptionError> {
         let range = (self.duration(low.name), self.duration(high.name));
         if range.0 > range.1 {
-            let message = format!("it is shorter than {}; make it at least as long", low.name);
+            let message = format!("this duration is shorter than {}; make it at least as long", low.name);
             return Err(OptionError { field: high.name, message });
         }
         Ok(range)
@@ -144,7 +147,7 @@ impl Values {
     pub fn choice(&self, name: &str) -> &'static str {
         match self.by_name.get(name) {
             Some(Value::Choice(value)) => value,
-            other => panic!("option {name} is not a choice but {other:?}"),
+            other => panic!("option {name} must be a choice, found {other:?}"),
         }
     }
 
@@ -152,7 +155,7 @@ impl Values {
     pub fn flag(&self, name: &str) -> bool {
         match self.by_name.get(name) {
             Some(Value::Flag(value)) => *value,
-            other => panic!("option {name} is not a flag but {other:?}"),
+            other => panic!("option {name} must be a boolean, found {other:?}"),
         }
     }
 }
@@ -172,7 +175,7 @@ impl self::Default {
 pub trait Options: Clone + 'static {
     /// The options, in the order in which the help lists them.
     const FIELDS: &'static [Field];
-    /// The planted mistakes.
+    /// The planted mistakes: variants of the protocol with a deliberate bug that a check must catch.
     const VARIANTS: &'static [Variant] = &[];
 
     /// Builds the parameters for a run.
@@ -232,7 +235,7 @@ pub trait Choices: Sized {
 
 /// Reads the choice option `name` as an enum.
 pub fn read_choice<C: Choices>(values: &Values, name: &str) -> C {
-    C::from_name(values.choice(name)).expect("a word that CHOICES lists")
+    C::from_name(values.choice(name)).expect("a validated choice is listed in CHOICES")
 }
 
 /// The number of fields in all lists.

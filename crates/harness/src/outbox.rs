@@ -1,4 +1,4 @@
-//! Holds back messages and responses until the node's log is durable.
+//! Holds back outgoing messages and responses until the node's log is durable.
 
 use crate::journal::{Journal, SyncQueue};
 use quorate_engine::{Actor, Context, NodeId, OpId};
@@ -52,17 +52,17 @@ impl<M, R> Outbox<M, R> {
         self.journal.synced(upto);
         self.journal.force(ctx);
         while let Some(outgoing) = self.waiting.pop_durable(&self.journal) {
-            outgoing.release(ctx);
+            outgoing.send(ctx);
         }
     }
 
     fn send_when_durable<A: Actor<Message = M, Response = R>>(&mut self, ctx: &mut Context<'_, A>, outgoing: Outgoing<M, R>) {
-        if self.journal.is_durable() { outgoing.release(ctx) } else { self.waiting.push(&self.journal, outgoing) }
+        if self.journal.is_durable() { outgoing.send(ctx) } else { self.waiting.push(&self.journal, outgoing) }
     }
 }
 
 impl<M, R> Outgoing<M, R> {
-    fn release<A: Actor<Message = M, Response = R>>(self, ctx: &mut Context<'_, A>) {
+    fn send<A: Actor<Message = M, Response = R>>(self, ctx: &mut Context<'_, A>) {
         match self {
             Outgoing::Message(to, message) => ctx.send(to, message),
             Outgoing::Response(operation, response) => ctx.reply(operation, response),

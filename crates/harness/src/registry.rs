@@ -29,7 +29,7 @@ impl Registry {
         Registry { protocols: Vec::new() }
     }
 
-    /// Adds protocols.
+    /// Returns the registry with `protocols` added.
     ///
     /// # Panics
     /// If two protocols have the same name, or if a protocol has duplicate names among its options, checks or other items.
@@ -38,7 +38,7 @@ impl Registry {
     pub fn and(mut self, protocols: &'static [Protocol]) -> Registry {
         for protocol in protocols {
             assert!(self.find(protocol.name).is_none(), "two protocols are called {:?}; rename one of them", protocol.name);
-            protocol.assert_names_differ();
+            protocol.assert_unique_names();
             self.protocols.push(protocol);
         }
         self
@@ -80,15 +80,15 @@ pub struct Protocol {
     pub catalogue: &'static [&'static str],
     /// The options that a scenario can set.
     pub options: &'static [Field],
-    /// Variants with one deliberate error each, which a check must catch.
+    /// The planted mistakes: variants with one deliberate bug each, which a check must catch.
     pub variants: &'static [Variant],
-    /// The checks that judge its runs.
+    /// The checks that are applied to every run.
     pub checks: &'static [CheckInfo],
     /// The kinds of message between replicas.
     pub kinds: &'static [MessageKind],
     /// Whether replicas write records to disk.
     pub records: bool,
-    /// The kinds of fact that replicas can state about themselves.
+    /// The kinds of fact (events such as "elected") that replicas report to monitors, triggers and traces.
     pub facts: &'static [FactKind],
     /// The protocol's own metrics, in addition to those that every run has.
     pub metrics: &'static [MetricInfo],
@@ -96,14 +96,14 @@ pub struct Protocol {
     pub scenarios: &'static [&'static str],
     /// Simulates a job.
     pub run: fn(&Job<'_>) -> Result<Report, JobError>,
-    /// Explores all schedules of a job within bounds.
+    /// Exhaustively explores the schedules of a job, up to the given bounds.
     pub explore: fn(&Job<'_>, &SearchBounds) -> Result<SearchResult, JobError>,
     /// Simulates a job, replays its schedule step by step without an event queue, and compares the final states.
     pub replay: fn(&Job<'_>) -> Result<Replayed, JobError>,
     /// Simulates a job and records the selected events.
     pub trace: fn(&Job<'_>, TraceSelection) -> Result<Traced, JobError>,
-    /// Tests the algebraic laws of the protocol's data type, with default options and the named variant (`right` for none).
-    /// `None` if the protocol replicates no data type.
+    /// Tests the algebraic laws of the protocol's data type, with default options. The argument names a variant, or is `right`
+    /// for the correct protocol. `None` if the protocol replicates no data type.
     pub laws: Option<fn(&str) -> Laws>,
 }
 
@@ -111,7 +111,7 @@ impl Protocol {
     /// Panics on duplicate names, which scenarios and reports could not tell apart. The derive macros catch duplicates only
     /// within a single type.
     #[track_caller]
-    fn assert_names_differ(&self) {
+    fn assert_unique_names(&self) {
         let names_by_category: [(&str, Vec<&str>); 6] = [
             ("options", self.options.iter().map(|option| option.name).collect()),
             ("planted mistakes", self.variants.iter().map(|variant| variant.name).collect()),
@@ -132,11 +132,11 @@ impl Protocol {
 /// The result of testing the laws of a data type.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Laws {
-    /// A description of the tested histories.
+    /// A description of the histories on which the laws were tested.
     pub tried: String,
     /// One entry per law.
     pub laws: Vec<Law>,
-    /// The ways to replicate the type without coordination.
+    /// The replication methods (by states, deltas or operations), and whether each works without coordination.
     pub ways: Vec<Way>,
     /// Whether the type satisfies all laws required for convergence without coordination.
     pub coordination_free: bool,
@@ -155,7 +155,7 @@ pub struct Law {
     pub required: bool,
     /// Whether no counterexample was found.
     pub holds: bool,
-    /// The number of times that the law was tested.
+    /// The number of test cases.
     pub tried: u64,
     /// The number of histories tested.
     pub histories: u64,
@@ -163,7 +163,7 @@ pub struct Law {
     pub counterexample: Option<String>,
 }
 
-/// A way to replicate a data type.
+/// A replication method for a data type.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Way {
     /// What replicas send: states, deltas or operations.
@@ -174,24 +174,24 @@ pub struct Way {
     pub network: String,
 }
 
-/// A variant of a protocol with one deliberate error.
+/// A planted mistake: a variant of a protocol with one deliberate bug.
 #[derive(Clone, Copy, Debug)]
 pub struct Variant {
     /// The name in scenario files: `variant = NAME`.
     pub name: &'static str,
     /// A description of the mistake.
     pub summary: &'static str,
-    /// The check that must catch the mistake. For a mistake that only delays responses, this names the metric whose expectation
-    /// must fail.
+    /// The check that must catch the mistake. For a mistake that only delays responses, this names a metric instead, and the
+    /// scenario's bound on that metric must fail.
     pub caught_by: &'static str,
 }
 
-/// A check of a protocol.
+/// The name and description of a check.
 #[derive(Clone, Copy, Debug)]
 pub struct CheckInfo {
     /// The name in expectations and reports.
     pub name: &'static str,
-    /// The property that the check judges.
+    /// The property that the check verifies.
     pub summary: &'static str,
 }
 
@@ -202,10 +202,10 @@ impl CheckInfo {
     }
 }
 
-/// A metric of one protocol.
+/// The name, unit and description of a protocol-specific metric.
 #[derive(Clone, Copy, Debug)]
 pub struct MetricInfo {
-    /// The dotted name.
+    /// The name, such as `commit.messages`.
     pub name: &'static str,
     /// The unit: `s`, `bytes`, `ratio`, or empty for a count.
     pub unit: &'static str,
@@ -256,13 +256,13 @@ pub struct Job<'a> {
     pub setup: &'a Setup,
     /// The protocol's options.
     pub options: &'a Values,
-    /// The name of a variant, or `right`.
+    /// The name of a planted mistake, or `right` for the correct protocol.
     pub variant: &'a str,
     /// The scheduled operations, ordered by number. Client populations generate further operations during the run.
     pub workload: &'a [ScheduledOperation],
     /// If the workload replays a recorded editing session: the final text of that session, which every replica must reach.
     pub text: Option<&'a str>,
-    /// How much to report.
+    /// The level of detail of the report.
     pub keep: ReportDetail,
 }
 
@@ -286,7 +286,7 @@ pub struct ScheduledOperation {
     pub client: u32,
     /// The node to contact.
     pub to: NodeId,
-    /// What the client asks for.
+    /// The operation that the client requests.
     pub ask: ClientOperation,
     /// How long the client waits before it gives up, in ns.
     pub timeout: Option<Nanos>,
@@ -305,7 +305,7 @@ pub use self::ScheduledOperation as Asked;
 /// The result of one run.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// The engine's measurements: ledger, convergence, operations, faults, digest.
+    /// The engine's measurements: traffic counts, convergence, operations, faults and the digest of the run.
     pub outcome: Outcome,
     /// One verdict per check of the protocol.
     pub checks: Vec<Check>,

@@ -1,4 +1,4 @@
-//! Quorum rounds: a request goes to all replicas and completes once a majority has answered.
+//! Quorum rounds: a node sends a request to all replicas and waits until a majority has answered.
 
 use quorate_engine::{Actor, Context, NodeId};
 use std::collections::BTreeMap;
@@ -38,8 +38,8 @@ impl<K: Ord, T, M: Clone, V> Rounds<K, T, M, V> {
         self.open.insert(key, Round { task, request, answers: BTreeMap::new() });
     }
 
-    /// Records a node's answer. The answer that completes a majority ends the round, and the call returns the task and all
-    /// answers. Answers to finished rounds are ignored.
+    /// Records a node's answer. If it completes a majority, ends the round and returns its task and all answers. Answers to
+    /// finished rounds are ignored.
     pub fn answer<A: Actor<Message = M>>(
         &mut self,
         ctx: &Context<'_, A>,

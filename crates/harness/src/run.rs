@@ -1,5 +1,5 @@
 //! The generic functions behind every registry entry. They run a declared protocol, apply the checks common to all protocols, and
-//! return plain data.
+//! return plain data. Replicas *publish* digests of their states, which the engine compares to detect convergence.
 
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
 pub use crate::options::unknown_variant;
@@ -23,12 +23,13 @@ pub struct RunView<'a, A: Actor> {
     pub byzantine_nodes: &'a [NodeId],
     pub job: &'a Job<'a>,
     pub options: &'a A::Options,
+    /// The final state of each node, or `None` if it is down.
     pub replicas: &'a [Option<A>],
     /// Indexed by operation: the request, and the response if there was one.
     pub exchanges: &'a [(A::Request, Option<A::Response>)],
-    /// The facts that actors stated, in order, each with its time and node.
+    /// The facts (events) that actors reported, in order, each with its time and node.
     pub facts: &'a [(quorate_engine::Time, NodeId, A::Fact)],
-    /// The causal depth of each fact.
+    /// For each fact, the length of the longest chain of messages that led to it.
     pub depths: &'a [u16],
     /// The monitor in its final state. It has seen all facts, including those omitted from `facts`.
     pub monitor: &'a A::Monitor,
@@ -62,13 +63,13 @@ pub fn is_refuted(report: &Report, checks: &[&str]) -> bool {
 
 pub const CONVERGES: CheckInfo = CheckInfo::new(
     "converges",
-    "live replicas end in the same state, and each holds every acknowledged update that the protocol promises to keep, unless a later one rightly replaced it",
+    "live replicas end in the same state, which contains every acknowledged update that the protocol promises to keep, unless a later update superseded it",
 );
 
 pub const VERIFIED: CheckInfo =
     CheckInfo::new("verified", "the state digests that replicas publish match their states; checked with --verify");
 
-/// Simulates a job on a copy of the engine that is compiled for the protocol.
+/// Simulates a job on an engine that is monomorphised for the protocol.
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let run = simulate::simulate::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
@@ -84,14 +85,14 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
     Ok((report::<D>(job, &options, run), trace))
 }
 
-/// Like [`run`], on the engine that all protocols share.
+/// Like [`run`], but on the type-erased engine that all protocols share.
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let run = erased::simulate::<D::Actor>(job.setup, &options, workload).map_err(JobError::Run)?;
     Ok(report::<D>(job, &options, run))
 }
 
-/// Like [`trace`], on the engine that all protocols share.
+/// Like [`trace`], but on the type-erased engine that all protocols share.
 pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
     let (options, workload) = prepare::<D>(job)?;
     let describe_operations = |exchanges: &[_]| history::describe_operations(&D::history(&options), exchanges);
@@ -116,8 +117,8 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
         depths: &depths,
         monitor: &monitor,
     };
-    let converges = D::converges(options);
-    if converges {
+    let must_converge = D::converges(options);
+    if must_converge {
         let check = check_convergence(&view, &report);
         if check.verdict != Verdict::Ok {
             report.outcome.convergence.mark_not_converged();
@@ -126,7 +127,7 @@ fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Act
         report.checks.push(check);
     }
     // A protocol that does not converge may publish no digests.
-    if job.setup.verify && (converges || report.outcome.verified > 0) {
+    if job.setup.verify && (must_converge || report.outcome.verified > 0) {
         report.checks.push(check_digests(&report));
     }
     for property in <D::Actor as Actor>::Monitor::PROPERTIES {
@@ -173,7 +174,7 @@ fn prepare<D: Declaration>(job: &Job<'_>) -> Result<(OptionsOf<D>, Workload<Requ
     }
     let captured_options = options.clone();
     let make_request = move |number, operation: &ClientOperation| {
-        D::request(&captured_options, number, operation).expect("a form of operation that was checked before the run")
+        D::request(&captured_options, number, operation).expect("every kind of operation was validated before the run")
     };
     Ok((options, Workload { planned, make_request: Rc::new(make_request) }))
 }
@@ -238,7 +239,7 @@ fn check_convergence<A: Actor>(run: &RunView<'_, A>, report: &Report) -> Check {
     let updates: Vec<eventual::AcknowledgedUpdate> = required_updates.map(describe).collect();
     let verdict = match eventual::judge(&replicas, &updates) {
         Verdict::Ok if convergence.since.is_none() => {
-            Verdict::Violation("the states are equal at the end, but some live replicas have not published theirs".to_string())
+            Verdict::Violation("the final states are equal, but some live replicas have not published their digests".to_string())
         }
         verdict => verdict,
     };
@@ -256,7 +257,7 @@ fn check_digests(report: &Report) -> Check {
     let verdict = match outcome.mismatches.first() {
         None => Verdict::Ok,
         Some(first) => Verdict::Violation(format!(
-            "{} of {} digests are wrong; the first at {} on {}: published {:x?}, but its state has {:x?}",
+            "{} of {} digests are wrong; the first at {} on {}, which published {:x?} instead of {:x?}",
             outcome.mismatches.len(),
             outcome.verified,
             first.at,

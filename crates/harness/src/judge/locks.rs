@@ -1,6 +1,6 @@
-//! Checks locks from the viewpoint of the resource that they protect. A holder is assumed to access the resource twice: when it
-//! learns of the grant, and just before it first requests the release. With a correct lock, both accesses precede every access by
-//! a later holder.
+//! Checks mutual exclusion and fencing tokens from the viewpoint of the resource that a lock protects. A holder is assumed to
+//! access the resource twice: when it learns of the grant, and just before it first requests the release. With a correct lock,
+//! both accesses precede every access by a later holder.
 
 use super::{ServesObject, operations};
 use crate::machine::{Request, Response};
@@ -24,7 +24,7 @@ pub struct Hold {
     pub release_requested_at: Option<(Time, u32)>,
 }
 
-/// Returns the holds that began before `end`. If a client acquires the same lock repeatedly, the hold begins at the first grant.
+/// Returns the [`Hold`] intervals that began before `end`. If a client gets the same grant repeatedly, the first one counts.
 pub fn lock_holds<A: ServesObject>(run: &RunView<'_, A>, report: &Report, end: Time) -> Vec<Hold> {
     // Keyed by (lock key, token, holder).
     let mut holds: BTreeMap<(u32, u64, u32), Hold> = BTreeMap::new();

@@ -56,7 +56,7 @@ fn unordered_links_deliver_each_message_once() {
         let expected: Vec<u64> = (1..=30).map(|number| number * 10).collect();
         assert_eq!(delivered, expected, "seed {seed}");
     }
-    assert!(reordered_runs > 400, "{reordered_runs} of 500");
+    assert!(reordered_runs > 400, "only {reordered_runs} of 500 runs were reordered");
 }
 
 #[test]
@@ -67,14 +67,14 @@ fn an_acknowledgement_confirms_no_more_than_was_sent() {
 }
 
 #[test]
-fn retransmissions_back_off_to_every_sixteenth_check() {
+fn retransmissions_back_off_to_every_sixteenth_tick() {
     let mut peer: Peer<u64> = Peer::default();
     let due: Vec<u32> = (1..=50).filter(|_| peer.tick_backoff()).collect();
     assert_eq!(due, [2, 4, 8, 16, 32, 48]);
 }
 
 #[test]
-fn packets_count_the_bytes_of_their_numbers() {
+fn packet_size_includes_the_sequence_number() {
     use quorate_engine::Wire;
     assert_eq!(Packet::<u64>::Ack(1).wire_len(), 9);
     assert_eq!(Packet::Numbered { number: 1, body: 7_u64 }.wire_len(), 17);

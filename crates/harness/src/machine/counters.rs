@@ -1,6 +1,6 @@
 //! The counters of the state machine, one per key.
 
-use super::{Effect, Request, Response};
+use super::{Changes, Request, Response};
 use quorate_derive::Wire;
 use quorate_engine::{Update, Wire};
 use std::collections::BTreeMap;
@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Counters {
     by_key: BTreeMap<u32, i64>,
-    /// All additions, which never supersede each other. The encoding skips them, because [`super::Answers`] lists the same
-    /// operations.
+    /// The ids of all additions. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
     pub(super) updates: Vec<Update>,
     /// The wrapping sum of the digests of all counters, maintained incrementally.
@@ -25,7 +24,7 @@ impl Counters {
         }
     }
 
-    pub(super) fn apply(&mut self, request: &Request, update: Update, effect: &mut Effect) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
         let Request::Add(key, amount) = request else { return self.read(request) };
         let before = self.by_key.get(key).copied();
         // Sums wrap around, so that they do not depend on the order of the additions.
@@ -34,7 +33,7 @@ impl Counters {
         let old_digest = before.map_or(0, |sum| digest(*key, sum));
         self.digest = self.digest.wrapping_sub(old_digest).wrapping_add(digest(*key, after));
         self.updates.push(update);
-        effect.changed = true;
+        changes.has_changed = true;
         Some(Response::Done)
     }
 

@@ -1,6 +1,6 @@
 //! The append-only lists of the state machine, one per key.
 
-use super::{Access, Effect, Request, Response};
+use super::{Access, Changes, Request, Response};
 use quorate_derive::Wire;
 use quorate_engine::{Update, Wire};
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub(super) struct Lists {
     by_key: BTreeMap<u32, List>,
-    /// The updates that appended a value. The encoding skips them, because [`super::Answers`] lists the same operations.
+    /// The ids of all updates that appended a value. Not encoded, because [`super::ResponseCache`] lists the same operations.
     #[wire(skip)]
     pub(super) updates: Vec<Update>,
     /// The wrapping sum of the digests of all lists, maintained incrementally.
@@ -36,11 +36,11 @@ impl Lists {
         }
     }
 
-    pub(super) fn apply(&mut self, request: &Request, update: Update, effect: &mut Effect) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
         let response = match request {
             Request::Read(_) => return self.read(request),
             Request::Write(key, value) => {
-                self.append(*key, *value, effect);
+                self.append(*key, *value, changes);
                 Response::Done
             }
             Request::Transaction(accesses) => {
@@ -48,14 +48,14 @@ impl Lists {
                 for access in accesses {
                     match *access {
                         Access::Read(key) => read_values.push(self.values(key)),
-                        Access::Write(key, value) => self.append(key, value, effect),
+                        Access::Write(key, value) => self.append(key, value, changes),
                     }
                 }
                 Response::Lists(read_values)
             }
             _ => return None,
         };
-        self.updates.extend(effect.changed.then_some(update));
+        self.updates.extend(changes.has_changed.then_some(update));
         Some(response)
     }
 
@@ -80,13 +80,13 @@ impl Lists {
         self.by_key.get(&key).map_or_else(Vec::new, |list| list.values.clone())
     }
 
-    fn append(&mut self, key: u32, value: u64, effect: &mut Effect) {
+    fn append(&mut self, key: u32, value: u64, changes: &mut Changes) {
         let list = self.by_key.entry(key).or_default();
         let old_digest = if list.values.is_empty() { 0 } else { (key, list.values_digest).wire_digest() };
         list.values.push(value);
         list.values_digest = chain_digest(list.values_digest, value);
         self.digest = self.digest.wrapping_sub(old_digest).wrapping_add((key, list.values_digest).wire_digest());
-        effect.changed = true;
+        changes.has_changed = true;
     }
 }
 

@@ -5,7 +5,7 @@
 //! Acquiring is idempotent: a client that already holds the lock gets the same token again. A release names the token of its
 //! grant, so a delayed release cannot end a later grant. Locks do not expire.
 
-use super::{Effect, Request, Response};
+use super::{Changes, Request, Response};
 use quorate_derive::Wire;
 use quorate_engine::{Update, Wire};
 use std::collections::BTreeMap;
@@ -23,14 +23,14 @@ pub(super) struct Locks {
 struct Lock {
     /// The token of the latest grant.
     token: u64,
-    /// The client that holds the lock.
+    /// The client that holds the lock, or `None` if it is free.
     owner: Option<u32>,
-    /// The latest grant or release.
+    /// The id of the latest grant or release.
     update: Update,
 }
 
 impl Locks {
-    pub(super) fn apply(&mut self, request: &Request, update: Update, effect: &mut Effect) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
         match *request {
             Request::Acquire { key, owner } => {
                 let lock = self.by_key.get(&key);
@@ -39,14 +39,14 @@ impl Locks {
                     Some(Lock { owner: Some(_), .. }) => Response::Busy,
                     _ => {
                         let token = lock.map_or(0, |lock| lock.token) + 1;
-                        effect.record_change(self.set(key, Lock { token, owner: Some(owner), update }));
+                        changes.record(self.set(key, Lock { token, owner: Some(owner), update }));
                         Response::Granted(token)
                     }
                 })
             }
             Request::Release { key, owner, token } => Some(match self.by_key.get(&key) {
                 Some(lock) if lock.owner == Some(owner) && lock.token == token => {
-                    effect.record_change(self.set(key, Lock { token, owner: None, update }));
+                    changes.record(self.set(key, Lock { token, owner: None, update }));
                     Response::Done
                 }
                 _ => Response::NotHeld,

@@ -1,17 +1,17 @@
 //! The replicated state machine: a map from keys to registers, lists, counters or locks ([`Object`]). Every change is a
-//! [`Command`], which is logged first and executed once, no matter how often the client retries.
+//! [`Command`], which is logged first and executed once, no matter how often the client retries. The simulator tracks each change
+//! by an [`Update`] id, to check that none is lost.
 
-mod answers;
 mod counters;
 mod lists;
 mod locks;
 mod object;
 mod registers;
 mod request;
+mod responses;
 #[cfg(test)]
 mod tests;
 
-use answers::Answers;
 use counters::Counters;
 use lists::Lists;
 use locks::Locks;
@@ -20,6 +20,7 @@ use quorate_derive::Wire;
 use quorate_engine::{Actor, Context, NodeId, OpId, Update};
 use registers::Registers;
 pub use request::{Access, Request, Response};
+use responses::ResponseCache;
 
 /// A log entry: a request that may change the state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -33,7 +34,7 @@ pub struct Command {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Machine {
     state: State,
-    answers: Answers,
+    responses: ResponseCache,
 }
 
 /// The objects, all of the same kind.
@@ -48,26 +49,26 @@ enum State {
 
 /// The changes that a command made.
 #[derive(Default)]
-struct Effect {
-    changed: bool,
+struct Changes {
+    has_changed: bool,
     /// The first update that the command superseded. It is stored inline, so that the common case needs no allocation.
-    replaced: Option<Update>,
+    superseded: Option<Update>,
     /// Any other superseded updates. Only transactions have these.
-    further_replaced: Vec<Update>,
+    more_superseded: Vec<Update>,
 }
 
-impl Effect {
+impl Changes {
     /// Records that the state changed, and that the change superseded the update `old`, if any.
-    fn record_change(&mut self, old: Option<Update>) {
-        self.changed = true;
-        match self.replaced {
-            None => self.replaced = old,
-            Some(_) => self.further_replaced.extend(old),
+    fn record(&mut self, old: Option<Update>) {
+        self.has_changed = true;
+        match self.superseded {
+            None => self.superseded = old,
+            Some(_) => self.more_superseded.extend(old),
         }
     }
 
-    fn replaced_updates(&self) -> impl Iterator<Item = Update> {
-        self.replaced.iter().chain(&self.further_replaced).copied()
+    fn superseded_updates(&self) -> impl Iterator<Item = Update> {
+        self.superseded.iter().chain(&self.more_superseded).copied()
     }
 }
 
@@ -86,12 +87,12 @@ impl Machine {
             Object::Counter => State::Counters(Counters::default()),
             Object::Lock => State::Locks(Locks::default()),
         };
-        Machine { state, answers: Answers::default() }
+        Machine { state, responses: ResponseCache::default() }
     }
 
     /// The cached response to an operation, or `None` if it has not been applied.
     pub fn answer(&self, operation: OpId) -> Option<&Response> {
-        self.answers.get(operation)
+        self.responses.get(operation)
     }
 
     /// Evaluates a read-only request.
@@ -102,7 +103,7 @@ impl Machine {
             State::Counters(counters) => counters.read(request),
             State::Locks(_) => None,
         };
-        response.unwrap_or_else(|| unreachable!("{request:?} is a command, or of another object"))
+        response.unwrap_or_else(|| unreachable!("{request:?} is not a read of this machine's object type"))
     }
 
     /// Each register's key and value, in ascending order of keys. Empty for other objects.
@@ -130,30 +131,30 @@ impl Machine {
     pub fn apply<A: Actor>(&mut self, ctx: &mut Context<'_, A>, command: &Command, origin: NodeId) -> Response {
         let Command { operation, request } = command;
         let update = Update { origin, number: operation.0 + 1 };
-        let (response, effect) = self.apply_request(request, update);
-        if effect.changed {
+        let (response, changes) = self.apply_request(request, update);
+        if changes.has_changed {
             ctx.accept(*operation, update);
         }
-        for old in effect.replaced_updates().filter(|old| *old != update) {
+        for old in changes.superseded_updates().filter(|old| *old != update) {
             ctx.supersede(old, update);
         }
-        self.answers.insert(*operation, response.clone());
+        self.responses.insert(*operation, response.clone());
         response
     }
 
-    fn apply_request(&mut self, request: &Request, update: Update) -> (Response, Effect) {
-        let mut effect = Effect::default();
+    fn apply_request(&mut self, request: &Request, update: Update) -> (Response, Changes) {
+        let mut changes = Changes::default();
         let response = match &mut self.state {
-            State::Registers(registers) => registers.apply(request, update, &mut effect),
-            State::Lists(lists) => lists.apply(request, update, &mut effect),
-            State::Counters(counters) => counters.apply(request, update, &mut effect),
-            State::Locks(locks) => locks.apply(request, update, &mut effect),
+            State::Registers(registers) => registers.apply(request, update, &mut changes),
+            State::Lists(lists) => lists.apply(request, update, &mut changes),
+            State::Counters(counters) => counters.apply(request, update, &mut changes),
+            State::Locks(locks) => locks.apply(request, update, &mut changes),
         };
-        (response.unwrap_or_else(|| unreachable!("{request:?} is of another object")), effect)
+        (response.unwrap_or_else(|| unreachable!("{request:?} does not fit this machine's object type")), changes)
     }
 
-    /// Reports to the simulator which updates of `previous` this machine supersedes. Call this when the node discards `previous`
-    /// in favour of this machine.
+    /// Tells the simulator which updates of `previous` this machine supersedes. Call this when the node replaces `previous` with
+    /// this machine, for example on installing a snapshot.
     pub fn report_replaced<A: Actor>(&self, ctx: &mut Context<'_, A>, previous: &Machine) {
         let report_replacement = |(old, new): (Update, Update)| {
             if old != new {
@@ -170,8 +171,7 @@ impl Machine {
         }
     }
 
-    /// Reports to the simulator that the node now holds this machine's updates. Call this after receiving the machine from
-    /// another node.
+    /// Tells the simulator that the node now has this machine's updates. Call this after receiving the machine from another node.
     pub fn report_held<A: Actor>(&self, ctx: &mut Context<'_, A>) {
         self.for_each_update(|update| ctx.holds(update));
     }

@@ -4,22 +4,22 @@ use super::{Access, Request};
 use crate::registry::ClientOperation;
 use quorate_derive::Choice;
 
-/// The kind of object under each key.
+/// The type of value stored under each key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Choice)]
 pub enum Object {
-    /// Registers: reads, updates, compare-and-set, and transactions of reads and updates.
+    /// Registers with reads, writes, compare-and-set, and transactions of reads and writes.
     Kv,
-    /// Lists: an update appends, a read returns the whole list, transactions do several of these.
+    /// Append-only lists; an update appends a value, a read returns the whole list, and a transaction combines several of these.
     ListAppend,
-    /// Sums: an update adds its amount, a read returns the sum.
+    /// Counters; an update adds its amount, and a read returns the sum.
     Counter,
-    /// Locks: each acquisition returns a token greater than all before, with which the lock is released.
+    /// Locks; each acquisition returns an increasing fencing token, which the release must present.
     Lock,
 }
 
 /// Offset between successive values that a transaction writes to the same key. It exceeds every operation number, which keeps all
 /// values unique.
-const VALUE_STEP: u64 = 10_000_000_000;
+const VALUE_STRIDE: u64 = 10_000_000_000;
 
 impl Object {
     /// Converts a scenario's operation into a request. Writes use `operation_number + 1` as their value, which makes values
@@ -49,7 +49,7 @@ impl Object {
             (Object::Counter, _) => {
                 return Err(format!("a counter does not support {}; use reads and updates", operation.name()));
             }
-            (Object::Lock, _) => return Err(format!("a lock does not support {}; use locks", operation.name())),
+            (Object::Lock, _) => return Err(format!("a lock does not support {}; use lock operations", operation.name())),
         })
     }
 }
@@ -63,10 +63,10 @@ fn build_accesses(value: u64, operations: &[ClientOperation]) -> Result<Vec<Acce
             ClientOperation::Update { key, .. } => {
                 let is_same_key = |access: &&Access| matches!(access, Access::Write(written, _) if written == key);
                 let earlier_writes = accesses.iter().filter(is_same_key).count();
-                Access::Write(*key, value + earlier_writes as u64 * VALUE_STEP)
+                Access::Write(*key, value + earlier_writes as u64 * VALUE_STRIDE)
             }
             _ => {
-                return Err(format!("a transaction contains only reads and updates, but this one contains {}", operation.name()));
+                return Err(format!("a transaction may contain only reads and updates, not {}", operation.name()));
             }
         });
     }

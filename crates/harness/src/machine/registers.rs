@@ -1,6 +1,6 @@
 //! The registers of the state machine, one per key.
 
-use super::{Access, Effect, Request, Response};
+use super::{Access, Changes, Request, Response};
 use quorate_derive::Wire;
 use quorate_engine::{Update, Wire};
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub(super) struct Registers {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 struct Register {
     value: u64,
-    /// The write that set the value.
+    /// The id of the write that set the value.
     update: Update,
 }
 
@@ -32,26 +32,26 @@ impl Registers {
         }
     }
 
-    pub(super) fn apply(&mut self, request: &Request, update: Update, effect: &mut Effect) -> Option<Response> {
+    pub(super) fn apply(&mut self, request: &Request, update: Update, changes: &mut Changes) -> Option<Response> {
         Some(match request {
             Request::Read(key) => Response::Value(self.value(*key)),
             Request::Write(key, value) => {
-                effect.record_change(self.set(*key, *value, update));
+                changes.record(self.set(*key, *value, update));
                 Response::Done
             }
             Request::Cas { key, expected, value } => match self.value(*key) {
-                held if held == *expected => {
-                    effect.record_change(self.set(*key, *value, update));
+                current if current == *expected => {
+                    changes.record(self.set(*key, *value, update));
                     Response::Swapped
                 }
-                held => Response::Held(held),
+                current => Response::Held(current),
             },
             Request::Transaction(accesses) => {
                 let mut read_values = Vec::new();
                 for access in accesses {
                     match *access {
                         Access::Read(key) => read_values.push(self.value(key)),
-                        Access::Write(key, value) => effect.record_change(self.set(key, value, update)),
+                        Access::Write(key, value) => changes.record(self.set(key, value, update)),
                     }
                 }
                 Response::Values(read_values)

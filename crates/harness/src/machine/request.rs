@@ -1,4 +1,4 @@
-//! Requests and responses of the state machine.
+//! Requests to the replicated state machine, and its responses. The unnamed `u32` in a request is the key.
 
 use quorate_derive::Wire;
 use quorate_engine::workload::AdminCommand;
@@ -24,7 +24,7 @@ pub enum Request {
         /// The token that came with the grant.
         token: u64,
     },
-    /// An operator's command to the cluster, which does not change the state machine.
+    /// An admin command, such as a membership change. It does not affect the state machine.
     Change(AdminCommand),
 }
 
@@ -47,15 +47,15 @@ pub enum Response {
     Swapped,
     /// The compare-and-set failed, because the register holds this value.
     Held(Option<u64>),
-    /// The registers that a transaction read, in order.
+    /// The register values that a transaction read, in order.
     Values(Vec<Option<u64>>),
     /// The values of the list, in order.
     List(Vec<u64>),
     /// The lists that a transaction read, in order.
     Lists(Vec<Vec<u64>>),
-    /// The sum of the counter.
+    /// The value of the counter.
     Count(i64),
-    /// The client holds the lock with this token, which is higher than all earlier ones.
+    /// The client holds the lock with this fencing token, which is higher than all earlier ones.
     Granted(u64),
     /// Another client holds the lock.
     Busy,

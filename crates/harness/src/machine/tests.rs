@@ -14,15 +14,15 @@ fn update(number: u32) -> Update {
 /// of the superseded updates).
 fn check(object: Object, steps: &[(Request, Response, bool, &[u32])]) {
     let mut machine = Machine::new(object);
-    for ((request, expected, changes, replaces), number) in steps.iter().zip(1..) {
-        let (response, effect) = machine.apply_request(request, update(number));
+    for ((request, expected, expect_change, expected_superseded), number) in steps.iter().zip(1..) {
+        let (response, changes) = machine.apply_request(request, update(number));
         assert_eq!(response, *expected, "{request:?}, number {number}");
-        assert_eq!(effect.changed, *changes, "{request:?}, number {number}");
-        let replaced: Vec<u32> = effect.replaced_updates().map(|update| update.number).collect();
-        assert_eq!(replaced, *replaces, "{request:?}, number {number}");
+        assert_eq!(changes.has_changed, *expect_change, "{request:?}, number {number}");
+        let superseded: Vec<u32> = changes.superseded_updates().map(|update| update.number).collect();
+        assert_eq!(superseded, *expected_superseded, "{request:?}, number {number}");
         assert_eq!(machine.digest(), machine.compute_digest(), "{request:?}, number {number}");
         if !request.may_change_state() {
-            assert_eq!(machine.read(request), response, "a request that changes nothing has the same response without the log");
+            assert_eq!(machine.read(request), response, "`read` and `apply` must agree on a read-only request");
         }
     }
 }
@@ -106,15 +106,15 @@ fn a_lock_is_held_until_it_is_released_with_its_token() {
 fn random_request(object: Object, random: &StreamKey, number: u32) -> Request {
     let draw_below = |purpose, bound| random.below(purpose, number, bound);
     let (key, other_key_or_owner, small_number) = (draw_below(0, 3) as u32, draw_below(1, 3) as u32, draw_below(2, 4));
-    let (read, change) =
+    let (read, update) =
         (ClientOperation::Read { key }, ClientOperation::Update { key: other_key_or_owner, amount: small_number as i64 - 1 });
     let operation = match (object, draw_below(3, 4)) {
         (Object::Lock, 0..2) => ClientOperation::Acquire { key, owner: other_key_or_owner },
         (Object::Lock, _) => ClientOperation::Release { key, owner: other_key_or_owner, token: 1 + small_number },
         (_, 0) => read,
-        (Object::Counter, _) | (_, 1) => change,
+        (Object::Counter, _) | (_, 1) => update,
         (Object::Kv, 2) => ClientOperation::CompareAndSet { key, expected: (small_number > 1).then_some(small_number) },
-        _ => ClientOperation::Transaction(vec![change.clone(), read, change]),
+        _ => ClientOperation::Transaction(vec![update.clone(), read, update]),
     };
     object.request(number.into(), &operation).expect("the object supports the operation")
 }
@@ -127,25 +127,25 @@ fn digests_match_the_state_and_updates_stay_until_they_are_replaced() {
         let mut surviving_updates: Vec<Update> = Vec::new();
         for number in 0..1_000 {
             let digest_before = machine.digest();
-            let (_, effect) = machine.apply_request(&random_request(object, &random, number), update(number + 1));
+            let (_, changes) = machine.apply_request(&random_request(object, &random, number), update(number + 1));
             assert_eq!(machine.digest(), machine.compute_digest(), "{object:?} {number}");
-            assert!(effect.changed || machine.digest() == digest_before, "{object:?} {number}");
+            assert!(changes.has_changed || machine.digest() == digest_before, "{object:?} {number}");
             // A transaction may replace all writes of an earlier one, or some of them.
-            surviving_updates.retain(|update| !effect.replaced_updates().any(|replaced| replaced == *update));
-            surviving_updates.extend(effect.changed.then_some(update(number + 1)));
+            surviving_updates.retain(|update| !changes.superseded_updates().any(|superseded| superseded == *update));
+            surviving_updates.extend(changes.has_changed.then_some(update(number + 1)));
         }
-        let mut held = Vec::new();
-        machine.for_each_update(|update| held.push(update));
-        assert!(surviving_updates.iter().all(|update| held.contains(update)), "{object:?}");
+        let mut current_updates = Vec::new();
+        machine.for_each_update(|update| current_updates.push(update));
+        assert!(surviving_updates.iter().all(|update| current_updates.contains(update)), "{object:?}");
         assert!(machine.len() == 3 && surviving_updates.len() > 1, "{object:?}");
     }
 }
 
 #[test]
 fn unsupported_operations_are_refused() {
-    let (read, change) = (ClientOperation::Read { key: 0 }, ClientOperation::Update { key: 0, amount: 1 });
+    let (read, update) = (ClientOperation::Read { key: 0 }, ClientOperation::Update { key: 0, amount: 1 });
     let (cas, lock) = (ClientOperation::CompareAndSet { key: 0, expected: None }, ClientOperation::Acquire { key: 0, owner: 0 });
-    let transaction = ClientOperation::Transaction(vec![read.clone(), change.clone()]);
+    let transaction = ClientOperation::Transaction(vec![read.clone(), update.clone()]);
     // For each object: whether it supports a read, an update, a compare-and-set, a transaction and a lock.
     for (object, supported) in OBJECTS.into_iter().zip([
         [true, true, true, true, false],
@@ -153,7 +153,7 @@ fn unsupported_operations_are_refused() {
         [true, true, false, false, false],
         [false, false, false, false, true],
     ]) {
-        let actual = [&read, &change, &cas, &transaction, &lock].map(|operation| object.request(1, operation).is_ok());
+        let actual = [&read, &update, &cas, &transaction, &lock].map(|operation| object.request(1, operation).is_ok());
         assert_eq!(actual, supported, "{object:?}");
     }
     let nested = ClientOperation::Transaction(vec![cas]);

@@ -9,7 +9,7 @@ use quorate_engine::workload::ClientOperation;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Broadcast this message. Messages are unique.
+    /// Broadcast this payload. Payloads are unique within a run.
     Broadcast(u64),
     /// Return all messages that the node has delivered.
     Read,

@@ -1,4 +1,4 @@
-//! [`Object`] implementations for the replicated state machine ([`crate::machine`]), for protocols that order commands.
+//! [`Object`] implementations for the replicated state machine ([`crate::machine`]), used by protocols that order commands.
 
 use super::Object;
 use crate::judge::history_parts;

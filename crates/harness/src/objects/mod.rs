@@ -1,5 +1,5 @@
 //! The objects that protocols offer to clients. An object defines its requests and their representation in a history. A protocol
-//! that implements an object gets the workloads and history checks for it.
+//! that implements an object can use all workloads and history checks for that object.
 
 pub mod broadcast;
 mod kinds;
@@ -19,7 +19,7 @@ pub trait Object: 'static {
     type Request;
     type Response;
 
-    /// The kind of object in histories.
+    /// The sequential model against which histories are checked.
     const MODEL: Model;
     /// The history checks that a protocol must pass by default.
     const GUARANTEES: &'static [&'static str] = &["linearizable"];
@@ -30,12 +30,12 @@ pub trait Object: 'static {
     /// If the object does not support the operation. The message lists the supported operations.
     fn request(number: u64, operation: &ClientOperation) -> Result<Self::Request, String>;
 
-    /// Whether histories include the request.
+    /// A filter: whether histories include the request.
     fn concerns(_request: &Self::Request) -> bool {
         true
     }
 
-    /// Translates a request into its key (null if the object has no keys) and its call.
+    /// Translates a request into its key (null if the object has no keys) and its call. `names` interns keys and values.
     fn call(request: &Self::Request, names: &mut ValueTable) -> (Value, Call);
 
     /// Translates a response into an answer, or into `None` if the operation had no effect.

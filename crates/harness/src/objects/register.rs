@@ -9,9 +9,9 @@ use quorate_derive::Wire;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    /// Set a register.
+    /// Set the register with this key to this value.
     Write(u32, u64),
-    /// Return the value of a register.
+    /// Return the value of the register with this key.
     Read(u32),
 }
 
@@ -51,7 +51,7 @@ impl Object for Register {
     fn answer(response: &Response, names: &mut ValueTable) -> Option<Answer> {
         Some(match *response {
             Response::Done => Answer::Done,
-            Response::Value(held) => Answer::Value(history::intern_optional_value(held, names)),
+            Response::Value(value) => Answer::Value(history::intern_optional_value(value, names)),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! A set of numbers.
+//! The set object: one set of integers, with add, remove and membership tests.
 
 use super::Object;
 use crate::history::intern_value;
@@ -22,7 +22,7 @@ pub enum Response {
     Contains(bool),
 }
 
-/// A set. The keys of a scenario's operations are its elements.
+/// A set of integers. The key of a scenario's operation serves as the element.
 pub struct Set;
 
 impl Object for Set {

@@ -1,11 +1,12 @@
-//! The trait that the actors of all commit protocols implement. It defers tasks until the log is durable.
+//! The trait that the actors of all commit protocols implement. It provides write-ahead logging: an actor defers a task, such as
+//! sending a vote, until the log records that the task depends on are durable.
 
-use crate::commit::{CommitMonitor, Committed, CommonOptions, Fact, Part, Store, Transaction, Tx};
+use crate::commit::{CommitMonitor, Committed, CommonOptions, Fact, Part, Store, Transaction, TxId};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::{Actor, Context, NodeId};
 
 pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Committed, Monitor = CommitMonitor> {
-    /// Work that is deferred until the records that it depends on are durable.
+    /// An action that must wait until the log is durable.
     type Task;
 
     fn common(options: &Self::Options) -> &CommonOptions;
@@ -21,10 +22,10 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
 
     fn store(&self) -> &Store;
 
-    /// Lists this participant's undecided transactions as (id, local parts, description of the stage).
-    fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)>;
+    /// Lists the transactions that are undecided on this participant, as (id, local accesses, name of the current stage).
+    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)>;
 
-    /// Runs `action` as soon as every record appended so far is durable.
+    /// Runs `task` as soon as every record appended so far is durable.
     fn when_durable(&mut self, ctx: &mut Context<'_, Self>, task: Self::Task) {
         let (journal, tasks) = self.log();
         if journal.is_durable() {
@@ -48,7 +49,7 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
         }
     }
 
-    /// Sends a message. A message to this node itself bypasses the network and is handled before the call returns.
+    /// Sends a message. If `to` is this node, the message bypasses the network and is handled before the call returns.
     fn send_or_handle(&mut self, ctx: &mut Context<'_, Self>, to: NodeId, message: Self::Message) {
         match to == ctx.node() {
             true => self.message(ctx, to, message),

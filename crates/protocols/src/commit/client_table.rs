@@ -1,7 +1,7 @@
 //! Tracks the client operations that a node has received. The table deduplicates repeated requests and decides whether to retry
 //! an aborted transaction.
 
-use crate::commit::{AbortReason, CommitActor, Committed, Fact, Reads, RetryOptions, Transaction, Tx};
+use crate::commit::{AbortReason, CommitActor, Committed, Fact, Reads, RetryOptions, Transaction, TxId};
 use quorate::prelude::*;
 use quorate_engine::NodeSet;
 
@@ -13,50 +13,50 @@ pub struct ClientTable {
     attempt_numbers: UniqueNumbers,
 }
 
+/// An operation whose client is waiting for a response.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct OpenOperation {
     transaction: Transaction,
     /// Number of retries after conflicts so far.
     retries: u32,
-    latest_attempt: Option<Tx>,
+    latest_attempt: Option<TxId>,
 }
 
 impl ClientTable {
-    /// Returns whether this node sees the operation for the first time. Resends the cached response if there is one.
-    pub fn is_new<A: CommitActor>(&self, ctx: &mut Context<'_, A>, operation: OpId) -> bool {
+    /// Returns whether the operation is already open or committed on this node. If it has committed, resends the cached response.
+    pub fn handle_duplicate<A: CommitActor>(&self, ctx: &mut Context<'_, A>, operation: OpId) -> bool {
         if let Some(response) = self.cached_responses.get(&operation) {
             ctx.reply(operation, response.clone());
-            return false;
+            return true;
         }
-        !self.open_operations.contains_key(&operation)
+        self.open_operations.contains_key(&operation)
     }
 
-    /// Registers an operation whose client waits for an answer.
     pub fn add(&mut self, operation: OpId, transaction: Transaction) {
         self.open_operations.insert(operation, OpenOperation { transaction, retries: 0, latest_attempt: None });
     }
 
     /// Returns the requested transaction, or `None` if the operation is no longer open.
     pub fn transaction(&self, operation: OpId) -> Option<&Transaction> {
-        self.open_operations.get(&operation).map(|open_operation| &open_operation.transaction)
+        self.open_operations.get(&operation).map(|open| &open.transaction)
     }
 
-    /// Starts a new attempt at an operation and returns its unique id. `voters` are the participants that must vote.
-    pub fn begin<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, voters: &[NodeId]) -> Tx {
-        let tx = Tx { operation, origin: ctx.node(), attempt: self.attempt_numbers.next(ctx) };
-        if let Some(open_operation) = self.open_operations.get_mut(&operation) {
-            open_operation.latest_attempt = Some(tx);
+    /// Starts a new attempt at an operation, and returns its transaction id. `voters` are the participants that must vote.
+    pub fn begin<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, voters: &[NodeId]) -> TxId {
+        let tx = TxId { operation, origin: ctx.node(), attempt: self.attempt_numbers.next(ctx) };
+        if let Some(open) = self.open_operations.get_mut(&operation) {
+            open.latest_attempt = Some(tx);
         }
         ctx.fact(Fact::Began { tx, participants: NodeSet::from_ranges(voters.iter().map(|node| (node.0, node.0 + 1))) });
         tx
     }
 
-    /// Answers the client with the values that all participants have read.
+    /// Sends the client the combined read results of its committed transaction.
     pub fn reply<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, reads: &Reads) {
-        if let Some(open_operation) = self.open_operations.remove(&operation) {
+        if let Some(open) = self.open_operations.remove(&operation) {
             let participant_count = A::common(ctx.options()).participant_count;
             // A crash may lose the read results while the decision survives. The client then gets no response.
-            if let Some(response) = open_operation.transaction.merge_reads(participant_count, reads).map(Committed) {
+            if let Some(response) = open.transaction.merge_reads(participant_count, reads).map(Committed) {
                 self.cached_responses.insert(operation, response.clone());
                 ctx.reply(operation, response);
             }
@@ -69,15 +69,15 @@ impl ClientTable {
         }
     }
 
-    /// Refuses the operation of the aborted `tx`. Ignores a duplicate abort that arrives after a newer attempt has started.
-    pub fn refuse_aborted<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, tx: Tx) {
-        if self.open_operations.get(&tx.operation).is_some_and(|open_operation| open_operation.latest_attempt == Some(tx)) {
+    /// Tells the client that `tx` was aborted. Ignores a duplicate abort that arrives after a newer attempt has started.
+    pub fn refuse_aborted<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, tx: TxId) {
+        if self.open_operations.get(&tx.operation).is_some_and(|open| open.latest_attempt == Some(tx)) {
             self.refuse(ctx, tx.operation);
         }
     }
 
-    /// Handles an abort, and returns the delay before the retry if there is to be one. Only conflicts are retried, and at most
-    /// `options.retries` times.
+    /// Handles an abort. Returns the delay after which to retry, or `None` if the operation is over. Only conflicts are retried,
+    /// at most `options.retries` times.
     pub fn handle_abort<A: CommitActor>(
         &mut self,
         ctx: &mut Context<'_, A>,
@@ -85,13 +85,13 @@ impl ClientTable {
         operation: OpId,
         abort_reason: Option<AbortReason>,
     ) -> Option<Nanos> {
-        let open_operation = self.open_operations.get_mut(&operation)?;
+        let open = self.open_operations.get_mut(&operation)?;
         match abort_reason {
             // Another transaction is executing the same operation and will answer the client.
-            Some(AbortReason::Known) => _ = self.open_operations.remove(&operation),
-            Some(AbortReason::Conflict) if open_operation.retries < options.retries => {
-                let wait = options.backoff_after(options.backoff, open_operation.retries);
-                open_operation.retries += 1;
+            Some(AbortReason::DuplicateOperation) => _ = self.open_operations.remove(&operation),
+            Some(AbortReason::Conflict) if open.retries < options.retries => {
+                let wait = options.backoff_after(options.backoff, open.retries);
+                open.retries += 1;
                 // Add jitter (50% to 100% of the back-off), so that the same transactions do not collide again.
                 return Some(wait / 2 + wait / 16 * ctx.choose(9));
             }

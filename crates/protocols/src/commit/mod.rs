@@ -1,11 +1,10 @@
 //! Atomic commitment: a transaction that spans several nodes takes effect on all of them or on none. The protocols differ in
 //! their cost and in the failures that block them.
 //!
-//! They share [`transaction`]s, the [`store`] with its locks, the conditions of atomic commitment ([`monitor`]), and the common
-//! part of the report. Each protocol's folder holds its actor, messages and options.
+//! All of them share the [`transaction`] types, the [`store`] with its locks, the correctness conditions ([`monitor`]) and most
+//! of the report. Each protocol has its own folder with its actor, messages and options.
 
 mod actor;
-mod alarms;
 mod client_table;
 pub mod monitor;
 mod options;
@@ -14,18 +13,21 @@ mod report;
 mod resource;
 pub mod store;
 pub mod three_phase;
+mod timers;
 pub mod transaction;
 pub mod two_phase;
 
 pub use actor::CommitActor;
-pub use alarms::{Alarms, Timer};
 pub use client_table::ClientTable;
 use monitor::AGREEMENT;
 pub use monitor::{CommitMonitor, Fact};
 pub use options::{CommonOptions, RetryOptions};
 pub use resource::ResourceManager;
 pub use store::{LockOutcome, LockPolicy, Store, WaitPolicy};
-pub use transaction::{AbortReason, Act, Committed, Decision, Object, Part, Reads, Transaction, Tx, Value, Work, participant_of};
+pub use timers::{Timer, TimerQueue};
+pub use transaction::{
+    AbortReason, Action, Committed, Decision, Object, Part, Reads, Transaction, TxId, Value, Work, participant_of,
+};
 
 use crate::history::{intern_key, intern_optional_value, intern_value};
 use quorate::options::Options;
@@ -40,7 +42,7 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
     const SOURCE: &'static str;
     const SCENARIOS: &'static [&'static str];
 
-    /// Returns the published cost of one committed transaction that writes on every participant.
+    /// Returns the cost, according to the published formulas, of a committed transaction that writes on every participant.
     fn closed_form(options: &Self::Options) -> serde_json::Value;
 }
 
@@ -68,7 +70,7 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
         match A::common(options).object {
             Object::Kv => registers,
             Object::ListAppend => HistoryAdapter { model: Model::ListAppend, ..registers },
-            // No history checker models accounts, so record nothing. The check `money-conserved` covers the bank.
+            // No history checker models accounts, so record no operations. The check `money-conserved` covers this workload.
             Object::Bank => HistoryAdapter { concerns: |_| false, ..registers },
         }
     }
@@ -78,7 +80,7 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
     }
 }
 
-/// Transactions over registers. [`CommitDeclaration::history`] adapts them to the list-append and bank workloads.
+/// The history model for transactions over registers. [`CommitDeclaration::history`] adapts it to the other workloads.
 pub struct Transactions;
 
 impl objects::Object for Transactions {
@@ -86,7 +88,7 @@ impl objects::Object for Transactions {
     type Response = Committed;
 
     const MODEL: Model = Model::MultiRegister;
-    /// Empty, because the applicable checks depend on the option `object`. `report::report` selects and runs the checks.
+    /// Empty, because the applicable checks depend on the option `object`. `report::report` selects and runs them.
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
@@ -96,10 +98,10 @@ impl objects::Object for Transactions {
     fn call(transaction: &Transaction, names: &mut ValueTable) -> (history::Value, Call) {
         let access = |part: &Part| Access {
             key: intern_key(part.key, names),
-            act: match part.act {
-                Act::Write(value) => history::Act::Write(intern_value(value, names)),
+            act: match part.action {
+                Action::Write(value) => history::Act::Write(intern_value(value, names)),
                 // Only the bank uses `Add`, and its history is not recorded.
-                Act::Read | Act::Add(_) => history::Act::Read,
+                Action::Read | Action::Add(_) => history::Act::Read,
             },
         };
         (history::Value::NULL, Call::Transaction(transaction.0.iter().map(access).collect()))

@@ -1,7 +1,7 @@
-//! Checks the conditions of atomic commitment, AC1 to AC4, against the facts that nodes report during a run (Bernstein,
-//! Hadzilacos and Goodman, "Concurrency Control and Recovery in Database Systems", 1987, §7.3).
+//! Checks the conditions of atomic commitment, AC1 to AC4 (Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery
+//! in Database Systems", 1987, §7.3). The input is a stream of facts: events that the nodes report about themselves during a run.
 
-use crate::commit::{CommitActor, Tx};
+use crate::commit::{CommitActor, TxId};
 use quorate::prelude::*;
 use quorate_engine::NodeSet;
 
@@ -9,36 +9,35 @@ use quorate_engine::NodeSet;
 pub enum Fact {
     /// A node began a transaction.
     Began {
-        tx: Tx,
+        tx: TxId,
         /// The nodes that must vote.
         participants: NodeSet,
     },
-    /// A participant holds the locks that its part needs.
-    Locked(Tx),
+    /// A participant acquired its locks for a transaction.
+    Locked(TxId),
     /// A participant voted on a transaction.
-    Voted { tx: Tx, yes: bool },
-    /// A participant knows that all participants voted yes.
-    // Only in three-phase commit: there is no decision yet.
-    Precommitted(Tx),
-    /// A node decided a transaction.
-    Decided { tx: Tx, commit: bool },
-    /// A participant applied a decision.
-    // Its part is carried out or dropped, and its locks are released.
-    Ended { tx: Tx, commit: bool },
-    /// A participant waited too long for a decision and guessed it.
-    Guessed { tx: Tx, commit: bool },
-    /// A participant's guess was wrong.
-    Damaged(Tx),
-    /// The node waited too long for another one and suspects that this has failed. The monitor then no longer demands a commit.
+    Voted { tx: TxId, yes: bool },
+    /// A participant learned that all participants voted yes (three-phase commit only).
+    Precommitted(TxId),
+    /// A node decided to commit or abort a transaction.
+    Decided { tx: TxId, commit: bool },
+    /// A participant applied a decision and released its locks.
+    #[fact("ended")]
+    Applied { tx: TxId, commit: bool },
+    /// A participant timed out waiting for a decision and guessed it (a heuristic decision).
+    Guessed { tx: TxId, commit: bool },
+    /// A participant's heuristic decision turned out to be wrong.
+    #[fact("damaged")]
+    GuessedWrong(TxId),
+    /// The node timed out on another node and suspects that it has failed. An abort then no longer violates AC4.
     #[fact(unnamed, unkept)]
-    Suspected(Tx),
-    /// The node has restarted, and has forgotten every no vote that was not on disk. The decisions that it still knows follow as
-    /// [`Fact::Recalled`].
+    Suspected(TxId),
+    /// The node restarted and lost every no vote that was not durable. Next, it reports the decisions that it has recovered.
     #[fact(unnamed, unkept)]
     Restarted,
-    /// The node still knows this decision after a restart. The monitor compares it with earlier ones.
+    /// The node recovered this decision from its log after a restart. The monitor compares it with earlier decisions.
     #[fact(unnamed, unkept)]
-    Recalled { tx: Tx, commit: bool },
+    Recovered { tx: TxId, commit: bool },
 }
 
 /// All nodes that decide a transaction reach the same decision (AC1).
@@ -50,14 +49,14 @@ pub const IRREVOCABILITY: &str = "decisions-kept";
 /// A transaction is committed only if all participants voted yes (AC3).
 pub const UNANIMITY: &str = "unanimous-commit";
 /// If all participants vote yes, no failure is possible and no node is suspected, the transaction commits (AC4).
-pub const COMMIT_WHEN_CALM: &str = "commit-when-calm";
+pub const NON_TRIVIALITY: &str = "commit-when-calm";
 
 /// Tracks the votes and decisions of each transaction.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CommitMonitor {
-    open_transactions: BTreeMap<Tx, OpenTransaction>,
+    open_transactions: BTreeMap<TxId, OpenTransaction>,
     /// The outcome (`true` for commit) of each transaction whose decision every participant has applied.
-    finished_transactions: BTreeMap<Tx, bool>,
+    finished_transactions: BTreeMap<TxId, bool>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -75,8 +74,8 @@ struct OpenTransaction {
 }
 
 impl OpenTransaction {
-    /// Whether all participants have applied a decision that cannot change. If only nodes that voted no have decided, restarts may
-    /// still lose all these votes.
+    /// Whether all participants have applied a decision that is final. An abort is not final while only nodes that voted no have
+    /// decided, because restarts may still erase all of their votes.
     fn is_finished(&self) -> bool {
         self.applied_by.len() as u64 == self.participants.len()
             && self.decisions.keys().any(|node| self.votes.get(node) != Some(&false))
@@ -103,15 +102,15 @@ fn violation(property: &'static str, evidence: String) -> CheckResult {
 }
 
 impl CommitMonitor {
-    /// Returns the number of decided transactions and the number of committed ones. The first decision on a transaction counts.
+    /// Returns the numbers of (decided, committed) transactions, going by the first decision on each.
     pub(super) fn count_decisions(&self) -> (usize, usize) {
         let open_decisions = self.open_transactions.values().filter_map(|transaction| Some(transaction.first_decision?.1));
         let all_decisions = open_decisions.chain(self.finished_transactions.values().copied());
         all_decisions.fold((0, 0), |(decided, committed), commit| (decided + 1, committed + usize::from(commit)))
     }
 
-    /// Lists the transactions whose first decision was commit. The flag is `false` if a transaction had no voters (read-only).
-    pub(super) fn committed_transactions(&self) -> impl Iterator<Item = (Tx, bool)> {
+    /// Lists the transactions whose first decision was commit, as (id, has voters). A read-only transaction may have no voters.
+    pub(super) fn committed_transactions(&self) -> impl Iterator<Item = (TxId, bool)> {
         let is_committed = |open: &OpenTransaction| open.first_decision.is_some_and(|(_, commit)| commit);
         let open = self.open_transactions.iter().filter(move |(_, open)| is_committed(open));
         let finished = self.finished_transactions.iter().filter(|(_, commit)| **commit);
@@ -126,7 +125,7 @@ impl CommitMonitor {
     }
 
     /// Checks that a node does not change its vote, except for a no vote that a restart may have lost.
-    fn check_vote(&mut self, node: NodeId, tx: Tx, yes: bool) -> CheckResult {
+    fn check_vote(&mut self, node: NodeId, tx: TxId, yes: bool) -> CheckResult {
         if self.finished_transactions.contains_key(&tx) {
             return Ok(());
         }
@@ -147,7 +146,7 @@ impl CommitMonitor {
 
     /// Checks a decision against the votes and all earlier decisions. `is_applied` is set if the node has also applied the
     /// decision.
-    fn check_decision(&mut self, is_calm: bool, node: NodeId, tx: Tx, commit: bool, is_applied: bool) -> CheckResult {
+    fn check_decision(&mut self, is_failure_free: bool, node: NodeId, tx: TxId, commit: bool, is_applied: bool) -> CheckResult {
         if let Some(outcome) = self.finished_transactions.get(&tx) {
             return match *outcome == commit {
                 true => Ok(()),
@@ -176,9 +175,9 @@ impl CommitMonitor {
                 let vote = if transaction.votes.contains_key(&participant) { "voted no" } else { "has not voted" };
                 return violation(UNANIMITY, format!("{node} decides to commit {tx}, but {participant} {vote}"));
             }
-            (false, None) if is_calm && !transaction.was_node_suspected => {
-                let evidence = format!("{node} decides to abort {tx}, although all voted yes and nothing had failed");
-                return violation(COMMIT_WHEN_CALM, evidence);
+            (false, None) if is_failure_free && !transaction.was_node_suspected => {
+                let evidence = format!("{node} decides to abort {tx}, although all participants voted yes and nothing failed");
+                return violation(NON_TRIVIALITY, evidence);
             }
             _ => {}
         }
@@ -194,10 +193,10 @@ impl CommitMonitor {
 }
 
 impl<A: CommitActor> Monitor<A> for CommitMonitor {
-    const PROPERTIES: &'static [&'static str] = &[AGREEMENT, IRREVOCABILITY, UNANIMITY, COMMIT_WHEN_CALM];
+    const PROPERTIES: &'static [&'static str] = &[AGREEMENT, IRREVOCABILITY, UNANIMITY, NON_TRIVIALITY];
 
     fn fact(&mut self, options: &A::Options, node: NodeId, fact: &Fact) -> CheckResult {
-        let is_calm = A::common(options).is_calm;
+        let is_failure_free = A::common(options).is_failure_free;
         match fact {
             Fact::Began { tx, participants } => {
                 self.open_transactions.entry(*tx).or_default().participants = participants.clone();
@@ -207,16 +206,16 @@ impl<A: CommitActor> Monitor<A> for CommitMonitor {
             }
             Fact::Restarted => self.handle_restart(node),
             Fact::Voted { tx, yes } => return self.check_vote(node, *tx, *yes),
-            Fact::Recalled { tx, commit } => {
+            Fact::Recovered { tx, commit } => {
                 if let Some(transaction) = self.open_transactions.get_mut(tx) {
                     transaction.lost_no_votes.remove(&node);
                 }
-                return self.check_decision(is_calm, node, *tx, *commit, false);
+                return self.check_decision(is_failure_free, node, *tx, *commit, false);
             }
-            Fact::Decided { tx, commit } => return self.check_decision(is_calm, node, *tx, *commit, false),
-            Fact::Ended { tx, commit } => return self.check_decision(is_calm, node, *tx, *commit, true),
-            // A heuristic decision is not a real decision. Wrong ones are counted in a metric instead.
-            Fact::Locked(_) | Fact::Precommitted(_) | Fact::Guessed { .. } | Fact::Damaged(_) => {}
+            Fact::Decided { tx, commit } => return self.check_decision(is_failure_free, node, *tx, *commit, false),
+            Fact::Applied { tx, commit } => return self.check_decision(is_failure_free, node, *tx, *commit, true),
+            // AC1 to AC4 do not apply to heuristic decisions. The metric `commit.damaged` counts the wrong ones.
+            Fact::Locked(_) | Fact::Precommitted(_) | Fact::Guessed { .. } | Fact::GuessedWrong(_) => {}
         }
         Ok(())
     }
@@ -227,14 +226,14 @@ mod tests {
     use super::*;
     use quorate_engine::OpId;
 
-    const TX: Tx = Tx { operation: OpId(0), origin: NodeId(0), attempt: 1 };
+    const TX: TxId = TxId { operation: OpId(0), origin: NodeId(0), attempt: 1 };
 
     /// Replays the events of one transaction on nodes 0 and 1, and asserts which property they violate. An event is a node number
     /// and a letter: `y` and `n` vote yes and no, `c` and `a` apply a commit and an abort, and `r` restarts the node.
     fn check(events: &str, expected: Option<&str>) {
         let mut monitor = CommitMonitor::default();
         monitor.open_transactions.entry(TX).or_default().participants = NodeSet::range(0, 2);
-        let broken_property = events.split_whitespace().find_map(|event| {
+        let violated_property = events.split_whitespace().find_map(|event| {
             let node = NodeId(u32::from(event.as_bytes()[0] - b'0'));
             let result = match event.as_bytes()[1] {
                 b'y' | b'n' => monitor.check_vote(node, TX, event.ends_with('y')),
@@ -246,7 +245,7 @@ mod tests {
             };
             result.err().map(|violation| violation.property)
         });
-        assert_eq!(broken_property, expected, "{events}");
+        assert_eq!(violated_property, expected, "{events}");
     }
 
     #[test]

@@ -6,38 +6,38 @@ use crate::registry::Job;
 use quorate::prelude::*;
 use quorate_engine::random::Probability;
 
-/// What the nodes store, and facts about the run.
+/// The data that the nodes store, and properties of the run that the protocols need.
 #[derive(Clone, Debug, Options)]
-#[options(complete = CommonOptions::read_setup)]
+#[options(complete = CommonOptions::complete_from_setup)]
 pub struct CommonOptions {
-    /// Number of nodes that store keys: nodes 0 to N-1; key k is on node k modulo N. 0: all nodes.
+    /// Number N of nodes that store keys (nodes 0 to N-1), or 0 for all nodes. Key k is stored on node k modulo N.
     #[option(name = "participants", default = 0, range = 0..=1_000_000)]
     pub participant_count: u32,
-    /// The kind of object under each key.
+    /// The type of value stored under each key.
     #[option(default = Object::Bank)]
     pub object: Object,
-    /// Initial balance of every account. Transactions that would bring an account below 0 are refused.
+    /// Initial balance of every account. A transaction that would overdraw an account is refused.
     #[option(default = 100, range = 0..=1_000_000_000_000)]
     pub balance: u64,
     #[option(computed)]
     pub nodes: u32,
-    /// Whether nothing can fail: no faults, no lost messages, and no aborts of transactions for which all vote yes.
+    /// Whether the run has no faults, no message loss, and no option that aborts a transaction despite unanimous yes votes.
     #[option(computed)]
-    pub is_calm: bool,
+    pub is_failure_free: bool,
 }
 
 impl CommonOptions {
-    fn read_setup(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
+    fn complete_from_setup(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let (count, nodes) = (self.participant_count, job.setup.nodes);
         if count > nodes {
-            let message = format!("{count} nodes are to store keys, but there are only {nodes}; use fewer, or 0 for all");
+            let message = format!("participants = {count} exceeds the number of nodes ({nodes}); use fewer, or 0 for all nodes");
             return Err(OptionError { field: "participants", message });
         }
         if count == 0 {
             self.participant_count = nodes;
         }
         self.nodes = nodes;
-        self.is_calm =
+        self.is_failure_free =
             job.setup.faults.is_empty() && job.setup.network.links.iter().all(|link| link.loss == Probability::never());
         Ok(())
     }
@@ -57,7 +57,7 @@ impl CommonOptions {
     }
 }
 
-/// How often nodes try something again, and how long they wait before.
+/// The number of retries and the exponential back-off between them.
 #[derive(Clone, Debug, Options)]
 pub struct RetryOptions {
     /// How many times a coordinator retries a transaction that was aborted by a timeout or a conflict.
@@ -69,7 +69,7 @@ pub struct RetryOptions {
 }
 
 impl RetryOptions {
-    /// Exponential back-off: doubles `wait` `doublings` times, capped at `self.retries` doublings.
+    /// Exponential back-off: returns `wait * 2^doublings`, where the exponent is capped at `self.retries`.
     pub(super) fn backoff_after(&self, wait: Nanos, doublings: u32) -> Nanos {
         wait.saturating_mul(1 << doublings.min(self.retries))
     }

@@ -1,7 +1,7 @@
 //! The report that all commit protocols share: checks, the cost of a transaction, and how long participants were blocked.
 
-use super::monitor::{AGREEMENT, COMMIT_WHEN_CALM, IRREVOCABILITY, UNANIMITY};
-use crate::commit::{CommitActor, CommitDeclaration, CommitProtocol, Fact, Object, Part, Tx};
+use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
+use crate::commit::{CommitActor, CommitDeclaration, CommitProtocol, Fact, Object, Part, TxId};
 use crate::consensus::liveness::count_unserved;
 use crate::history;
 use crate::replication::judge::{LINEARIZABLE, STRICT, run_history_check};
@@ -10,97 +10,98 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
-pub(super) const MONEY: CheckInfo =
-    CheckInfo::new("money-conserved", "once every transaction is over, all accounts together hold what they held at first");
+pub(super) const MONEY_CONSERVED: CheckInfo =
+    CheckInfo::new("money-conserved", "once all transactions are decided, the sum of all balances is unchanged");
 
-const ANSWERS: CheckInfo =
-    CheckInfo::new("answers-true", "what is confirmed to a client was carried out once, and what is refused never is");
+const ANSWERS_TRUE: CheckInfo =
+    CheckInfo::new("answers-true", "a confirmed operation commits exactly once, and a refused one never commits");
 
 pub(super) const CHECKS: [CheckInfo; 8] = [
-    CheckInfo::new(AGREEMENT, "all nodes that decide a transaction decide the same (AC1)"),
-    CheckInfo::new(IRREVOCABILITY, "no node reverses a decision or a vote, not even after a restart (AC2)"),
+    CheckInfo::new(AGREEMENT, "all nodes that decide a transaction reach the same decision (AC1)"),
+    CheckInfo::new(IRREVOCABILITY, "no node reverses a decision or a vote, even after a restart (AC2)"),
     CheckInfo::new(UNANIMITY, "a transaction is committed only if every participant voted yes (AC3)"),
     CheckInfo::new(
-        COMMIT_WHEN_CALM,
-        "a transaction is committed if every participant voted yes and nothing failed or seemed to fail (AC4)",
+        NON_TRIVIALITY,
+        "a transaction is committed if every participant voted yes and no node failed or was suspected (AC4)",
     ),
-    MONEY,
-    ANSWERS,
+    MONEY_CONSERVED,
+    ANSWERS_TRUE,
     LINEARIZABLE,
     STRICT,
 ];
 
-const TRANSACTIONS: &str = "commit.transactions";
-const COMMITTED: &str = "commit.committed";
+const DECIDED_TRANSACTIONS: &str = "commit.transactions";
+const COMMITTED_TRANSACTIONS: &str = "commit.committed";
 const ABORT_RATE: &str = "commit.abort_rate";
 const MESSAGES_PER_TRANSACTION: &str = "commit.messages";
 const FORCED_WRITES: &str = "commit.forced_writes";
-const DELAYS: &str = "commit.delays";
-const DELAYS_OF_ABORTS: &str = "commit.delays_of_aborts";
-const DELAYS_OF_DECISION: &str = "commit.delays_of_decision";
+const COMMIT_DELAYS: &str = "commit.delays";
+const ABORT_DELAYS: &str = "commit.delays_of_aborts";
+const DECISION_DELAYS: &str = "commit.delays_of_decision";
 const LATENCY: &str = "commit.latency";
-const IN_DOUBT: &str = "commit.in_doubt";
-const BLOCKED: &str = "commit.blocked";
+const IN_DOUBT_TIME_MEAN: &str = "commit.in_doubt";
+const IN_DOUBT_TIME_MAX: &str = "commit.blocked";
 const LOCK_TIME: &str = "commit.lock_time";
 const UNDECIDED: &str = "commit.undecided";
-const LOCKED: &str = "commit.locked";
-const DAMAGED: &str = "commit.damaged";
-const UNSERVED: &str = "commit.unserved";
+const LOCKED_KEYS: &str = "commit.locked";
+const WRONG_GUESSES: &str = "commit.damaged";
+const UNSERVED_OPERATIONS: &str = "commit.unserved";
 
 pub(super) const METRICS: [MetricInfo; 16] = [
-    MetricInfo::count(TRANSACTIONS, "Transactions that were decided; each retry counts as one more"),
-    MetricInfo::count(COMMITTED, "Transactions that were committed"),
+    MetricInfo::count(DECIDED_TRANSACTIONS, "Decided transactions; each retry counts separately"),
+    MetricInfo::count(COMMITTED_TRANSACTIONS, "Committed transactions"),
     MetricInfo::ratio(ABORT_RATE, "Share of the decided transactions that were aborted"),
     MetricInfo::count(
         MESSAGES_PER_TRANSACTION,
-        "Messages between replicas per decided transaction, without the work before the vote and without recovery",
+        "Messages between replicas per decided transaction, excluding the work phase before the vote and recovery",
     ),
     MetricInfo::count(FORCED_WRITES, "Forced writes per decided transaction"),
     MetricInfo::count(
-        DELAYS,
+        COMMIT_DELAYS,
         "Mean number of message delays from the start of a transaction until the last participant applies its commit",
     ),
     MetricInfo::count(
-        DELAYS_OF_ABORTS,
+        ABORT_DELAYS,
         "Mean number of message delays from the start of a transaction until the last participant applies its abort",
     ),
     MetricInfo::count(
-        DELAYS_OF_DECISION,
+        DECISION_DELAYS,
         "Mean number of message delays from the last yes vote until the last participant applies the commit",
     ),
     MetricInfo::seconds(LATENCY, "Mean time from the start of a transaction until the last participant applies the decision"),
-    MetricInfo::seconds(IN_DOUBT, "Mean time from a participant's yes vote until it applies the decision"),
+    MetricInfo::seconds(IN_DOUBT_TIME_MEAN, "Mean time from a participant's yes vote until it applies the decision"),
     MetricInfo::seconds(
-        BLOCKED,
+        IN_DOUBT_TIME_MAX,
         "Longest time from a participant's yes vote until it applies the decision, or until the run ends",
     ),
     MetricInfo::seconds(LOCK_TIME, "Mean time for which a participant holds a transaction's locks"),
-    MetricInfo::count(UNDECIDED, "Transactions whose outcome some live participant does not know at the end"),
-    MetricInfo::count(LOCKED, "Keys that are still locked on live participants at the end"),
-    MetricInfo::count(DAMAGED, "Guesses of participants that turned out wrong"),
-    MetricInfo::count(UNSERVED, "Operations that clients started after the last fault and whose outcome they never learned"),
+    MetricInfo::count(UNDECIDED, "Transactions still undecided at the end, summed over the live participants"),
+    MetricInfo::count(LOCKED_KEYS, "Keys that are still locked on live participants at the end"),
+    MetricInfo::count(WRONG_GUESSES, "Heuristic decisions that turned out to be wrong"),
+    MetricInfo::count(UNSERVED_OPERATIONS, "Operations started after the last fault whose outcome the client never learned"),
 ];
 
-/// The costs of one transaction. A depth is the length of the longest chain of messages before an event, in message delays.
+/// The timeline of one transaction. The *depth* of an event is the length of the longest chain of messages that led to it.
 #[derive(Default)]
-struct TransactionCost {
+struct Timeline {
     /// The time and depth at which the transaction began.
     began: Option<(Nanos, u16)>,
     /// `true` for commit, `false` for abort, `None` while undecided.
     commit: Option<bool>,
+    /// The greatest depth of any yes vote.
     last_yes_depth: u16,
     /// The time and the depth at which the last participant applied the decision.
     ended: Option<(Nanos, u16)>,
 }
 
-/// The costs of all transactions, from the facts that the run has kept.
+/// The costs of all transactions, computed from the recorded facts (the events that the nodes reported).
 #[derive(Default)]
 struct Costs {
-    transactions: BTreeMap<Tx, TransactionCost>,
+    transactions: BTreeMap<TxId, Timeline>,
     /// For each yes vote, the time until the participant applied the decision.
     in_doubt_durations: Vec<Nanos>,
     /// Participants that are still in doubt, with the time of their vote.
-    in_doubt_since: BTreeMap<(Tx, NodeId), Nanos>,
+    in_doubt_since: BTreeMap<(TxId, NodeId), Nanos>,
     /// How long participants held the locks of a transaction.
     lock_durations: Vec<Nanos>,
     wrong_guesses: usize,
@@ -109,32 +110,32 @@ struct Costs {
 impl Costs {
     fn from_facts<A: CommitActor>(run: &RunView<'_, A>) -> Costs {
         let mut costs = Costs::default();
-        let mut locked_since: BTreeMap<(Tx, NodeId), Nanos> = BTreeMap::new();
+        let mut locked_since: BTreeMap<(TxId, NodeId), Nanos> = BTreeMap::new();
         for ((time, node, fact), depth) in run.facts.iter().zip(run.depths) {
             match *fact {
                 Fact::Began { tx, .. } => costs.transactions.entry(tx).or_default().began = Some((time.0, *depth)),
                 Fact::Locked(tx) => _ = locked_since.insert((tx, *node), time.0),
                 Fact::Voted { tx, yes: true } => {
                     costs.in_doubt_since.entry((tx, *node)).or_insert(time.0);
-                    let cost = costs.transactions.entry(tx).or_default();
-                    cost.last_yes_depth = cost.last_yes_depth.max(*depth);
+                    let timeline = costs.transactions.entry(tx).or_default();
+                    timeline.last_yes_depth = timeline.last_yes_depth.max(*depth);
                 }
                 Fact::Decided { tx, commit } => _ = costs.transactions.entry(tx).or_default().commit.get_or_insert(commit),
-                Fact::Ended { tx, commit } => {
-                    let cost = costs.transactions.entry(tx).or_default();
-                    cost.commit.get_or_insert(commit);
+                Fact::Applied { tx, commit } => {
+                    let timeline = costs.transactions.entry(tx).or_default();
+                    timeline.commit.get_or_insert(commit);
                     if let Some(voted_at) = costs.in_doubt_since.remove(&(tx, *node)) {
                         costs.in_doubt_durations.push(time.0 - voted_at);
-                        let (last_time, max_depth) = cost.ended.unwrap_or_default();
-                        cost.ended = Some((last_time.max(time.0), max_depth.max(*depth)));
+                        let (last_time, max_depth) = timeline.ended.unwrap_or_default();
+                        timeline.ended = Some((last_time.max(time.0), max_depth.max(*depth)));
                     }
                     costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since));
                 }
                 Fact::Guessed { tx, .. } => {
                     costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since))
                 }
-                Fact::Damaged(_) => costs.wrong_guesses += 1,
-                Fact::Voted { .. } | Fact::Precommitted(_) | Fact::Suspected(_) | Fact::Restarted | Fact::Recalled { .. } => {}
+                Fact::GuessedWrong(_) => costs.wrong_guesses += 1,
+                Fact::Voted { .. } | Fact::Precommitted(_) | Fact::Suspected(_) | Fact::Restarted | Fact::Recovered { .. } => {}
             }
         }
         costs
@@ -154,60 +155,60 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         true => run_history_check(info.name, &history),
         false => Check { name: info.name, verdict: Verdict::NotJudged(reason.to_string()) },
     };
-    if let Some(check) = report.checks.iter_mut().find(|check| check.name == COMMIT_WHEN_CALM && check.verdict == Verdict::Ok)
-        && !common.is_calm
+    if let Some(check) = report.checks.iter_mut().find(|check| check.name == NON_TRIVIALITY && check.verdict == Verdict::Ok)
+        && !common.is_failure_free
     {
-        check.verdict = Verdict::NotJudged("it is promised only if nothing fails, is lost or is cancelled".to_string());
+        check.verdict = Verdict::NotJudged("it applies only to runs without faults, message loss or forced aborts".to_string());
     }
     let costs = Costs::from_facts(run);
     let undecided_parts: Vec<(u32, _)> =
         run.live().flat_map(|(number, node)| node.undecided_parts().map(move |part| (number, part))).collect();
     let undecided_writes = undecided_parts.iter().filter(|(_, (_, parts, _))| parts.iter().any(|part| part.is_write())).count();
     let locked_keys: usize = run.live().map(|(_, node)| node.store().locks.len()).sum();
-    report.checks.push(Check { name: MONEY.name, verdict: check_money(run, undecided_writes, &costs) });
-    report.checks.push(Check { name: ANSWERS.name, verdict: check_answers(run, report) });
-    report.checks.push(judge_history(&LINEARIZABLE, Object::Kv, "there are no registers; set object = \"kv\""));
-    report.checks.push(judge_history(&STRICT, Object::ListAppend, "there are no lists; set object = \"list-append\""));
+    report.checks.push(Check { name: MONEY_CONSERVED.name, verdict: check_money(run, undecided_writes, &costs) });
+    report.checks.push(Check { name: ANSWERS_TRUE.name, verdict: check_answers(run, report) });
+    report.checks.push(judge_history(&LINEARIZABLE, Object::Kv, "the workload has no registers; set object = \"kv\""));
+    report.checks.push(judge_history(&STRICT, Object::ListAppend, "the workload has no lists; set object = \"list-append\""));
 
     let ledger = &report.outcome.ledger;
     let is_commit_protocol_message =
         |kind: &MessageKind| kind.purpose == MessagePurpose::Protocol && !["work", "worked"].contains(&kind.name);
     let messages: u64 = ledger.by_kind().filter(|(kind, _)| is_commit_protocol_message(kind)).map(|(_, tally)| tally.sent).sum();
-    // Long runs keep only the facts of their first transactions, so take the totals from the monitor.
+    // A long run records only the facts of its first transactions, so take the totals from the monitor.
     let (decided, committed) = run.monitor.count_decisions();
     let end = report.outcome.ended.0;
     let per_transaction = |amount: u64| (decided > 0).then(|| amount as f64 / decided as f64);
-    let mean_delays = |commit: bool, start_depth: fn(&TransactionCost) -> Option<u16>| {
-        let transactions = costs.transactions.values().filter(move |cost| cost.commit == Some(commit));
-        mean(transactions.filter_map(|cost| Some(f64::from(cost.ended?.1.saturating_sub(start_depth(cost)?)))))
+    let mean_delays = |commit: bool, start_depth: fn(&Timeline) -> Option<u16>| {
+        let transactions = costs.transactions.values().filter(move |timeline| timeline.commit == Some(commit));
+        mean(transactions.filter_map(|timeline| Some(f64::from(timeline.ended?.1.saturating_sub(start_depth(timeline)?)))))
     };
-    let began_depth = |cost: &TransactionCost| cost.began.map(|(_, depth)| depth);
+    let began_depth = |timeline: &Timeline| timeline.began.map(|(_, depth)| depth);
     let mean_seconds = |times: &[Nanos]| mean(times.iter().map(|nanos| seconds(*nanos)));
     let ongoing_in_doubt_durations = costs.in_doubt_since.values().map(|since| end.saturating_sub(*since));
     let mut metrics = vec![
-        (TRANSACTIONS, decided as f64),
-        (COMMITTED, committed as f64),
+        (DECIDED_TRANSACTIONS, decided as f64),
+        (COMMITTED_TRANSACTIONS, committed as f64),
         (UNDECIDED, undecided_parts.len() as f64),
-        (LOCKED, locked_keys as f64),
-        (DAMAGED, costs.wrong_guesses as f64),
-        (UNSERVED, count_unserved(run, report, |_, _| true)),
+        (LOCKED_KEYS, locked_keys as f64),
+        (WRONG_GUESSES, costs.wrong_guesses as f64),
+        (UNSERVED_OPERATIONS, count_unserved(run, report, |_, _| true)),
     ];
     let optional_metrics = [
         (ABORT_RATE, per_transaction((decided - committed) as u64)),
         (MESSAGES_PER_TRANSACTION, per_transaction(messages)),
         (FORCED_WRITES, per_transaction(ledger.forced_writes)),
-        (DELAYS, mean_delays(true, began_depth)),
-        (DELAYS_OF_ABORTS, mean_delays(false, began_depth)),
-        (DELAYS_OF_DECISION, mean_delays(true, |cost| Some(cost.last_yes_depth))),
-        (LATENCY, mean(costs.transactions.values().filter_map(|cost| Some(seconds(cost.ended?.0 - cost.began?.0))))),
-        (IN_DOUBT, mean_seconds(&costs.in_doubt_durations)),
-        (BLOCKED, ongoing_in_doubt_durations.chain(costs.in_doubt_durations.iter().copied()).max().map(seconds)),
+        (COMMIT_DELAYS, mean_delays(true, began_depth)),
+        (ABORT_DELAYS, mean_delays(false, began_depth)),
+        (DECISION_DELAYS, mean_delays(true, |timeline| Some(timeline.last_yes_depth))),
+        (LATENCY, mean(costs.transactions.values().filter_map(|timeline| Some(seconds(timeline.ended?.0 - timeline.began?.0))))),
+        (IN_DOUBT_TIME_MEAN, mean_seconds(&costs.in_doubt_durations)),
+        (IN_DOUBT_TIME_MAX, ongoing_in_doubt_durations.chain(costs.in_doubt_durations.iter().copied()).max().map(seconds)),
         (LOCK_TIME, mean_seconds(&costs.lock_durations)),
     ];
     metrics.extend(optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))));
     report.evidence = run.with_evidence(|| {
         let by_kind = ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
-        let describe_undecided = |(node, (tx, _, stage)): &(u32, (Tx, &[Part], &str))| {
+        let describe_undecided = |(node, (tx, _, stage)): &(u32, (TxId, &[Part], &str))| {
             json!({ "node": format!("n{node}"), "transaction": tx.to_string(), "stage": stage })
         };
         json!({
@@ -234,9 +235,9 @@ fn check_answers<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdi
     }
     let first_mismatch = (0..).map(OpId).zip(&report.outcome.operations).find_map(|(operation, outcome)| {
         let problem = match (outcome.status, committed.get(&operation)) {
-            (_, Some(2..)) => "was carried out more than once",
-            (OperationStatus::Ok, None) => "was confirmed, but not carried out",
-            (OperationStatus::Refused, Some(1)) => "was refused, but carried out",
+            (_, Some(2..)) => "was committed more than once",
+            (OperationStatus::Ok, None) => "was confirmed, but never committed",
+            (OperationStatus::Refused, Some(1)) => "was refused, but committed",
             _ => return None,
         };
         Some(format!("operation {} {problem}", operation.0))
@@ -244,28 +245,28 @@ fn check_answers<A: CommitActor>(run: &RunView<'_, A>, report: &Report) -> Verdi
     first_mismatch.map_or(Verdict::Ok, Verdict::Violation)
 }
 
-/// Checks that the sum of all balances is unchanged. `undecided` counts the undecided parts that would write; any such part
-/// makes the sum meaningless.
-fn check_money<A: CommitActor>(run: &RunView<'_, A>, undecided: usize, costs: &Costs) -> Verdict {
+/// Checks that the sum of all balances is unchanged. `undecided_writes` counts the undecided transactions with writes, once per
+/// participant. The sum is meaningful only if there are none.
+fn check_money<A: CommitActor>(run: &RunView<'_, A>, undecided_writes: usize, costs: &Costs) -> Verdict {
     if A::common(run.options).object != Object::Bank {
-        return Verdict::NotJudged("there are no accounts; set object = \"bank\"".to_string());
+        return Verdict::NotJudged("the workload has no accounts; set object = \"bank\"".to_string());
     }
     if run.replicas.iter().any(Option::is_none) {
-        return Verdict::NotJudged("a node is down, so what it stores is not known".to_string());
+        return Verdict::NotJudged("a node is down, so its balances are unknown".to_string());
     }
-    if undecided > 0 {
-        let parts = if undecided == 1 { "part of a transaction is" } else { "parts of transactions are" };
-        return Verdict::NotJudged(format!("{undecided} {parts} not decided and may still change accounts"));
+    if undecided_writes > 0 {
+        let parts = if undecided_writes == 1 { "part of a transaction is" } else { "parts of transactions are" };
+        return Verdict::NotJudged(format!("{undecided_writes} {parts} undecided and may still change balances"));
     }
     if costs.wrong_guesses > 0 {
-        return Verdict::NotJudged(format!("{} guesses were wrong: the damage is counted", costs.wrong_guesses));
+        return Verdict::NotJudged(format!("heuristic decisions were wrong ({WRONG_GUESSES} = {})", costs.wrong_guesses));
     }
     let balance_change: i64 = run.replicas.iter().flatten().map(|node| node.store().balance_change()).sum();
     let comparison = if balance_change > 0 { "more" } else { "less" };
     match balance_change.abs() {
         0 => Verdict::Ok,
         difference => Verdict::Violation(format!(
-            "all transactions are over, but the accounts hold {difference} {comparison} than at first"
+            "all transactions are decided, but the accounts hold {difference} {comparison} than at the start"
         )),
     }
 }

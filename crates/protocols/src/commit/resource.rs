@@ -1,16 +1,16 @@
-//! The resource manager (Gray and Lamport 2006, §2) of all commit protocols: a participant's store and the outcomes of its
-//! transactions.
+//! The resource manager of all commit protocols (Gray and Lamport, "Consensus on transaction commit", 2006, §2): a participant's
+//! store and the outcomes of its transactions. A client operation may take several transactions, of which at most one commits.
 
-use crate::commit::{AbortReason, CommonOptions, LockOutcome, LockPolicy, Part, Store, Tx, Value};
+use crate::commit::{AbortReason, CommonOptions, LockOutcome, LockPolicy, Part, Store, TxId, Value};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ResourceManager {
     pub store: Store,
     /// The outcome of each finished transaction: `true` for commit.
-    pub outcomes: BTreeMap<Tx, bool>,
+    pub outcomes: BTreeMap<TxId, bool>,
     /// The transaction that is executing or has committed each operation. Prevents an operation from taking effect twice.
-    claimed_operations: BTreeMap<OpId, Tx>,
+    claimed_operations: BTreeMap<OpId, TxId>,
 }
 
 impl ResourceManager {
@@ -20,10 +20,14 @@ impl ResourceManager {
     }
 
     /// Requests the locks for a transaction's local parts. Refuses if another transaction has claimed the same operation.
-    pub fn request_locks(&mut self, tx: Tx, parts: &[Part]) -> LockOutcome {
+    pub fn request_locks(&mut self, tx: TxId, parts: &[Part]) -> LockOutcome {
         if let Some(earlier) = self.claimed_operations.get(&tx.operation) {
             // A retry means that the earlier attempt was aborted and this node has not heard yet, so report a retryable conflict.
-            return LockOutcome::Refused(if tx.is_retry_of(*earlier) { AbortReason::Conflict } else { AbortReason::Known });
+            return LockOutcome::Refused(if tx.is_retry_of(*earlier) {
+                AbortReason::Conflict
+            } else {
+                AbortReason::DuplicateOperation
+            });
         }
         self.claimed_operations.insert(tx.operation, tx);
         self.store.request_locks(tx, parts)
@@ -33,29 +37,29 @@ impl ResourceManager {
     /// validation).
     ///
     /// # Errors
-    /// The reason why the parts cannot be carried out.
+    /// If an account would be overdrawn, or if validation fails.
     pub fn read_values(&self, parts: &[Part], expected: &[Value]) -> Result<Vec<Value>, AbortReason> {
         match self.store.evaluate(parts) {
-            None => Err(AbortReason::Uncovered),
+            None => Err(AbortReason::InsufficientFunds),
             Some(values) if !expected.is_empty() && expected != values => Err(AbortReason::Conflict),
             Some(values) => Ok(values),
         }
     }
 
     /// Replays a `Prepared` record after a restart. [`ResourceManager::reacquire_locks`] reacquires the locks afterwards.
-    pub fn restore_prepared(&mut self, tx: Tx) {
+    pub fn restore_prepared(&mut self, tx: TxId) {
         self.claimed_operations.insert(tx.operation, tx);
     }
 
     /// Reacquires the locks that a transaction held before a restart, and returns its read results.
-    pub fn reacquire_locks(&mut self, tx: Tx, parts: &[Part]) -> Vec<Value> {
+    pub fn reacquire_locks(&mut self, tx: TxId, parts: &[Part]) -> Vec<Value> {
         let values = self.store.evaluate(parts).unwrap_or_default();
         self.store.take_locks(tx, parts);
         values
     }
 
     /// Records an outcome. A commit applies the parts; an abort frees the operation for a retry.
-    pub fn record_outcome(&mut self, tx: Tx, parts: &[Part], commit: bool) {
+    pub fn record_outcome(&mut self, tx: TxId, parts: &[Part], commit: bool) {
         self.outcomes.insert(tx, commit);
         if commit {
             self.store.apply(parts);
@@ -64,7 +68,7 @@ impl ResourceManager {
     }
 
     /// Frees the operation of `tx` for a retry, unless `tx` has committed here.
-    pub fn allow_retry(&mut self, tx: Tx) {
+    pub fn allow_retry(&mut self, tx: TxId) {
         if self.claimed_operations.get(&tx.operation) == Some(&tx) && self.outcomes.get(&tx) != Some(&true) {
             self.claimed_operations.remove(&tx.operation);
         }

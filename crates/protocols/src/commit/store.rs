@@ -2,29 +2,29 @@
 //! on a node at once when it prepares, and releases them when it is decided. This rules out deadlocks within a node;
 //! [`LockPolicy`] handles deadlocks across nodes.
 
-use crate::commit::{AbortReason, Act, Object, Part, Tx, Value};
+use crate::commit::{AbortReason, Action, Object, Part, TxId, Value};
 use quorate::prelude::*;
 
-/// What happens to a transaction that finds a key locked. Wait-die and wound-wait are by Rosenkrantz, Stearns and Lewis (TODS 3(2),
-/// 1978), optimistic concurrency control is by Kung and Robinson (TODS 6(2), 1981).
+/// What happens when a transaction finds a key locked. Wait-die and wound-wait are due to Rosenkrantz, Stearns and Lewis (TODS
+/// 3(2), 1978), and optimistic concurrency control to Kung and Robinson (TODS 6(2), 1981).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Choice)]
 pub enum LockPolicy {
-    /// Locks; an older transaction waits for a younger one, a younger one is aborted.
+    /// An older transaction waits for a younger lock holder; a younger transaction aborts instead of waiting.
     WaitDie,
-    /// Locks; an older transaction aborts the younger one that holds the lock, a younger one waits.
+    /// An older transaction aborts a younger lock holder; a younger transaction waits.
     WoundWait,
-    /// Locks; a transaction that has waited for lock-timeout is aborted.
+    /// A transaction waits for the lock, and aborts after lock-timeout.
     Timeout,
-    /// Optimistic: no locks before the vote; a participant votes no if a value has changed since it was read, or its key is locked.
+    /// No locks are taken before the vote; a participant votes no if a key is locked or its value has changed since it was read.
     Optimistic,
 }
 
-/// The policies for protocols that read nothing before the vote, and cannot abort one transaction in favour of another.
+/// The subset of [`LockPolicy`] for protocols that have no work phase before the vote and cannot wound a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum WaitPolicy {
-    /// Locks; an older transaction waits for a younger one, a younger one is aborted.
+    /// An older transaction waits for a younger lock holder; a younger transaction aborts instead of waiting.
     WaitDie,
-    /// Locks; a transaction that has waited for lock-timeout is aborted.
+    /// A transaction waits for the lock, and aborts after lock-timeout.
     Timeout,
 }
 
@@ -42,18 +42,23 @@ pub struct Store {
     policy: LockPolicy,
     initial_value: Value,
     values: BTreeMap<u32, Value>,
-    /// Maps each locked key to (is the lock exclusive, holders).
-    pub(super) locks: BTreeMap<u32, (bool, BTreeSet<Tx>)>,
-    /// Transactions that wait for locks, with their parts on this node.
-    waiting: BTreeMap<Tx, Vec<Part>>,
+    pub(super) locks: BTreeMap<u32, Lock>,
+    /// Transactions that wait for locks, with their accesses to this node's keys.
+    waiting: BTreeMap<TxId, Vec<Part>>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(super) struct Lock {
+    is_exclusive: bool,
+    holders: BTreeSet<TxId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum LockOutcome {
     Granted,
-    /// The transaction is queued until [`Store::release`] grants its locks. Holds the younger transactions that block it and that
-    /// the caller should abort (only with wound-wait).
-    Waits(Vec<Tx>),
+    /// The transaction is queued until [`Store::release`] grants its locks. Under wound-wait, the list names the younger
+    /// transactions that block it, which the caller should abort. Otherwise the list is empty.
+    Waits(Vec<TxId>),
     /// The transaction must be aborted.
     Refused(AbortReason),
 }
@@ -64,7 +69,7 @@ impl Store {
         Store { policy, initial_value, values: BTreeMap::new(), locks: BTreeMap::new(), waiting: BTreeMap::new() }
     }
 
-    pub fn request_locks(&mut self, tx: Tx, parts: &[Part]) -> LockOutcome {
+    pub fn request_locks(&mut self, tx: TxId, parts: &[Part]) -> LockOutcome {
         let mut blockers = self.blocking_transactions(tx, parts);
         if self.policy == LockPolicy::WaitDie {
             // Under wait-die a transaction may wait only for younger ones, so older waiters count as blockers too.
@@ -84,9 +89,9 @@ impl Store {
     }
 
     /// Takes locks without checking for conflicts. Recovery uses this to restore the locks of prepared transactions.
-    pub fn take_locks(&mut self, tx: Tx, parts: &[Part]) {
+    pub fn take_locks(&mut self, tx: TxId, parts: &[Part]) {
         for part in parts {
-            let (is_exclusive, holders) = self.locks.entry(part.key).or_default();
+            let Lock { is_exclusive, holders } = self.locks.entry(part.key).or_default();
             *is_exclusive |= part.is_write();
             holders.insert(tx);
         }
@@ -94,14 +99,14 @@ impl Store {
 
     /// Releases a transaction's locks, or cancels its wait. Returns the waiters that acquire their locks as a result, oldest
     /// first.
-    pub fn release(&mut self, tx: Tx) -> Vec<Tx> {
+    pub fn release(&mut self, tx: TxId) -> Vec<TxId> {
         self.waiting.remove(&tx);
-        self.locks.retain(|_, (_, holders)| {
+        self.locks.retain(|_, Lock { holders, .. }| {
             holders.remove(&tx);
             !holders.is_empty()
         });
         let mut granted = Vec::new();
-        for waiting_tx in self.waiting.keys().copied().collect::<Vec<Tx>>() {
+        for waiting_tx in self.waiting.keys().copied().collect::<Vec<TxId>>() {
             let parts = self.waiting[&waiting_tx].clone();
             if self.blocking_transactions(waiting_tx, &parts).is_empty() {
                 self.waiting.remove(&waiting_tx);
@@ -113,30 +118,30 @@ impl Store {
     }
 
     /// Removes a transaction from the wait queue. Returns whether it was queued.
-    pub fn stop_waiting(&mut self, tx: Tx) -> bool {
+    pub fn stop_waiting(&mut self, tx: TxId) -> bool {
         self.waiting.remove(&tx).is_some()
     }
 
     /// Returns the transactions that `tx` must wait for: holders of a conflicting lock, and conflicting waiters with precedence.
-    /// Under wait-die, younger waiters have precedence, because they were queued first. If an older transaction overtook them,
-    /// they would be waiting for an older transaction, which could deadlock.
-    fn blocking_transactions(&self, tx: Tx, parts: &[Part]) -> BTreeSet<Tx> {
+    /// Normally older waiters have precedence. Under wait-die the younger ones do, because they were queued first: if an older
+    /// transaction overtook them, they would wait for it, which could deadlock.
+    fn blocking_transactions(&self, tx: TxId, parts: &[Part]) -> BTreeSet<TxId> {
         let mut blockers = BTreeSet::new();
         for part in parts {
-            if let Some((is_exclusive, holders)) = self.locks.get(&part.key)
+            if let Some(Lock { is_exclusive, holders }) = self.locks.get(&part.key)
                 && (*is_exclusive || part.is_write())
             {
                 blockers.extend(holders.iter().filter(|holder| **holder != tx));
             }
         }
         let has_precedence =
-            |waiting_tx: &Tx| if self.policy == LockPolicy::WaitDie { *waiting_tx > tx } else { *waiting_tx < tx };
+            |waiting_tx: &TxId| if self.policy == LockPolicy::WaitDie { *waiting_tx > tx } else { *waiting_tx < tx };
         blockers.extend(self.conflicting_waiters(parts).filter(has_precedence));
         blockers
     }
 
     /// Transactions that wait for a lock that conflicts with one of these parts.
-    fn conflicting_waiters(&self, parts: &[Part]) -> impl Iterator<Item = Tx> {
+    fn conflicting_waiters(&self, parts: &[Part]) -> impl Iterator<Item = TxId> {
         let conflicts = move |waiting_part: &Part| {
             parts.iter().any(|part| part.key == waiting_part.key && (part.is_write() || waiting_part.is_write()))
         };
@@ -160,18 +165,20 @@ impl Store {
         let (mut changed, mut reads) = (BTreeMap::new(), Vec::new());
         for part in parts {
             let current = changed.get(&part.key).or_else(|| self.values.get(&part.key)).unwrap_or(&self.initial_value).clone();
-            let new_value = match (current, part.act) {
-                (current, Act::Read) => {
+            let new_value = match (current, part.action) {
+                (current, Action::Read) => {
                     reads.push(current);
                     continue;
                 }
-                (Value::Register(_), Act::Write(value)) => Value::Register(Some(value)),
-                (Value::List(mut values), Act::Write(value)) => {
+                (Value::Register(_), Action::Write(value)) => Value::Register(Some(value)),
+                (Value::List(mut values), Action::Write(value)) => {
                     values.push(value);
                     Value::List(values)
                 }
-                (Value::Balance(balance), Act::Add(amount)) => Value::Balance(balance.saturating_add(amount)),
-                (current, act) => unreachable!("{act:?} of {current:?}: requests are made for one object"),
+                (Value::Balance(balance), Action::Add(amount)) => Value::Balance(balance.saturating_add(amount)),
+                (current, action) => {
+                    unreachable!("cannot apply {action:?} to {current:?}: all requests of a run use the same object type")
+                }
             };
             changed.insert(part.key, new_value);
         }
@@ -192,16 +199,16 @@ mod tests {
     use quorate_engine::{NodeId, OpId};
 
     /// Builds a transaction id. A lower operation number means an older transaction.
-    fn tx(operation: u32) -> Tx {
-        Tx { operation: OpId(operation), origin: NodeId(0), attempt: 0 }
+    fn tx(operation: u32) -> TxId {
+        TxId { operation: OpId(operation), origin: NodeId(0), attempt: 0 }
     }
 
     fn add(key: u32, amount: i64) -> Part {
-        Part { key, act: Act::Add(amount) }
+        Part { key, action: Action::Add(amount) }
     }
 
     fn read(key: u32) -> Part {
-        Part { key, act: Act::Read }
+        Part { key, action: Action::Read }
     }
 
     #[test]
@@ -209,14 +216,14 @@ mod tests {
         let mut store = Store::new(Object::Bank, 100, LockPolicy::WaitDie);
         assert_eq!(store.request_locks(tx(1), &[read(0)]), LockOutcome::Granted);
         assert_eq!(store.request_locks(tx(2), &[read(0)]), LockOutcome::Granted);
-        assert_eq!(store.request_locks(tx(3), &[add(0, 1)]), LockOutcome::Refused(AbortReason::Conflict), "the younger dies");
+        assert_eq!(store.request_locks(tx(3), &[add(0, 1)]), LockOutcome::Refused(AbortReason::Conflict), "the younger aborts");
         assert_eq!(store.request_locks(tx(0), &[add(0, 1)]), LockOutcome::Waits(vec![]), "the older waits");
         assert_eq!(store.release(tx(1)), []);
         assert_eq!(store.release(tx(2)), [tx(0)]);
     }
 
     #[test]
-    fn a_transaction_that_may_not_wait_is_refused() {
+    fn optimistic_transactions_abort_instead_of_waiting() {
         let mut store = Store::new(Object::Bank, 100, LockPolicy::Optimistic);
         assert_eq!(store.request_locks(tx(2), &[add(0, 1)]), LockOutcome::Granted);
         assert_eq!(store.request_locks(tx(1), &[read(0)]), LockOutcome::Refused(AbortReason::Conflict));
@@ -231,7 +238,7 @@ mod tests {
         assert_eq!(
             store.request_locks(tx(4), &[add(1, 1)]),
             LockOutcome::Refused(AbortReason::Conflict),
-            "it would wait for 3, which is older"
+            "4 would have to wait for the older 3"
         );
         assert_eq!(store.release(tx(6)), [tx(5)]);
         assert_eq!(store.release(tx(5)), [tx(3)]);
@@ -256,7 +263,7 @@ mod tests {
         assert_eq!(store.evaluate(&[add(3, -1)]), None);
         assert_eq!((store.balance_change(), store.locks.len()), (-100, 0));
         let mut lists = Store::new(Object::ListAppend, 0, LockPolicy::WaitDie);
-        lists.apply(&[Part { key: 0, act: Act::Write(7) }, Part { key: 0, act: Act::Write(8) }]);
+        lists.apply(&[Part { key: 0, action: Action::Write(7) }, Part { key: 0, action: Action::Write(8) }]);
         assert_eq!(lists.evaluate(&[read(0)]), Some(vec![Value::List(vec![7, 8])]));
     }
 }

@@ -1,32 +1,31 @@
-//! Transactions over accounts, registers or lists on several nodes: the clients' requests, and the part of each participant.
+//! Transactions over accounts, registers or lists whose keys are spread over several nodes (the participants).
 
 use quorate::prelude::*;
 use std::fmt;
 
-/// Identifies one attempt to execute an operation. Ids are ordered by age: a lower operation number is older.
+/// Identifies one attempt to execute a client operation. Ids are ordered by age: a lower operation number is older.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
-pub struct Tx {
+pub struct TxId {
     pub operation: OpId,
     /// The node that started the transaction.
     pub origin: NodeId,
-    /// A number that `origin` never reuses; see [`UniqueNumbers`].
+    /// Unique per `origin`: its restart count in the upper 32 bits and a counter in the lower 32. See [`UniqueNumbers`].
     pub attempt: u64,
 }
 
-impl Tx {
+impl TxId {
     /// Whether this is a later attempt at the same operation by the same node, with no restart in between. If so, `earlier` was
     /// aborted, because a node retries only after an abort.
-    pub fn is_retry_of(self, earlier: Tx) -> bool {
-        // The upper half of `attempt` counts restarts.
-        let retry_scope = |tx: Tx| (tx.operation, tx.origin, tx.attempt >> 32);
+    pub fn is_retry_of(self, earlier: TxId) -> bool {
+        let retry_scope = |tx: TxId| (tx.operation, tx.origin, tx.attempt >> 32);
         retry_scope(self) == retry_scope(earlier) && self.attempt > earlier.attempt
     }
 }
 
-impl fmt::Display for Tx {
+impl fmt::Display for TxId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Tx { operation, origin, attempt } = self;
-        write!(f, "operation {} ({origin}'s {}.{})", operation.0, attempt >> 32, attempt & u64::from(u32::MAX))
+        let TxId { operation, origin, attempt } = self;
+        write!(f, "operation {} (attempt {}.{} of {origin})", operation.0, attempt >> 32, attempt & u64::from(u32::MAX))
     }
 }
 
@@ -39,12 +38,12 @@ pub enum Value {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
-pub enum Act {
+pub enum Action {
     /// Returns the value, including earlier changes by the same transaction.
     Read,
     /// Sets a register, or appends to a list.
     Write(u64),
-    /// Adds to a balance. Negative amounts are withdrawn.
+    /// Adds to a balance. A negative amount is a withdrawal.
     Add(i64),
 }
 
@@ -52,12 +51,12 @@ pub enum Act {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Part {
     pub key: u32,
-    pub act: Act,
+    pub action: Action,
 }
 
 impl Part {
     pub fn is_write(self) -> bool {
-        self.act != Act::Read
+        self.action != Action::Read
     }
 }
 
@@ -78,7 +77,7 @@ impl Transaction {
     /// Merges the participants' read results into the order of the transaction's reads. Returns `None` if a result is missing.
     pub fn merge_reads(&self, participant_count: u32, reads_by_node: &Reads) -> Option<Vec<Value>> {
         let mut next_read_index: BTreeMap<NodeId, usize> = BTreeMap::new();
-        let reads = self.0.iter().filter(|part| part.act == Act::Read).map(|part| {
+        let reads = self.0.iter().filter(|part| part.action == Action::Read).map(|part| {
             let participant = participant_of(part.key, participant_count);
             let read_index = next_read_index.entry(participant).or_default();
             *read_index += 1;
@@ -99,9 +98,9 @@ pub enum AbortReason {
     /// A conflict with another transaction. A retry may succeed.
     Conflict,
     /// An account would fall below 0.
-    Uncovered,
+    InsufficientFunds,
     /// Another transaction is executing the same operation, or has committed it.
-    Known,
+    DuplicateOperation,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -145,14 +144,14 @@ pub type Reads = BTreeMap<NodeId, Vec<Value>>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Committed(pub Vec<Value>);
 
-/// What the keys hold.
+/// The type of value stored under each key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Choice)]
 pub enum Object {
-    /// Accounts: a transaction moves money from its first account to the others; an update moves it to the next account.
+    /// Bank accounts; a transaction moves money from its first account to the others, and a single update to the next account.
     Bank,
-    /// Registers that are read and written.
+    /// Read/write registers.
     Kv,
-    /// Lists: an update appends, a read returns the whole list.
+    /// Append-only lists; an update appends a value, and a read returns the whole list.
     ListAppend,
 }
 
@@ -189,30 +188,32 @@ impl Object {
         };
         let mut parts: Vec<Part> = Vec::with_capacity(steps.len());
         for step in steps {
-            let (key, act) = match *step {
-                ClientOperation::Read { key } => (key, Act::Read),
-                ClientOperation::Update { key, amount } if self == Object::Bank => (key, Act::Add(amount)),
+            let (key, action) = match *step {
+                ClientOperation::Read { key } => (key, Action::Read),
+                ClientOperation::Update { key, amount } if self == Object::Bank => (key, Action::Add(amount)),
                 ClientOperation::Update { key, .. } => {
                     let earlier_writes = parts.iter().filter(|part| part.key == key && part.is_write()).count();
-                    (key, Act::Write(number + 1 + earlier_writes as u64 * VALUE_STRIDE))
+                    (key, Action::Write(number + 1 + earlier_writes as u64 * VALUE_STRIDE))
                 }
-                _ => return Err(format!("a transaction contains only reads and updates, but this one contains {}", step.name())),
+                _ => {
+                    return Err(format!("a transaction may contain only reads and updates, not {}", step.name()));
+                }
             };
-            parts.push(Part { key, act });
+            parts.push(Part { key, action });
         }
         if self == Object::Bank {
-            balance_payments(&mut parts);
+            debit_first_account(&mut parts);
         }
         Ok(Transaction(parts))
     }
 }
 
 /// Debits the first updated account by the sum credited to the other accounts, so that the total balance is unchanged.
-fn balance_payments(parts: &mut [Part]) {
-    let amount_of = |part: &Part| if let Act::Add(amount) = part.act { amount } else { 0 };
+fn debit_first_account(parts: &mut [Part]) {
+    let amount_of = |part: &Part| if let Action::Add(amount) = part.action { amount } else { 0 };
     let mut updates: Vec<&mut Part> = parts.iter_mut().filter(|part| part.is_write()).collect();
     if let Some((first, others)) = updates.split_first_mut() {
         let total: i64 = others.iter().map(|part| amount_of(part)).sum();
-        first.act = Act::Add(-total);
+        first.action = Action::Add(-total);
     }
 }

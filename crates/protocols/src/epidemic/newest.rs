@@ -1,10 +1,8 @@
-//! Last-writer-wins registers, shared by rumor mongering and `state-sync`: the entry type, and a monitor of each node's latest
-//! entries.
+//! Last-writer-wins registers, shared by rumor mongering and `state-sync`: the entry type, and a monitor which checks that nodes
+//! neither roll back nor forget entries.
 
 use crate::sorted::Sorted;
-use quorate_derive::Wire;
-use quorate_engine::{Actor, Context, NodeId, OpId, PropertyViolation, Update};
-use std::collections::BTreeMap;
+use quorate::prelude::*;
 
 /// A value that a client wrote under a key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
@@ -26,8 +24,8 @@ impl Entry {
     }
 }
 
-/// Applies an entry that is already on disk, and reports it to the engine's convergence tracking. `operation` is the client's
-/// write, or `None` if the entry came from another node.
+/// Applies a durable entry, and reports it to the engine's convergence tracking. `operation` is the client's write, or `None` if
+/// the entry came from another node.
 pub fn store<A: Actor>(ctx: &mut Context<'_, A>, entries: &mut Sorted<u32, Entry>, entry: Entry, operation: Option<OpId>) {
     let old = entries.get(entry.key).copied();
     entries.insert(entry.key, entry);
@@ -45,7 +43,7 @@ pub const NEWEST_WINS: &str = "newest-wins";
 /// The durability property: a node keeps an entry until it gets a newer entry, even across restarts.
 pub const NO_FORGETTING: &str = "no-forgetting";
 
-/// A monitor that tracks each node's latest entry for each key, according to the facts that the nodes report.
+/// A monitor that tracks each node's latest entry for each key, based on the facts (events) that the nodes report.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct LatestEntries {
     latest: BTreeMap<(NodeId, u32), Entry>,
@@ -58,7 +56,7 @@ impl LatestEntries {
             Some(old) if entry.timestamp() <= old.timestamp() => Err(PropertyViolation {
                 property: NEWEST_WINS,
                 evidence: format!(
-                    "{node} replaced {} ({}, stamp {}) under key {} by {} ({}, stamp {}), which is not newer",
+                    "{node} replaced {} ({}, stamp {}) under key {} with {} ({}, stamp {}), which is not newer",
                     old.value, old.update, old.stamp, entry.key, entry.value, entry.update, entry.stamp
                 ),
             }),
@@ -75,8 +73,7 @@ impl LatestEntries {
         forgotten.map_or(Ok(()), |evidence| Err(PropertyViolation { property: NO_FORGETTING, evidence }))
     }
 
-    /// Describes the first entry that the node has lost or rolled back, if any. `current` looks up the node's current entry for a
-    /// key.
+    /// Describes the first entry that the node has lost or rolled back, if any. `current` returns the node's entry for a key.
     pub fn describe_forgotten(&self, node: NodeId, current: impl Fn(u32) -> Option<Entry>) -> Option<String> {
         let mut entries = self.latest.range((node, 0)..=(node, u32::MAX)).map(|(_, entry)| entry);
         let Entry { key, value, update, .. } =

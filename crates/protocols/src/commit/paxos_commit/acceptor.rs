@@ -1,10 +1,10 @@
-//! The acceptor runs one Paxos instance for each participant's vote. All instances of a transaction share their log records and
-//! messages.
+//! The acceptor role of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006). An acceptor takes part in one
+//! Paxos instance for each participant's vote. All instances of a transaction share their log records and messages.
 
 use super::message::{Message, Proposals, Record, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::Mistake;
-use crate::commit::{CommitActor, Reads, Tx, Value};
+use crate::commit::{CommitActor, Reads, TxId, Value};
 use crate::consensus::paxos::acceptor::Acceptor;
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate_engine::NodeId;
@@ -45,14 +45,14 @@ impl AcceptorState {
 
 impl Node {
     /// Returns the acceptor state for `tx`, creating it on first use.
-    fn acceptor_state(&mut self, tx: Tx, participants: &[NodeId]) -> &mut AcceptorState {
+    fn acceptor_state(&mut self, tx: TxId, participants: &[NodeId]) -> &mut AcceptorState {
         self.acceptor_states
             .entry(tx)
             .or_insert_with(|| AcceptorState { participants: participants.to_vec(), ..AcceptorState::default() })
     }
 
     /// Handles a yes vote (phase 2a of ballot 0). All votes are batched into one log write (Gray and Lamport 2006, §4.2).
-    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, participants: &[NodeId], values: Vec<Value>) {
+    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, participants: &[NodeId], values: Vec<Value>) {
         let ignores_promise = ctx.options().mistake == Some(Mistake::VoteAfterPromise);
         let state = self.acceptor_state(tx, participants);
         if state.acceptor.accepted_proposal(from).is_some() {
@@ -60,7 +60,7 @@ impl Node {
         }
         let proposal = Proposal { ballot: Ballot::default(), value: Vote::Prepared };
         if !state.acceptor.accept(from, proposal.clone(), 0, None) {
-            // This acceptor has already promised a higher ballot. Only the planted mistake still accepts the vote.
+            // This acceptor has promised a higher ballot, so it must reject the vote, unless the planted mistake is enabled.
             if !ignores_promise {
                 return;
             }
@@ -78,7 +78,7 @@ impl Node {
 
     /// Called once the accepted votes are durable. Sends phase 2b of ballot 0 to the leader or, in Faster Paxos Commit, to every
     /// participant.
-    pub(super) fn send_accepted(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn send_accepted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.acceptor_states.get(&tx) else { return };
         let options = ctx.options();
         ctx.add_cause(tx.operation);
@@ -93,14 +93,14 @@ impl Node {
         }
     }
 
-    fn log_acceptor_state(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn log_acceptor_state(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.acceptor_states.get(&tx) else { return };
         let (participants, promised) = (state.participants.clone(), state.promised_ballot());
         self.journal.append(ctx, Record::Acceptor { tx, participants, promised, accepted: state.accepted_votes() });
     }
 
     /// Handles phase 1a: promises to reject lower ballots, and reports the votes accepted so far.
-    pub(super) fn handle_phase_1a(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, ballot: Ballot, participants: &[NodeId]) {
+    pub(super) fn handle_phase_1a(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot, participants: &[NodeId]) {
         let state = self.acceptor_state(tx, participants);
         if !state.acceptor.prepare(ballot) {
             let promised = state.promised_ballot();
@@ -111,7 +111,7 @@ impl Node {
         self.when_durable(ctx, Task::Send(from, Message::Phase1b(tx, ballot, accepted)));
     }
 
-    pub(super) fn handle_phase_2a(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, ballot: Ballot, votes: &[(NodeId, Vote)]) {
+    pub(super) fn handle_phase_2a(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot, votes: &[(NodeId, Vote)]) {
         let participants: Vec<NodeId> = votes.iter().map(|(participant, _)| *participant).collect();
         let state = self.acceptor_state(tx, &participants);
         let promised = state.promised_ballot();

@@ -1,11 +1,12 @@
-//! The leader asks all participants to prepare, collects the acceptors' reports and announces the decision. The leader of a later
-//! ballot recovers the votes from the acceptors, and proposes `Aborted` for every vote that none of them has seen.
+//! The leader role of Paxos Commit. The leader of ballot 0 asks all participants to prepare, collects the acceptors' phase 2b
+//! messages and announces the decision. The leader of a later ballot recovers the votes from a quorum of acceptors, and proposes
+//! `Aborted` for every vote that none of them has accepted.
 
 use super::acceptor::AcceptorState;
 use super::message::{Message, Proposals, Vote};
-use super::node::{Alarm, Ctx, Node};
+use super::node::{Ctx, Node, TimerId};
 use super::options::Mistake;
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, Transaction, TxId, Value, Work};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate::prelude::*;
 use std::collections::btree_map::Entry;
@@ -17,7 +18,7 @@ pub(super) struct LeaderState {
     stage: Stage,
     /// The highest ballot round that this leader has seen.
     pub(super) round: u64,
-    /// Number of ballots that this leader has started; determines the back-off.
+    /// Number of ballots that this leader has started, which determines the back-off.
     ballots_started: u32,
 }
 
@@ -44,18 +45,18 @@ fn commit_or_conflict(commit: bool) -> Decision {
 
 impl Node {
     /// Handles `Begin`: asks the other participants to prepare.
-    pub(super) fn handle_begin(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, transaction: &Transaction, values: Vec<Value>) {
+    pub(super) fn handle_begin(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, request: &Transaction, values: Vec<Value>) {
         let options = ctx.options();
-        let parts = transaction.by_participant(options.common.participant_count);
+        let parts = request.by_participant(options.common.participant_count);
         let participants: Vec<NodeId> = parts.keys().copied().collect();
-        // `Begin` may arrive twice, or after a later ballot has found the outcome.
+        // `Begin` may be a duplicate, or may arrive after a later ballot has determined the outcome.
         let is_new = !self.leader_states.contains_key(&tx)
             && !self.known_outcomes.contains_key(&tx)
             && !self.acceptor_states.contains_key(&tx);
         if is_new {
             let stage = Stage::Voting(BTreeSet::new());
             self.leader_states.insert(tx, LeaderState::new(participants.clone(), stage));
-            self.alarms.set(ctx, Alarm::BallotTimeout(tx), options.prepare_timeout);
+            self.timers.set(ctx, TimerId::BallotTimeout(tx), options.prepare_timeout);
             for (node, parts) in parts.into_iter().filter(|(node, _)| *node != from) {
                 let work = Work { parts, participants: participants.clone(), ..Work::default() };
                 self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(work)));
@@ -66,14 +67,14 @@ impl Node {
 
     /// Handles a no vote. Only the participant can propose `Prepared` for its own instance, so aborting is safe without the
     /// acceptors.
-    pub(super) fn handle_refuse(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, abort_reason: AbortReason) {
-        if self.leader_states.get(&tx).is_some_and(|leader_state| matches!(leader_state.stage, Stage::Voting(_))) {
+    pub(super) fn handle_no_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, abort_reason: AbortReason) {
+        if self.leader_states.get(&tx).is_some_and(|state| matches!(state.stage, Stage::Voting(_))) {
             self.decide(ctx, tx, Decision::Abort(Some(abort_reason)), Some(from));
         }
     }
 
-    /// Handles the report of an acceptor that has accepted all votes in the first ballot.
-    pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx) {
+    /// Handles phase 2b of ballot 0: the acceptor `from` has accepted a yes vote from every participant.
+    pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         let Some(LeaderState { stage: Stage::Voting(acceptors), .. }) = self.leader_states.get_mut(&tx) else { return };
         acceptors.insert(from);
         if acceptors.len() >= ctx.options().quorum() {
@@ -83,36 +84,36 @@ impl Node {
 
     /// Ends ballot 0 for the leader in Faster Paxos Commit. The acceptors inform the participants directly, and a participant
     /// that misses their messages sends `Inquire`.
-    pub(super) fn stop_leading_first_ballot(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
-        if self.leader_states.get(&tx).is_some_and(|leader_state| matches!(leader_state.stage, Stage::Voting(_))) {
+    pub(super) fn stop_leading_first_ballot(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+        if self.leader_states.get(&tx).is_some_and(|state| matches!(state.stage, Stage::Voting(_))) {
             self.leader_states.remove(&tx);
-            self.alarms.cancel(ctx, Alarm::BallotTimeout(tx));
+            self.timers.cancel(ctx, TimerId::BallotTimeout(tx));
         }
     }
 
-    /// Announces a decision to all participants except `informed`, which already knows it.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, decision: Decision, informed: Option<NodeId>) {
-        let Some(leader_state) = self.leader_states.remove(&tx) else { return };
-        self.alarms.cancel(ctx, Alarm::BallotTimeout(tx));
+    /// Announces a decision to all participants except `no_voter`, which has already aborted.
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision, no_voter: Option<NodeId>) {
+        let Some(state) = self.leader_states.remove(&tx) else { return };
+        self.timers.cancel(ctx, TimerId::BallotTimeout(tx));
         let commit = decision == Decision::Commit;
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Decided { tx, commit });
         self.known_outcomes.insert(tx, commit);
-        let again = !matches!(leader_state.stage, Stage::Voting(_));
-        for node in leader_state.participants.into_iter().filter(|node| Some(*node) != informed) {
-            self.send_decision(ctx, node, tx, decision, again);
+        let is_recovery = !matches!(state.stage, Stage::Voting(_));
+        for node in state.participants.into_iter().filter(|node| Some(*node) != no_voter) {
+            self.send_decision(ctx, node, tx, decision, is_recovery);
         }
     }
 
-    /// Sends a decision. The participant that answers the client also gets the values read.
-    fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: Tx, decision: Decision, again: bool) {
+    /// Sends a decision. The transaction's origin answers the client, so a commit sent there includes the read results.
+    fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, decision: Decision, is_recovery: bool) {
         let state = self.acceptor_states.get(&tx).filter(|_| to == tx.origin && decision == Decision::Commit);
         let reads = state.map_or_else(Reads::new, |state| state.reads.clone());
-        self.send_or_handle(ctx, to, Message::Decision { tx, decision, again, reads });
+        self.send_or_handle(ctx, to, Message::Decision { tx, decision, is_recovery, reads });
     }
 
     /// Handles `Inquire`: replies with the decision if this node knows it, and otherwise starts a new ballot.
-    pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, participants: Vec<NodeId>) {
+    pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, participants: Vec<NodeId>) {
         if let Some(commit) = self.known_outcomes.get(&tx) {
             // The reason for an abort is not stored. Report a conflict, so that the transaction's origin retries.
             return self.send_decision(ctx, from, tx, commit_or_conflict(*commit), true);
@@ -126,7 +127,7 @@ impl Node {
     }
 
     /// Handles a timeout while waiting for votes or acceptors: starts a higher ballot.
-    pub(super) fn handle_ballot_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_ballot_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         ctx.fact(Fact::Suspected(tx));
         match ctx.options().mistake == Some(Mistake::LeaderAbortsAlone) {
             true => self.decide(ctx, tx, Decision::Abort(Some(AbortReason::Conflict)), None),
@@ -136,26 +137,26 @@ impl Node {
 
     /// Starts a ballot higher than any that this node has seen. The local acceptor persists its promise first, so that no ballot
     /// is reused, even after a restart.
-    fn start_ballot(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn start_ballot(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let promised = self.acceptor_states.get(&tx).map_or(Ballot::default(), AcceptorState::promised_ballot);
-        let Some(leader_state) = self.leader_states.get_mut(&tx) else { return };
-        let ballot = Ballot::above(leader_state.round.max(promised.round), self.me, None);
-        leader_state.round = ballot.round;
-        leader_state.stage = Stage::AwaitingPromises(ballot, BTreeMap::new());
-        let wait = options.retry.backoff_after(options.commit_timeout, leader_state.ballots_started);
-        leader_state.ballots_started += 1;
-        let participants = leader_state.participants.clone();
+        let Some(state) = self.leader_states.get_mut(&tx) else { return };
+        let ballot = Ballot::above(state.round.max(promised.round), self.me, None);
+        state.round = ballot.round;
+        state.stage = Stage::AwaitingPromises(ballot, BTreeMap::new());
+        let wait = options.retry.backoff_after(options.commit_timeout, state.ballots_started);
+        state.ballots_started += 1;
+        let participants = state.participants.clone();
         // Stagger the timeout by acceptor, so that two leaders do not keep preempting each other.
         let acceptor_index = u64::from(options.acceptor_index(self.me).unwrap_or_default());
-        self.alarms.set(ctx, Alarm::BallotTimeout(tx), wait + wait / (2 * u64::from(options.faults) + 1) * acceptor_index);
+        self.timers.set(ctx, TimerId::BallotTimeout(tx), wait + wait / u64::from(options.acceptor_count()) * acceptor_index);
         self.handle_phase_1a(ctx, self.me, tx, ballot, &participants);
     }
 
     /// Sends phase 1a to the other acceptors. Called once the local acceptor has promised.
-    fn send_phase_1a(&mut self, ctx: Ctx<'_, '_>, tx: Tx, ballot: Ballot) {
-        let Some(leader_state) = self.leader_states.get(&tx) else { return };
-        let participants = leader_state.participants.clone();
+    fn send_phase_1a(&mut self, ctx: Ctx<'_, '_>, tx: TxId, ballot: Ballot) {
+        let Some(state) = self.leader_states.get(&tx) else { return };
+        let participants = state.participants.clone();
         for acceptor in ctx.options().acceptors().filter(|acceptor| *acceptor != self.me) {
             ctx.send(acceptor, Message::Phase1a(tx, ballot, participants.clone()));
         }
@@ -163,10 +164,10 @@ impl Node {
 
     /// Handles a promise. Once a quorum has promised, proposes for each participant the vote accepted in the highest ballot, or
     /// `Aborted` if no vote was accepted.
-    pub(super) fn handle_phase_1b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, ballot: Ballot, accepted: Proposals) {
+    pub(super) fn handle_phase_1b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot, accepted: Proposals) {
         let options = ctx.options();
-        let Some(leader_state) = self.leader_states.get_mut(&tx) else { return };
-        let Stage::AwaitingPromises(current_ballot, promises) = &mut leader_state.stage else { return };
+        let Some(state) = self.leader_states.get_mut(&tx) else { return };
+        let Stage::AwaitingPromises(current_ballot, promises) = &mut state.stage else { return };
         if *current_ballot != ballot {
             return;
         }
@@ -186,17 +187,17 @@ impl Node {
             let highest = highest_proposals.get(participant).and_then(Option::as_ref);
             (*participant, highest.map_or(Vote::Aborted, |proposal| proposal.value))
         };
-        let votes: Vec<(NodeId, Vote)> = leader_state.participants.iter().map(vote).collect();
-        leader_state.stage = Stage::AwaitingAcceptances(ballot, votes.clone(), BTreeSet::new());
+        let votes: Vec<(NodeId, Vote)> = state.participants.iter().map(vote).collect();
+        state.stage = Stage::AwaitingAcceptances(ballot, votes.clone(), BTreeSet::new());
         for acceptor in options.acceptors() {
             self.send_or_handle(ctx, acceptor, Message::Phase2a(tx, ballot, votes.clone()));
         }
     }
 
     /// Handles phase 2b. Once a quorum has accepted, the votes are chosen, and the transaction commits if all are `Prepared`.
-    pub(super) fn handle_phase_2b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, ballot: Ballot) {
-        let Some(leader_state) = self.leader_states.get_mut(&tx) else { return };
-        let Stage::AwaitingAcceptances(current_ballot, votes, acceptors) = &mut leader_state.stage else { return };
+    pub(super) fn handle_phase_2b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot) {
+        let Some(state) = self.leader_states.get_mut(&tx) else { return };
+        let Stage::AwaitingAcceptances(current_ballot, votes, acceptors) = &mut state.stage else { return };
         if *current_ballot != ballot {
             return;
         }

@@ -1,10 +1,10 @@
-//! Messages and log records.
+//! The messages and log records of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
 
-use crate::commit::{AbortReason, Decision, Reads, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, Decision, Reads, Transaction, TxId, Value, Work};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate::prelude::*;
 
-/// The value that Paxos chooses for each participant (Gray and Lamport 2006, §4).
+/// The value that Paxos chooses for each participant (§4).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Vote {
     Aborted,
@@ -14,67 +14,70 @@ pub enum Vote {
 /// The proposal that an acceptor has accepted for each participant.
 pub type Proposals = Vec<(NodeId, Proposal<Vote>)>;
 
-/// Each participant's vote is an instance of Paxos, whose phases and ballots are meant here (Gray and Lamport 2006, §4).
+/// One Paxos instance decides each participant's vote (§4). Phases and ballots refer to these instances.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    /// BeginCommit: the participant that a client contacted votes yes, and asks the leader to handle the others.
+    /// BeginCommit: the participant that the client contacted votes yes, and asks the leader to prepare the other participants.
     Begin {
-        tx: Tx,
+        tx: TxId,
         transaction: Transaction,
         /// The values that the participant has read.
         values: Vec<Value>,
     },
-    Prepare(Tx, Box<Work>),
-    /// A participant is prepared: phase 2a of its instance, in the first ballot.
+    /// The leader asks a participant to vote.
+    Prepare(TxId, Box<Work>),
+    /// A yes vote: phase 2a of ballot 0 in the sender's instance.
     Vote {
-        tx: Tx,
+        tx: TxId,
         participants: Vec<NodeId>,
         /// The values that the participant has read.
         values: Vec<Value>,
     },
-    /// A participant will never be prepared. Only the leader needs to know.
-    Refuse(Tx, AbortReason),
-    /// Phase 2b of all first ballots: all participants are prepared. With the values read if the receiver answers the client.
-    Accepted(Tx, Reads),
+    /// A no vote, sent only to the leader.
+    #[kind("refuse")]
+    NoVote(TxId, AbortReason),
+    /// Phase 2b of ballot 0 for all instances: every participant voted yes. The reads are empty unless the receiver answers the
+    /// client.
+    Accepted(TxId, Reads),
     #[kind("decision")]
-    #[kind("decision-again", recovery, again: true)]
+    #[kind("decision-again", recovery, is_recovery: true)]
     Decision {
-        tx: Tx,
+        tx: TxId,
         decision: Decision,
-        /// Whether this answers an inquiry, or comes from a later ballot.
+        /// Whether this message answers an `Inquire` or announces the result of a later ballot.
         #[wire(skip)]
-        again: bool,
-        /// Empty unless the receiver answers the client.
+        is_recovery: bool,
+        /// The read results. Empty unless the receiver answers the client.
         reads: Reads,
     },
-    /// A participant asks for the decision, and names all participants. An acceptor that does not know it starts a new ballot.
+    /// A participant asks for the decision and lists all participants. An acceptor without the decision starts a new ballot.
     #[kind(recovery)]
-    Inquire(Tx, Vec<NodeId>),
-    /// Phase 1a of all instances, in a later ballot. Names the participants.
+    Inquire(TxId, Vec<NodeId>),
+    /// Phase 1a of a later ballot, for all instances. Lists the participants.
     #[kind("phase-1a", recovery)]
-    Phase1a(Tx, Ballot, Vec<NodeId>),
+    Phase1a(TxId, Ballot, Vec<NodeId>),
     /// Phase 1b: a promise, with the votes accepted in earlier ballots.
     #[kind("phase-1b", recovery)]
-    Phase1b(Tx, Ballot, Proposals),
+    Phase1b(TxId, Ballot, Proposals),
     /// Phase 2a: the vote that the leader proposes for each participant.
     #[kind("phase-2a", recovery)]
-    Phase2a(Tx, Ballot, Vec<(NodeId, Vote)>),
-    /// Phase 2b: all proposed votes are accepted.
+    Phase2a(TxId, Ballot, Vec<(NodeId, Vote)>),
+    /// Phase 2b: the acceptor has accepted all proposed votes.
     #[kind("phase-2b", recovery)]
-    Phase2b(Tx, Ballot),
-    /// The acceptor has promised this ballot and rejects a lower one.
+    Phase2b(TxId, Ballot),
+    /// The acceptor rejects a request because it has promised this higher ballot.
     #[kind(recovery)]
-    Preempted(Tx, Ballot),
+    Preempted(TxId, Ballot),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
-    /// A participant votes yes.
-    Prepared(Tx, Box<Work>),
+    /// A participant's yes vote.
+    Prepared(TxId, Box<Work>),
     /// A participant has aborted its part.
-    Aborted(Tx),
+    Aborted(TxId),
     /// A participant has committed its part.
-    Committed(Tx),
-    /// The whole state of an acceptor for a transaction. Replaces earlier records.
-    Acceptor { tx: Tx, participants: Vec<NodeId>, promised: Ballot, accepted: Proposals },
+    Committed(TxId),
+    /// An acceptor's complete state for a transaction. Supersedes earlier `Acceptor` records for that transaction.
+    Acceptor { tx: TxId, participants: Vec<NodeId>, promised: Ballot, accepted: Proposals },
 }

@@ -6,10 +6,10 @@
 //! Otherwise they share the first nodes with the participants, and local messages cost nothing. A client may contact any
 //! participant. An acceptor leads the first ballot, preferably the acceptor on the contacted node.
 //!
-//! **The first ballot** (ballot 0) belongs to the participants: a prepared participant sends phase 2a to the F + 1 active
-//! acceptors. The contacted node piggybacks the start of the transaction on that message. An acceptor waits for all votes, then
-//! writes one record and sends one report. A participant that cannot prepare tells only the leader. This is safe because nobody
-//! else may propose for that participant in the first ballot, so later ballots find no accepted vote.
+//! **The first ballot** (ballot 0) skips phase 1: a prepared participant sends its vote, as phase 2a, to F + 1 of the acceptors.
+//! The contacted node piggybacks the start of the transaction on that message. An acceptor waits for all votes, then writes one
+//! record and sends one phase 2b. A participant that votes no tells only the leader. This is safe because no other node may
+//! propose for that participant in ballot 0, so later ballots find no accepted vote.
 //!
 //! **Later ballots** start when the leader times out waiting for votes, or a participant times out waiting for the decision. The
 //! new leader queries all acceptors and proposes the votes that they have accepted, or an abort where they have none. Read
@@ -18,10 +18,10 @@
 //! | literature | here |
 //! |---|---|
 //! | resource manager (Gray and Lamport 2006, §2) | participant |
-//! | BeginCommit, Prepare, Prepared as phase 2a, phase 2b, Commit (the same, §4.2) | [`message::Message::Begin`], [`message::Message::Prepare`], [`message::Message::Vote`], [`message::Message::Accepted`], [`message::Message::Decision`] |
-//! | phases 1a to 2b of ballots above 0 (the same, §4.1) | [`message::Message::Phase1a`] to [`message::Message::Phase2b`] |
-//! | Faster Paxos Commit (the same, §4.3) | `faster` |
-//! | co-located acceptors (the same, §5) | the first nodes are the acceptors |
+//! | BeginCommit, Prepare, Prepared as phase 2a, phase 2b, Commit (ibid., §4.2) | [`message::Message::Begin`], [`message::Message::Prepare`], [`message::Message::Vote`], [`message::Message::Accepted`], [`message::Message::Decision`] |
+//! | phases 1a to 2b of ballots above 0 (ibid., §4.1) | [`message::Message::Phase1a`] to [`message::Message::Phase2b`] |
+//! | Faster Paxos Commit (ibid., §4.3) | `faster` |
+//! | co-located acceptors (ibid., §5) | the first nodes are the acceptors |
 
 mod acceptor;
 mod leader;
@@ -40,18 +40,17 @@ pub const PROTOCOL: Protocol = Protocol::erased::<CommitDeclaration<Node>>();
 
 impl CommitProtocol for Node {
     const NAME: &'static str = "paxos-commit";
-    const SUMMARY: &'static str =
-        "acceptors replicate every participant's vote, so that any node can learn the decision and none has to be waited for";
+    const SUMMARY: &'static str = "acceptors replicate every participant's vote, so no single node's failure blocks the decision";
     const SOURCE: &'static str = "Gray and Lamport 2006";
     const SCENARIOS: &'static [&'static str] =
         &["commit/paxos-commit.toml", "commit/paxos-commit-cost.toml", "commit/paxos-commit-swarm.toml", "course/committee.toml"];
 
     /// The paper's formulas (§5, table II) for N participants and F tolerated acceptor failures.
     fn closed_form(options: &Options) -> Value {
-        let (n, f) = (u64::from(options.common.participant_count), u64::from(options.faults));
+        let (n, f) = (u64::from(options.common.participant_count), u64::from(options.max_failures));
         let has_separate_acceptors = options.first_acceptor > 0;
         if !has_separate_acceptors && n <= f {
-            return json!({ "why_none": "there are fewer participants than acceptors that vote, so not every acceptor runs beside a participant" });
+            return json!({ "why_none": "there are fewer participants than active acceptors, so some acceptors are not co-located with a participant" });
         }
         let messages = match (options.faster, has_separate_acceptors) {
             (false, true) => (n + 1) * (f + 3) - 4,

@@ -1,4 +1,4 @@
-//! The Paxos Commit actor. It recovers from the log, and dispatches messages, alarms and requests to the roles
+//! The Paxos Commit actor. It recovers from the log, and dispatches messages, timers and requests to the roles
 //! [`super::participant`], [`super::acceptor`] and [`super::leader`].
 
 use super::acceptor::AcceptorState;
@@ -7,8 +7,8 @@ use super::message::{Message, Record};
 use super::options::Options;
 use super::participant::{ParticipantState, Stage};
 use crate::commit::{
-    AbortReason, Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store,
-    Timer, Transaction, Tx,
+    AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store, Timer,
+    TimerQueue, Transaction, TxId,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -17,23 +17,24 @@ use quorate_engine::trace::StateSummary;
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum Alarm {
+pub(super) enum TimerId {
     /// The leader has timed out waiting for votes or acceptors, and starts a higher ballot.
-    BallotTimeout(Tx),
+    BallotTimeout(TxId),
     /// A prepared participant has timed out waiting for the decision, and asks for it.
-    DecisionTimeout(Tx),
+    DecisionTimeout(TxId),
     /// A participant has timed out waiting for locks, and votes no.
-    LockTimeout(Tx),
+    LockTimeout(TxId),
+    /// The back-off has elapsed, and the node retries the aborted operation.
     Retry(OpId),
 }
 
 /// Work that is deferred until the log is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
-    VoteYes(Tx),
-    VoteNo(Tx, AbortReason),
-    /// Report that the acceptor has accepted all votes in the first ballot.
-    SendAccepted(Tx),
+    VoteYes(TxId),
+    VoteNo(TxId, AbortReason),
+    /// Send phase 2b of ballot 0: the acceptor has accepted a yes vote from every participant.
+    SendAccepted(TxId),
     /// Send the acceptor's phase 1b or phase 2b response.
     Send(NodeId, Message),
 }
@@ -44,18 +45,18 @@ pub struct Node {
     pub(super) me: NodeId,
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
-    pub(super) alarms: Alarms<Alarm>,
+    pub(super) timers: TimerQueue<TimerId>,
     pub(super) client_table: ClientTable,
-    /// As a participant: the keys, and the outcomes of transactions.
+    /// As a participant: the store and the outcomes of finished transactions.
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participant_states: BTreeMap<Tx, ParticipantState>,
+    pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
     /// As an acceptor: its state for each transaction.
-    pub(super) acceptor_states: BTreeMap<Tx, AcceptorState>,
+    pub(super) acceptor_states: BTreeMap<TxId, AcceptorState>,
     /// As a leader: transactions whose outcome is not known yet.
-    pub(super) leader_states: BTreeMap<Tx, LeaderState>,
+    pub(super) leader_states: BTreeMap<TxId, LeaderState>,
     /// As a leader: known outcomes (`true` for commit). Volatile, because a new ballot can recover them from the acceptors.
-    pub(super) known_outcomes: BTreeMap<Tx, bool>,
+    pub(super) known_outcomes: BTreeMap<TxId, bool>,
 }
 
 impl Actor for Node {
@@ -82,7 +83,7 @@ impl Actor for Node {
             me: node,
             journal: Journal::recovered(0),
             tasks: SyncQueue::default(),
-            alarms: Alarms::default(),
+            timers: TimerQueue::default(),
             client_table: ClientTable::default(),
             resource: ResourceManager::new(&options.common, options.concurrency),
             participant_states: BTreeMap::new(),
@@ -105,7 +106,7 @@ impl Actor for Node {
             }
         }
         for (tx, commit) in &self.resource.outcomes {
-            ctx.fact(Fact::Recalled { tx: *tx, commit: *commit });
+            ctx.fact(Fact::Recovered { tx: *tx, commit: *commit });
         }
         self.resume_in_doubt(ctx);
     }
@@ -115,7 +116,7 @@ impl Actor for Node {
             Message::Begin { tx, transaction, values } => self.handle_begin(ctx, from, tx, &transaction, values),
             Message::Prepare(tx, work) => self.handle_prepare(ctx, tx, *work),
             Message::Vote { tx, participants, values } => self.handle_vote(ctx, from, tx, &participants, values),
-            Message::Refuse(tx, abort_reason) => self.handle_refuse(ctx, from, tx, abort_reason),
+            Message::NoVote(tx, abort_reason) => self.handle_no_vote(ctx, from, tx, abort_reason),
             Message::Accepted(tx, reads) => match ctx.options().faster {
                 true => self.handle_accepted_as_participant(ctx, from, tx, reads),
                 false => self.handle_accepted(ctx, from, tx),
@@ -128,22 +129,22 @@ impl Actor for Node {
             Message::Phase2b(tx, ballot) => self.handle_phase_2b(ctx, from, tx, ballot),
             // Another node leads a higher ballot. Remember its round, so that this node's next ballot exceeds it.
             Message::Preempted(tx, ballot) => {
-                self.leader_states.entry(tx).and_modify(|leader_state| leader_state.round = leader_state.round.max(ballot.round));
+                self.leader_states.entry(tx).and_modify(|state| state.round = state.round.max(ballot.round));
             }
         }
     }
 
     fn timer(&mut self, ctx: Ctx<'_, '_>, _: Timer) {
-        for alarm in self.alarms.take_due(ctx) {
-            match alarm {
-                Alarm::BallotTimeout(tx) => self.handle_ballot_timeout(ctx, tx),
-                Alarm::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
-                Alarm::LockTimeout(tx) => {
+        for timer in self.timers.take_due(ctx) {
+            match timer {
+                TimerId::BallotTimeout(tx) => self.handle_ballot_timeout(ctx, tx),
+                TimerId::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
+                TimerId::LockTimeout(tx) => {
                     if self.resource.store.stop_waiting(tx) {
                         self.vote_no(ctx, tx, AbortReason::Conflict);
                     }
                 }
-                Alarm::Retry(operation) => self.start_transaction(ctx, operation),
+                TimerId::Retry(operation) => self.start_transaction(ctx, operation),
             }
         }
     }
@@ -153,7 +154,7 @@ impl Actor for Node {
     }
 
     fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, transaction: Transaction) {
-        if !self.client_table.is_new(ctx, operation) {
+        if self.client_table.handle_duplicate(ctx, operation) {
             return;
         }
         let parts = transaction.by_participant(ctx.options().common.participant_count);
@@ -199,17 +200,15 @@ impl CommitActor for Node {
         &self.resource.store
     }
 
-    fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)> {
-        self.participant_states
-            .iter()
-            .map(|(tx, participant_state)| (*tx, participant_state.work.parts.as_slice(), participant_state.stage.description()))
+    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)> {
+        self.participant_states.iter().map(|(tx, state)| (*tx, state.work.parts.as_slice(), state.stage.description()))
     }
 }
 
 impl Node {
     /// Commits or aborts this node's part of a transaction.
-    pub(super) fn record_outcome(&mut self, tx: Tx, commit: bool) {
-        let participant_state = self.participant_states.remove(&tx).unwrap_or_default();
-        self.resource.record_outcome(tx, &participant_state.work.parts, commit);
+    pub(super) fn record_outcome(&mut self, tx: TxId, commit: bool) {
+        let state = self.participant_states.remove(&tx).unwrap_or_default();
+        self.resource.record_outcome(tx, &state.work.parts, commit);
     }
 }

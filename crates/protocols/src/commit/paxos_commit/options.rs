@@ -1,6 +1,6 @@
-//! Options and planted mistakes of Paxos Commit.
+//! Options and planted mistakes of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
 
-use crate::commit::{AGREEMENT, CommonOptions, RetryOptions, Tx, WaitPolicy};
+use crate::commit::{AGREEMENT, CommonOptions, RetryOptions, TxId, WaitPolicy};
 use crate::options::OptionError;
 use crate::registry::Job;
 use quorate::prelude::*;
@@ -10,11 +10,12 @@ use quorate::prelude::*;
 pub struct Options {
     #[option(group)]
     pub common: CommonOptions,
-    /// Number F of acceptor failures to tolerate. The 2F + 1 acceptors run on nodes without keys if there are enough, and
-    /// otherwise on the first nodes.
-    #[option(default = 1, range = 0..=1_000)]
-    pub faults: u32,
-    /// Acceptors report to every participant instead of the leader. This saves one message delay but costs more messages.
+    /// Number F of acceptor failures to tolerate. The 2F + 1 acceptors run on nodes that store no keys if there are enough such
+    /// nodes, and otherwise on the first nodes.
+    #[option(name = "faults", default = 1, range = 0..=1_000)]
+    pub max_failures: u32,
+    /// Faster Paxos Commit: acceptors report to every participant instead of the leader. Saves one message delay, but costs more
+    /// messages.
     #[option(default = false)]
     pub faster: bool,
     /// What happens when a transaction needs a key that another transaction has locked.
@@ -23,7 +24,7 @@ pub struct Options {
     /// How long a transaction waits for a lock. Only with concurrency = "timeout".
     #[option(default = "1s")]
     pub lock_timeout: Nanos,
-    /// How long a coordinator waits for all votes before it aborts.
+    /// How long the leader waits for all votes before it starts a new ballot.
     #[option(default = "10s")]
     pub prepare_timeout: Nanos,
     /// How long a participant waits for the decision before it asks an acceptor to take over. Also how long a leader waits for
@@ -32,10 +33,10 @@ pub struct Options {
     pub commit_timeout: Nanos,
     #[option(group)]
     pub retry: RetryOptions,
-    /// Records that are appended during a forced write are batched into the next forced write.
+    /// Batches all records that are appended during a forced write into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
-    /// The node of the first acceptor. The others are on the nodes after it.
+    /// The number of the node that runs the first acceptor. The other acceptors run on the following nodes.
     #[option(computed)]
     pub first_acceptor: u32,
     #[option(mistake)]
@@ -44,7 +45,7 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// An acceptor reports an acceptance before it is on disk; a restart forgets it.
+    /// An acceptor reports accepted votes before they are on disk, so a restart can erase them.
     #[variant(caught_by = AGREEMENT)]
     AcceptorForgets,
     /// A leader that times out waiting for votes aborts without asking the acceptors, as in two-phase commit.
@@ -53,16 +54,17 @@ pub enum Mistake {
     /// The leader of a later ballot ignores the votes that the acceptors have accepted, and always aborts.
     #[variant(caught_by = AGREEMENT)]
     PhaseOneIgnored,
-    /// An acceptor accepts votes in a ballot older than the one that it promised.
+    /// An acceptor accepts votes in a ballot lower than the one that it has promised.
     #[variant(caught_by = AGREEMENT)]
     VoteAfterPromise,
 }
 
 impl Options {
     fn place_acceptors(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
-        let (faults, acceptors, nodes) = (self.faults, self.acceptor_count(), self.common.nodes);
+        let (faults, acceptors, nodes) = (self.max_failures, self.acceptor_count(), self.common.nodes);
         if acceptors > nodes {
-            let message = format!("{faults} faults need {acceptors} acceptors, but there are only {nodes} nodes");
+            let message =
+                format!("faults = {faults} needs {acceptors} acceptors, but nodes = {nodes}; add nodes or lower faults");
             return Err(OptionError { field: "faults", message });
         }
         if nodes - self.common.participant_count >= acceptors {
@@ -72,12 +74,12 @@ impl Options {
     }
 
     pub(super) fn acceptor_count(&self) -> u32 {
-        2 * self.faults + 1
+        2 * self.max_failures + 1
     }
 
     /// The size of a majority of the 2F + 1 acceptors.
     pub(super) fn quorum(&self) -> usize {
-        self.faults as usize + 1
+        self.max_failures as usize + 1
     }
 
     /// All acceptors in cyclic order, starting at `first_index`.
@@ -95,19 +97,18 @@ impl Options {
         node.0.checked_sub(self.first_acceptor).filter(|index| *index < self.acceptor_count())
     }
 
-    /// The acceptor index of the leader of ballot 0. Prefers the acceptor on the transaction's origin (Gray and Lamport 2006,
-    /// §4.2).
-    fn first_leader_index(&self, tx: Tx) -> u32 {
+    /// The acceptor index of the leader of ballot 0. Prefers the acceptor on the node that started the transaction (§4.2).
+    fn first_leader_index(&self, tx: TxId) -> u32 {
         self.acceptor_index(tx.origin).unwrap_or(tx.operation.0 % self.acceptor_count())
     }
 
     /// The leader of ballot 0 if `offset` is 0. Higher offsets give the fallback leaders, which participants try in turn.
-    pub(super) fn leader(&self, tx: Tx, offset: u32) -> NodeId {
+    pub(super) fn leader(&self, tx: TxId, offset: u32) -> NodeId {
         NodeId(self.first_acceptor + (self.first_leader_index(tx) + offset) % self.acceptor_count())
     }
 
-    /// The acceptors that receive the votes of ballot 0: one quorum, including the leader (Gray and Lamport 2006, §4.2).
-    pub(super) fn active_acceptors(&self, tx: Tx) -> impl Iterator<Item = NodeId> + use<> {
+    /// The acceptors that receive the votes of ballot 0: one quorum, including the leader (§4.2).
+    pub(super) fn active_acceptors(&self, tx: TxId) -> impl Iterator<Item = NodeId> + use<> {
         self.acceptors_from(self.first_leader_index(tx)).take(self.quorum())
     }
 }

@@ -1,8 +1,9 @@
-//! The participant (resource manager): takes locks, sends its vote to the acceptors, and applies the decision.
+//! The participant role (resource manager) of Paxos Commit: takes locks, sends its vote to the acceptors, and applies the
+//! decision. A transaction's *origin* is the participant that the client contacted, and its *parts* are its accesses to keys.
 
 use super::message::{Message, Record};
-use super::node::{Alarm, Ctx, Node, Task};
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockOutcome, Reads, Tx, Value, WaitPolicy, Work};
+use super::node::{Ctx, Node, Task, TimerId};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockOutcome, Reads, TxId, Value, WaitPolicy, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -12,7 +13,7 @@ pub(super) struct ParticipantState {
     pub(super) stage: Stage,
     /// Acceptors that have reported a yes vote from every participant (only in Faster Paxos Commit).
     accepted_by: BTreeSet<NodeId>,
-    /// Number of `Inquire` messages sent so far; selects the next acceptor and the back-off.
+    /// Number of `Inquire` messages sent so far, which determines the next acceptor to ask and the back-off.
     inquiries: u32,
 }
 
@@ -39,7 +40,7 @@ impl Stage {
 
 impl Node {
     /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
-    pub(super) fn restore_prepared(&mut self, tx: Tx, work: Work) {
+    pub(super) fn restore_prepared(&mut self, tx: TxId, work: Work) {
         self.resource.restore_prepared(tx);
         self.participant_states.insert(tx, ParticipantState { work, stage: Stage::Prepared, ..ParticipantState::default() });
     }
@@ -56,8 +57,8 @@ impl Node {
         self.handle_prepare(ctx, tx, Work { parts, participants, ..Work::default() });
     }
 
-    /// Requests the locks for this node's part, as the first step of a vote.
-    pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: Tx, work: Work) {
+    /// Handles `Prepare`: requests the locks for this node's parts. The vote follows once they are granted or refused.
+    pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: TxId, work: Work) {
         if self.participant_states.contains_key(&tx) || self.resource.outcomes.contains_key(&tx) {
             // Ignore the duplicate. If the vote was lost, a later ballot either recovers it from the acceptors or aborts.
             return;
@@ -68,17 +69,17 @@ impl Node {
             LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
             LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
             LockOutcome::Waits(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
-                self.alarms.set(ctx, Alarm::LockTimeout(tx), ctx.options().lock_timeout);
+                self.timers.set(ctx, TimerId::LockTimeout(tx), ctx.options().lock_timeout);
             }
             LockOutcome::Waits(_) => {}
         }
     }
 
     /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no if the part cannot commit.
-    fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Locked(tx));
-        self.alarms.cancel(ctx, Alarm::LockTimeout(tx));
+        self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match self.resource.read_values(&state.work.parts, &[]) {
             Ok(values) => state.values_read = values,
@@ -92,7 +93,7 @@ impl Node {
 
     /// Called once the yes vote is durable. Sends it to the acceptors. The transaction's origin sends `Begin` to the leader
     /// instead, which also starts the transaction there.
-    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
             return;
         };
@@ -101,7 +102,7 @@ impl Node {
         let options = ctx.options();
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
-        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.commit_timeout);
+        self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout);
         let leader = options.leader(tx, 0);
         let transaction = self.client_table.transaction(tx.operation).filter(|_| tx.origin == self.me).cloned();
         for acceptor in options.active_acceptors(tx) {
@@ -115,28 +116,28 @@ impl Node {
     }
 
     /// Aborts this node's part, and sends the no vote once the abort is durable.
-    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
+    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         self.finish_part(ctx, tx, false);
         if tx.origin != self.me {
             return self.when_durable(ctx, Task::VoteNo(tx, abort_reason));
         }
-        // No other node knows of the transaction.
+        // This node is the origin and has not sent `Begin`, so no other node needs the vote.
         ctx.fact(Fact::Voted { tx, yes: false });
-        ctx.fact(Fact::Ended { tx, commit: false });
+        ctx.fact(Fact::Applied { tx, commit: false });
         self.retry_or_refuse(ctx, tx.operation, Some(abort_reason));
     }
 
     /// Called once the abort is durable. Sends the no vote to the leader.
-    pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
+    pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         let leader = ctx.options().leader(tx, 0);
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
-        ctx.fact(Fact::Ended { tx, commit: false });
-        self.send_or_handle(ctx, leader, Message::Refuse(tx, abort_reason));
+        ctx.fact(Fact::Applied { tx, commit: false });
+        self.send_or_handle(ctx, leader, Message::NoVote(tx, abort_reason));
     }
 
-    /// Handles an acceptor's report in Faster Paxos Commit. Reports from a quorum prove that the transaction has committed.
-    pub(super) fn handle_accepted_as_participant(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, reads: Reads) {
+    /// Handles phase 2b of ballot 0 in Faster Paxos Commit. A quorum of these messages proves that the transaction has committed.
+    pub(super) fn handle_accepted_as_participant(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, reads: Reads) {
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         state.accepted_by.insert(from);
         if state.accepted_by.len() >= ctx.options().quorum() {
@@ -146,10 +147,10 @@ impl Node {
     }
 
     /// Handles a decision: applies it once, and answers the client if this node started the transaction.
-    pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, decision: Decision, reads: Reads) {
+    pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision, reads: Reads) {
         let commit = decision == Decision::Commit;
         if self.leader_states.remove(&tx).is_some() {
-            self.alarms.cancel(ctx, Alarm::BallotTimeout(tx));
+            self.timers.cancel(ctx, TimerId::BallotTimeout(tx));
         }
         if ctx.options().acceptor_index(self.me).is_some() {
             self.known_outcomes.insert(tx, commit);
@@ -162,7 +163,7 @@ impl Node {
         }
         if is_participating {
             ctx.add_cause(tx.operation);
-            ctx.fact(Fact::Ended { tx, commit });
+            ctx.fact(Fact::Applied { tx, commit });
         }
         self.finish_part(ctx, tx, commit);
         if is_participating && tx.origin == self.me {
@@ -175,16 +176,16 @@ impl Node {
 
     fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, abort_reason: Option<AbortReason>) {
         if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, abort_reason) {
-            self.alarms.set(ctx, Alarm::Retry(operation), wait);
+            self.timers.set(ctx, TimerId::Retry(operation), wait);
         }
     }
 
     /// Commits or aborts this node's part, and resumes the transactions that waited for its locks.
-    fn finish_part(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    fn finish_part(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         self.record_outcome(tx, commit);
         self.journal.append(ctx, if commit { Record::Committed(tx) } else { Record::Aborted(tx) });
-        for alarm in [Alarm::DecisionTimeout(tx), Alarm::LockTimeout(tx)] {
-            self.alarms.cancel(ctx, alarm);
+        for timer in [TimerId::DecisionTimeout(tx), TimerId::LockTimeout(tx)] {
+            self.timers.cancel(ctx, timer);
         }
         for granted in self.resource.store.release(tx) {
             self.handle_locks_granted(ctx, granted);
@@ -193,13 +194,13 @@ impl Node {
 
     /// Asks one acceptor for the decision, starting with the leader and going round robin. The timeout doubles after each full
     /// cycle.
-    pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         let options = ctx.options();
         let acceptor = options.leader(tx, state.inquiries);
         state.inquiries += 1;
         let (completed_cycles, participants) = (state.inquiries / options.acceptor_count(), state.work.participants.clone());
-        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.retry.backoff_after(options.commit_timeout, completed_cycles));
+        self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.retry.backoff_after(options.commit_timeout, completed_cycles));
         self.send_or_handle(ctx, acceptor, Message::Inquire(tx, participants));
     }
 
@@ -209,7 +210,7 @@ impl Node {
             state.values_read = self.resource.reacquire_locks(*tx, &state.work.parts);
             ctx.fact(Fact::Voted { tx: *tx, yes: true });
         }
-        for tx in self.participant_states.keys().copied().collect::<Vec<Tx>>() {
+        for tx in self.participant_states.keys().copied().collect::<Vec<TxId>>() {
             self.ask_for_decision(ctx, tx);
         }
     }

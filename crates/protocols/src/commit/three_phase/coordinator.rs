@@ -1,14 +1,15 @@
-//! The coordinator collects votes, asks the participants to precommit, and decides, unless another node takes over.
+//! The coordinator of three-phase commit collects votes, asks the participants to precommit, and decides. If participants time
+//! out on it, the termination protocol takes over and the coordinator steps down.
 
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
-use super::node::{Alarm, Ctx, Node, Task};
+use super::node::{Ctx, Node, Task, TimerId};
 use super::options::Termination;
-use crate::commit::{AbortReason, CommitActor, Fact, Reads, Tx, Work};
+use crate::commit::{AbortReason, CommitActor, Fact, Reads, TxId, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct CoordinatorState {
-    /// In ascending order.
+    /// All participants, in ascending order.
     participants: Vec<NodeId>,
     /// The values read by each participant that has voted yes.
     reads: Reads,
@@ -17,7 +18,7 @@ pub(super) struct CoordinatorState {
     /// Participants that have acknowledged a durable precommit.
     precommitted: BTreeSet<NodeId>,
     pub(super) stage: Stage,
-    /// Number of timeouts in this stage; determines the back-off.
+    /// Number of timeouts in this stage, which determines the back-off.
     timeouts: u32,
 }
 
@@ -49,14 +50,14 @@ impl Node {
         let tx = self.client_table.begin(ctx, operation, &participants);
         self.coordinator_states
             .insert(tx, CoordinatorState { participants: participants.clone(), ..CoordinatorState::default() });
-        self.alarms.set(ctx, Alarm::CoordinatorTimeout(tx), ctx.options().prepare_timeout);
+        self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().prepare_timeout);
         for (node, parts) in parts {
             let work = Work { parts, participants: participants.clone(), ..Work::default() };
             self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(work)));
         }
     }
 
-    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, vote: Vote) {
+    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, vote: Vote) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         match vote {
             Vote::Yes(values) => _ = state.reads.insert(from, values),
@@ -69,14 +70,14 @@ impl Node {
         if state.stage == Stage::Voting && state.reads.len() == state.participants.len() {
             state.stage = Stage::Precommitting;
             let participants = state.participants.clone();
-            self.alarms.set(ctx, Alarm::CoordinatorTimeout(tx), ctx.options().commit_timeout);
+            self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().commit_timeout);
             for node in participants {
                 self.send_or_handle(ctx, node, Message::Precommit(tx));
             }
         }
     }
 
-    pub(super) fn handle_acknowledge(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx) {
+    pub(super) fn handle_acknowledge(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         if state.stage == Stage::Precommitting {
             state.precommitted.insert(from);
@@ -87,7 +88,7 @@ impl Node {
     }
 
     /// Handles a timeout while waiting for votes, for precommits, or for another node's decision.
-    pub(super) fn handle_coordinator_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_coordinator_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get(&tx) else { return };
         let participants = state.participants.clone();
         ctx.fact(Fact::Suspected(tx));
@@ -105,7 +106,7 @@ impl Node {
             Stage::Precommitting => {
                 let precommitted = state.precommitted.clone();
                 for node in participants.into_iter().filter(|node| !precommitted.contains(node)) {
-                    self.send_or_handle(ctx, node, Message::Move { tx, epoch: COORDINATOR_EPOCH, commit: true });
+                    self.send_or_handle(ctx, node, Message::Predecide { tx, epoch: COORDINATOR_EPOCH, commit: true });
                 }
             }
             Stage::SteppedDown => {
@@ -117,17 +118,17 @@ impl Node {
     }
 
     /// Restarts the coordinator's timeout with exponential back-off.
-    fn restart_coordinator_timer(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn restart_coordinator_timer(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         if let Some(state) = self.coordinator_states.get_mut(&tx) {
             state.timeouts += 1;
             let options = ctx.options();
             let wait = options.retry.backoff_after(options.commit_timeout, state.timeouts);
-            self.alarms.set(ctx, Alarm::CoordinatorTimeout(tx), wait);
+            self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), wait);
         }
     }
 
     /// Steps down as coordinator in favour of the termination protocol, and waits for its decision.
-    pub(super) fn step_down_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn step_down_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         if matches!(state.stage, Stage::Voting | Stage::Precommitting) {
             state.stage = Stage::SteppedDown;
@@ -137,40 +138,42 @@ impl Node {
     }
 
     /// Decides to commit if `abort_reason` is `None`, and to abort otherwise.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: Option<AbortReason>) {
-        self.alarms.cancel(ctx, Alarm::CoordinatorTimeout(tx));
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: Option<AbortReason>) {
+        self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         state.stage = Stage::Deciding(abort_reason);
         let commit = abort_reason.is_none();
         self.journal.append(ctx, Record::Decision { tx, commit });
         match commit {
             true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
-            // An abort need not be forced: no participant has precommitted, so nobody can commit even if this record is lost.
+            // An abort need not be forced: no participant has precommitted, so no node can commit even if this record is lost.
             false => self.announce_decision(ctx, tx, commit),
         }
     }
 
     /// Announces a decision that this node has made as the coordinator or as the leader of a termination attempt.
-    pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         ctx.add_cause(tx.operation);
         if self.decisions.insert(tx, commit).is_none() {
             ctx.fact(Fact::Decided { tx, commit });
         }
+        // A coordinator that made the decision informs the participants. Otherwise the decision ends a termination attempt, and
+        // the members of that attempt are informed.
         let deciding_state = self.coordinator_states.get(&tx).filter(|state| matches!(state.stage, Stage::Deciding(_)));
         let receivers = deciding_state.map(CoordinatorState::decision_receivers);
-        let again = receivers.is_none();
-        self.newest_epochs.remove(&tx);
+        let is_recovery = receivers.is_none();
+        self.highest_epochs.remove(&tx);
         let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
         for node in receivers.or(attempt_members).unwrap_or_default() {
-            self.send_or_handle(ctx, node, Message::Decision { tx, commit, again });
+            self.send_or_handle(ctx, node, Message::Decision { tx, commit, is_recovery });
         }
         self.finish_as_coordinator(ctx, tx, commit);
     }
 
     /// Ends a transaction that this node has started: answers the client, or retries after a conflict.
-    pub(super) fn finish_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    pub(super) fn finish_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let Some(state) = self.coordinator_states.remove(&tx) else { return };
-        self.alarms.cancel(ctx, Alarm::CoordinatorTimeout(tx));
+        self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
         if commit {
             return self.client_table.reply(ctx, tx.operation, &state.reads);
         }
@@ -179,7 +182,7 @@ impl Node {
             Stage::Voting | Stage::Precommitting | Stage::SteppedDown => Some(AbortReason::Conflict),
         };
         if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, tx.operation, abort_reason) {
-            self.alarms.set(ctx, Alarm::Retry(tx.operation), wait);
+            self.timers.set(ctx, TimerId::Retry(tx.operation), wait);
         }
     }
 }

@@ -1,6 +1,7 @@
-//! The messages and log records of three-phase commit and its termination protocol.
+//! The messages and log records of three-phase commit and its termination protocol (Skeen, "Nonblocking commit protocols", 1981).
+//! In a *termination attempt*, one node leads the others to a decision without the coordinator.
 
-use crate::commit::{AbortReason, Tx, Value, Work};
+use crate::commit::{AbortReason, TxId, Value, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -13,24 +14,24 @@ pub enum Vote {
 /// Uniquely identifies an attempt of the termination protocol. A higher epoch preempts a lower one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Epoch {
-    /// Under the `skeen` termination rule: whether the leader has stayed up since it voted. Nodes that have stayed up follow only
-    /// such a leader, and recovered nodes follow only a recovered leader. Under the `quorum` rule, every attempt sets `true`.
-    pub steady: bool,
+    /// With `termination = "skeen"`: whether the leader has not crashed since it voted. Nodes that have not crashed follow only
+    /// such a leader, and recovered nodes follow only a recovered leader. With the other rules, every attempt sets `true`.
+    pub leader_stayed_up: bool,
     /// One more than the highest attempt number that the leader had seen.
     pub number: u32,
-    /// The leader. Together with its restart count, this makes the epoch unique.
-    pub node: NodeId,
+    /// The leader's id and restart count make the epoch unique.
+    pub leader: NodeId,
     pub restarts: u32,
 }
 
 /// The epoch of the original coordinator. Every termination attempt preempts it.
-pub const COORDINATOR_EPOCH: Epoch = Epoch { steady: false, number: 0, node: NodeId(0), restarts: 0 };
+pub const COORDINATOR_EPOCH: Epoch = Epoch { leader_stayed_up: false, number: 0, leader: NodeId(0), restarts: 0 };
 
 /// The state of a node that does not know the decision. The letters in parentheses are Skeen's (1981, §3).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum State {
-    /// The node is the former coordinator and does not take part in the transaction as a participant.
-    Apart,
+    /// The node is the former coordinator and stores none of the transaction's keys.
+    NotParticipant,
     /// The node has voted yes (w).
     Ready,
     /// The node has durably precommitted (p).
@@ -50,61 +51,61 @@ pub struct StateReport {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// Asks a participant to vote.
-    Prepare(Tx, Box<Work>),
+    Prepare(TxId, Box<Work>),
     /// The response to `Prepare`.
-    Vote(Tx, Vote),
-    /// Tells a participant that all have voted yes.
-    Precommit(Tx),
+    Vote(TxId, Vote),
+    /// Tells a participant that all participants have voted yes.
+    Precommit(TxId),
     /// The response to `Precommit`: the sender has durably precommitted.
-    Acknowledge(Tx),
+    Acknowledge(TxId),
     #[kind("decision")]
-    #[kind("decision-again", recovery, again: true)]
+    #[kind("decision-again", recovery, is_recovery: true)]
     Decision {
-        tx: Tx,
+        tx: TxId,
         commit: bool,
         /// `false` when the coordinator first announces its own decision. `true` when a node repeats or forwards a decision, or
         /// announces the result of a termination attempt; such a message counts as recovery traffic.
         #[wire(skip)]
-        again: bool,
+        is_recovery: bool,
     },
-    /// The leader of a termination attempt requests a node's state, and names the participants. A node that joins the attempt
+    /// The leader of a termination attempt requests a node's state, and lists the participants. A node that joins the attempt
     /// rejects lower epochs from then on.
-    #[kind(recovery)]
-    Ask(Tx, Epoch, Vec<NodeId>),
-    /// The response to `Ask`.
+    #[kind("ask", recovery)]
+    StateRequest(TxId, Epoch, Vec<NodeId>),
+    /// The response to `StateRequest`.
     #[kind(recovery)]
     State {
-        tx: Tx,
-        /// The epoch of the `Ask` that this message answers.
+        tx: TxId,
+        /// The epoch of the `StateRequest` that this message answers.
         epoch: Epoch,
         /// The highest epoch that the sender has adopted. If it exceeds `epoch`, the leader abandons its attempt.
-        newest: Epoch,
+        highest: Epoch,
         report: StateReport,
     },
-    /// Asks a participant to precommit if `commit`, or else to preabort. The coordinator uses this to repeat `Precommit`.
+    /// Asks a participant to precommit (if `commit`) or to preabort. The coordinator also uses this to retransmit `Precommit`.
+    #[kind("move", recovery)]
+    Predecide { tx: TxId, epoch: Epoch, commit: bool },
+    /// The response to `Predecide`: the sender has durably precommitted or preaborted.
+    #[kind("moved", recovery)]
+    Predecided { tx: TxId, epoch: Epoch, commit: bool },
+    /// Asks for the decision, and lists the participants.
     #[kind(recovery)]
-    Move { tx: Tx, epoch: Epoch, commit: bool },
-    /// The response to `Move`: the sender has durably precommitted or preaborted.
-    #[kind(recovery)]
-    Moved { tx: Tx, epoch: Epoch, commit: bool },
-    /// Asks for the decision, and names the participants.
-    #[kind(recovery)]
-    Inquire(Tx, Vec<NodeId>),
-    /// The coordinator answers that it still waits for votes.
-    #[kind(recovery)]
-    Voting(Tx),
+    Inquire(TxId, Vec<NodeId>),
+    /// The coordinator's response to `Inquire` while it is still waiting for votes.
+    #[kind("voting", recovery)]
+    StillVoting(TxId),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
-    /// A participant votes yes.
-    Prepared(Tx, Box<Work>),
-    /// A participant knows that all have voted yes.
-    Precommitted(Tx),
-    /// A participant will not precommit.
-    Preaborted(Tx),
+    /// A participant's yes vote.
+    Prepared(TxId, Box<Work>),
+    /// A participant has learned that all participants voted yes.
+    Precommitted(TxId),
+    /// A participant has promised never to precommit.
+    Preaborted(TxId),
     /// The decision of the coordinator, or of the leader of a termination attempt.
-    Decision { tx: Tx, commit: bool },
+    Decision { tx: TxId, commit: bool },
     /// A participant has committed or aborted its part.
-    Ended { tx: Tx, commit: bool },
+    Applied { tx: TxId, commit: bool },
 }

@@ -1,39 +1,39 @@
 //! Three-phase commit (Skeen, "Nonblocking commit protocols", SIGMOD 1981): before a transaction is committed, all participants
-//! learn that everyone voted yes, so that the survivors can finish it without the coordinator. This is the central form. Nodes
-//! never forget transactions, so commits are not acknowledged.
+//! learn that everyone voted yes, so that the survivors can finish it without the coordinator. This is the centralised form.
+//! Nodes never forget transactions, so commits are not acknowledged.
 //!
 //! **Normal case.** The coordinator asks all participants to prepare. When all have voted yes, it asks them to precommit; when
 //! all have precommitted, it commits. With N participants and a separate coordinator, this takes 5N messages and five message
 //! delays. Nodes `0..participants` store the keys. Any further nodes act as coordinators, and participants redirect clients to
 //! them. Without such nodes, the contacted node coordinates.
 //!
-//! **Termination.** A participant that voted yes and times out starts an *attempt*: it collects the states of all others and
-//! decides by the rule that the option `termination` selects. Attempts are numbered, and nodes follow only the newest
-//! ([`message::Epoch`]). A node that is asked before it has voted votes no. A coordinator that is asked before it has decided
-//! steps down.
+//! **Termination.** A participant that voted yes and times out leads an *attempt*: it collects the states of all other nodes and
+//! decides by the rule that the option `termination` selects. Each attempt has an [`message::Epoch`], and nodes follow only the
+//! highest. A participant that is asked for its state before it has voted votes no. A coordinator that is asked before it has
+//! decided steps down.
 //! - `quorum` (Skeen, "A quorum-based commit protocol", 1982) commits once a commit quorum has precommitted on disk, and aborts
 //!   once an abort quorum has preaborted on disk. Any commit quorum intersects any abort quorum, and no participant switches
-//!   between the two states. So this is correct under all failures, and blocks without a quorum. The coordinator needs only a
-//!   commit quorum too.
+//!   between the two states. This rule is therefore safe under all failures, but blocks without a quorum. The coordinator, too,
+//!   commits as soon as a commit quorum has precommitted.
 //! - `skeen` (Skeen 1981; rules TR1 to TR4 of Bernstein, Hadzilacos and Goodman 1987, §7.5) decides by the states of all nodes
-//!   that answer. This is correct if nodes crash and messages are never late; under a partition the two sides may decide
-//!   differently. A participant that has crashed since its vote does not count (the same, §7.5: recovery), unless all have
-//!   crashed: then all must be back.
-//! - `none` waits for the coordinator. After a restart, the coordinator asks all participants and applies the same rules once all
-//!   have answered.
+//!   that respond. This rule is safe only if nodes fail by crashing and messages are never late; under a partition the two sides
+//!   may decide differently. Participants that have crashed since they voted are ignored (ibid., §7.5: recovery). If all have
+//!   crashed, the decision waits until all have recovered.
+//! - `none` waits for the coordinator. After a restart, the coordinator collects the states of all participants and then applies
+//!   TR1 to TR4.
 //!
-//! Not implemented: the decentralised form, and an election of the new coordinator. Any participant may lead an attempt, and
-//! waiting participants start one after the other.
+//! Not implemented: the decentralised form, and the election of a new coordinator. Instead, any participant may lead an attempt,
+//! and their timeouts are staggered.
 //!
 //! | literature | here |
 //! |---|---|
 //! | q, w, p, a, c: the states of a participant (Skeen 1981, §3) | [`participant::Stage`]: waiting or preparing, ready, precommitted; and [`super::ResourceManager::outcomes`] |
-//! | prepare to commit, prepare to abort (Skeen 1982, §4) | [`message::Message::Move`], states precommitted and preaborted |
-//! | commit quorum, abort quorum (the same, §3) | `commit-quorum`, [`options::Options::quorum`] |
+//! | prepare to commit, prepare to abort (Skeen 1982, §4) | [`message::Message::Predecide`], states precommitted and preaborted |
+//! | commit quorum, abort quorum (ibid., §3) | `commit-quorum`, [`options::Options::quorum`] |
 //! | CAN-COMMIT, PRE-COMMIT, ACK, COMMIT (Bernstein et al. 1987, §7.5) | [`message::Message::Prepare`], [`message::Message::Precommit`], [`message::Message::Acknowledge`], [`message::Message::Decision`] |
-//! | STATE-REQ, state report (the same, §7.5) | [`message::Message::Ask`], [`message::Message::State`] |
-//! | termination rules TR1 to TR4 (the same, §7.5) | [`rules::next_step_by_states`] |
-//! | total failure (the same, §7.5) | [`termination`] |
+//! | STATE-REQ, state report (ibid., §7.5) | [`message::Message::StateRequest`], [`message::Message::State`] |
+//! | termination rules TR1 to TR4 (ibid., §7.5) | [`rules::next_step_without_quorum`] |
+//! | total failure (ibid., §7.5) | [`termination`] |
 
 mod coordinator;
 pub mod message;
@@ -54,7 +54,7 @@ pub const PROTOCOL: Protocol = Protocol::erased::<CommitDeclaration<Node>>();
 impl CommitProtocol for Node {
     const NAME: &'static str = "three-phase-commit";
     const SUMMARY: &'static str =
-        "a precommit phase tells all participants that everyone voted yes, so that the survivors can finish a transaction";
+        "a precommit phase tells all participants that everyone voted yes, so the survivors can finish without the coordinator";
     const SOURCE: &'static str = "Skeen 1981 and 1982; Bernstein, Hadzilacos and Goodman 1987";
     const SCENARIOS: &'static [&'static str] = &[
         "commit/three-phase.toml",

@@ -1,4 +1,4 @@
-//! The three-phase commit actor: its state, its recovery from the log, and the dispatch of messages and alarms.
+//! The three-phase commit actor: its state, its recovery from the log, and the dispatch of messages and timers.
 
 use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, Vote};
@@ -6,8 +6,8 @@ use super::options::Options;
 use super::participant::{ParticipantState, Stage};
 use super::termination::TerminationAttempt;
 use crate::commit::{
-    AbortReason, Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store,
-    Timer, Transaction, Tx,
+    AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store, Timer,
+    TimerQueue, Transaction, TxId,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -16,58 +16,60 @@ use quorate_engine::trace::StateSummary;
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum Alarm {
+pub(super) enum TimerId {
     /// The coordinator has timed out waiting for votes, for precommits, or for another node's decision.
-    CoordinatorTimeout(Tx),
+    CoordinatorTimeout(TxId),
     /// A participant that voted yes has timed out waiting for the decision.
-    DecisionTimeout(Tx),
+    DecisionTimeout(TxId),
     /// The leader of a termination attempt has timed out waiting for responses.
-    AttemptTimeout(Tx),
+    AttemptTimeout(TxId),
     /// A participant has timed out waiting for locks, and votes no.
-    LockTimeout(Tx),
+    LockTimeout(TxId),
+    /// The back-off has elapsed, and the coordinator retries the aborted operation.
     Retry(OpId),
 }
 
 /// Work that is deferred until the log is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
-    VoteYes(Tx),
-    VoteNo(Tx, AbortReason),
+    VoteYes(TxId),
+    VoteNo(TxId, AbortReason),
     /// Answer a `Prepare` with a no vote, because this node has already aborted the transaction.
-    RepeatNoVote(Tx),
+    RepeatNoVote(TxId),
     /// Confirm to `to` that this node has precommitted or preaborted.
-    ConfirmMove {
+    ConfirmPredecision {
         to: NodeId,
-        tx: Tx,
+        tx: TxId,
         epoch: Epoch,
         commit: bool,
     },
     AnnounceDecision {
-        tx: Tx,
+        tx: TxId,
         commit: bool,
     },
     /// Send the given node the decision or, if it is unknown, this node's state.
-    SendState(Tx, NodeId, Epoch),
+    SendState(TxId, NodeId, Epoch),
 }
 
+/// A node in up to three roles: participant, coordinator, and leader of termination attempts.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Node {
     pub(super) me: NodeId,
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
-    pub(super) alarms: Alarms<Alarm>,
+    pub(super) timers: TimerQueue<TimerId>,
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participant_states: BTreeMap<Tx, ParticipantState>,
+    pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
     /// The highest epoch that this node has seen for each transaction. Volatile: a restarted node may safely follow an older
     /// attempt, because the state that it reports is still true.
-    pub(super) newest_epochs: BTreeMap<Tx, Epoch>,
+    pub(super) highest_epochs: BTreeMap<TxId, Epoch>,
     /// The termination attempts that this node leads.
-    pub(super) attempts: BTreeMap<Tx, TerminationAttempt>,
+    pub(super) attempts: BTreeMap<TxId, TerminationAttempt>,
     /// As a coordinator: transactions that are not finished.
-    pub(super) coordinator_states: BTreeMap<Tx, CoordinatorState>,
+    pub(super) coordinator_states: BTreeMap<TxId, CoordinatorState>,
     /// Decisions (`true` for commit) that this node has made, or has learned for transactions that it started.
-    pub(super) decisions: BTreeMap<Tx, bool>,
+    pub(super) decisions: BTreeMap<TxId, bool>,
     pub(super) client_table: ClientTable,
 }
 
@@ -82,9 +84,7 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     fn summary(&self) -> StateSummary {
-        let has_stage = |stages: &[Stage]| {
-            self.participant_states.values().any(|participant_state| stages.contains(&participant_state.stage))
-        };
+        let has_stage = |stages: &[Stage]| self.participant_states.values().any(|state| stages.contains(&state.stage));
         let role = if has_stage(&[Stage::Ready, Stage::Precommitting, Stage::Preaborting]) {
             "voted yes, locks held"
         } else if has_stage(&[Stage::Precommitted]) {
@@ -110,10 +110,10 @@ impl Actor for Node {
             me: node,
             journal: Journal::recovered(0),
             tasks: SyncQueue::default(),
-            alarms: Alarms::default(),
+            timers: TimerQueue::default(),
             resource: ResourceManager::new(&options.common, options.concurrency),
             participant_states: BTreeMap::new(),
-            newest_epochs: BTreeMap::new(),
+            highest_epochs: BTreeMap::new(),
             attempts: BTreeMap::new(),
             coordinator_states: BTreeMap::new(),
             decisions: BTreeMap::new(),
@@ -125,7 +125,7 @@ impl Actor for Node {
         self.journal = Journal::recovered(records.len());
         records.iter().for_each(|record| self.replay_record(record));
         for (tx, commit) in self.resource.outcomes.iter().chain(&self.decisions) {
-            ctx.fact(Fact::Recalled { tx: *tx, commit: *commit });
+            ctx.fact(Fact::Recovered { tx: *tx, commit: *commit });
         }
         for tx in self.participant_states.keys() {
             ctx.fact(Fact::Voted { tx: *tx, yes: true });
@@ -137,31 +137,33 @@ impl Actor for Node {
         match message {
             Message::Prepare(tx, work) => self.handle_prepare(ctx, tx, *work),
             Message::Vote(tx, vote) => self.handle_vote(ctx, from, tx, vote),
-            Message::Precommit(tx) => self.handle_move(ctx, from, tx, COORDINATOR_EPOCH, true),
+            Message::Precommit(tx) => self.handle_predecide(ctx, from, tx, COORDINATOR_EPOCH, true),
             Message::Acknowledge(tx) => self.handle_acknowledge(ctx, from, tx),
             Message::Decision { tx, commit, .. } => self.handle_decision(ctx, from, tx, commit),
-            Message::Ask(tx, epoch, participants) => self.handle_state_request(ctx, from, tx, epoch, &participants),
-            Message::State { tx, epoch, newest, report } => self.handle_state_report(ctx, from, tx, epoch, newest, report),
-            Message::Move { tx, epoch, commit } => self.handle_move(ctx, from, tx, epoch, commit),
-            Message::Moved { tx, epoch, commit } => self.handle_moved(ctx, from, tx, epoch, commit),
+            Message::StateRequest(tx, epoch, participants) => self.handle_state_request(ctx, from, tx, epoch, &participants),
+            Message::State { tx, epoch, highest, report } => self.handle_state_report(ctx, from, tx, epoch, highest, report),
+            Message::Predecide { tx, epoch, commit } => self.handle_predecide(ctx, from, tx, epoch, commit),
+            Message::Predecided { tx, epoch, commit } => self.handle_predecided(ctx, from, tx, epoch, commit),
             Message::Inquire(tx, participants) => self.handle_inquire(ctx, from, tx, participants),
             // The coordinator is up, so the participant need not take over yet.
-            Message::Voting(tx) => _ = self.participant_states.entry(tx).and_modify(|state| state.awaits_coordinator = false),
+            Message::StillVoting(tx) => {
+                _ = self.participant_states.entry(tx).and_modify(|state| state.awaits_coordinator = false)
+            }
         }
     }
 
     fn timer(&mut self, ctx: Ctx<'_, '_>, _: Timer) {
-        for alarm in self.alarms.take_due(ctx) {
-            match alarm {
-                Alarm::CoordinatorTimeout(tx) => self.handle_coordinator_timeout(ctx, tx),
-                Alarm::DecisionTimeout(tx) => self.handle_decision_timeout(ctx, tx),
-                Alarm::AttemptTimeout(tx) => self.handle_attempt_timeout(ctx, tx),
-                Alarm::LockTimeout(tx) => {
+        for timer in self.timers.take_due(ctx) {
+            match timer {
+                TimerId::CoordinatorTimeout(tx) => self.handle_coordinator_timeout(ctx, tx),
+                TimerId::DecisionTimeout(tx) => self.handle_decision_timeout(ctx, tx),
+                TimerId::AttemptTimeout(tx) => self.handle_attempt_timeout(ctx, tx),
+                TimerId::LockTimeout(tx) => {
                     if self.resource.store.stop_waiting(tx) {
                         self.vote_no(ctx, tx, AbortReason::Conflict);
                     }
                 }
-                Alarm::Retry(operation) => self.start_transaction(ctx, operation),
+                TimerId::Retry(operation) => self.start_transaction(ctx, operation),
             }
         }
     }
@@ -171,7 +173,7 @@ impl Actor for Node {
     }
 
     fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, transaction: Transaction) {
-        if !self.client_table.is_new(ctx, operation) {
+        if self.client_table.handle_duplicate(ctx, operation) {
             return;
         }
         let coordinator = ctx.options().common.coordinator(self.me, operation);
@@ -207,7 +209,7 @@ impl CommitActor for Node {
             Task::VoteYes(tx) => self.handle_prepared(ctx, tx),
             Task::VoteNo(tx, abort_reason) => self.send_durable_no_vote(ctx, tx, abort_reason),
             Task::RepeatNoVote(tx) => self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(AbortReason::Conflict))),
-            Task::ConfirmMove { to, tx, epoch, commit } => self.confirm_move(ctx, to, tx, epoch, commit),
+            Task::ConfirmPredecision { to, tx, epoch, commit } => self.confirm_predecision(ctx, to, tx, epoch, commit),
             Task::AnnounceDecision { tx, commit } => self.announce_decision(ctx, tx, commit),
             Task::SendState(tx, to, epoch) => self.send_state(ctx, to, tx, epoch),
         }
@@ -217,10 +219,8 @@ impl CommitActor for Node {
         &self.resource.store
     }
 
-    fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)> {
-        self.participant_states
-            .iter()
-            .map(|(tx, participant_state)| (*tx, participant_state.work.parts.as_slice(), participant_state.stage.description()))
+    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)> {
+        self.participant_states.iter().map(|(tx, state)| (*tx, state.work.parts.as_slice(), state.stage.description()))
     }
 }
 
@@ -231,14 +231,14 @@ impl Node {
             Record::Precommitted(tx) => self.restore_stage(*tx, Stage::Precommitted),
             Record::Preaborted(tx) => self.restore_stage(*tx, Stage::Preaborted),
             Record::Decision { tx, commit } => _ = self.decisions.insert(*tx, *commit),
-            Record::Ended { tx, commit } => {
-                let participant_state = self.participant_states.remove(tx).unwrap_or_default();
-                self.resource.record_outcome(*tx, &participant_state.work.parts, *commit);
+            Record::Applied { tx, commit } => {
+                let state = self.participant_states.remove(tx).unwrap_or_default();
+                self.resource.record_outcome(*tx, &state.work.parts, *commit);
             }
         }
     }
 
-    fn restore_stage(&mut self, tx: Tx, stage: Stage) {
+    fn restore_stage(&mut self, tx: TxId, stage: Stage) {
         self.participant_states.entry(tx).and_modify(|state| state.stage = stage);
     }
 }

@@ -13,8 +13,8 @@ pub struct Options {
     /// How participants finish a transaction when they cannot reach its coordinator.
     #[option(default = Termination::Quorum)]
     pub termination: Termination,
-    /// With termination = "quorum", the number Q of participants that must precommit before a commit; 0 means a majority. Without
-    /// the coordinator, an abort needs N + 1 - Q of the N participants to preabort.
+    /// Number Q of participants that must precommit before a commit, or 0 for a majority. Aborting without the coordinator needs
+    /// N + 1 - Q of the N participants to preabort. Only with termination = "quorum".
     #[option(default = 0, range = 0..=1_000_000)]
     commit_quorum: usize,
     /// What happens when a transaction needs a key that another transaction has locked.
@@ -26,25 +26,25 @@ pub struct Options {
     /// How long a coordinator waits for all votes before it aborts.
     #[option(default = "10s")]
     pub prepare_timeout: Nanos,
-    /// How long a participant that voted yes waits for the decision before it asks the others. Also how long a coordinator waits
-    /// for precommits before it asks again.
+    /// How long a participant that voted yes waits for the decision before it asks other nodes. Also how long a coordinator waits
+    /// for precommit acknowledgements before it retransmits.
     #[option(default = "5s")]
     pub commit_timeout: Nanos,
     #[option(group)]
     pub retry: RetryOptions,
-    /// Records that are appended during a forced write are batched into the next forced write.
+    /// Batches all records that are appended during a forced write into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
-/// By Skeen 1982 with quorums, by Skeen 1981 without.
+/// The termination rule. `Quorum` follows Skeen 1982, and `Skeen` follows Skeen 1981.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Termination {
-    /// By a quorum of the participants: correct under all failures, but blocked without a quorum.
+    /// A quorum of the participants decides; safe under all failures, but blocks without a quorum.
     Quorum,
-    /// By the states of all participants that answer: never blocked, but correct only if nodes crash and nothing else fails.
+    /// The participants that respond decide; never blocks, but is safe only if crashes are the only failures.
     Skeen,
     /// Participants wait for the coordinator.
     #[choice("none")]
@@ -53,10 +53,10 @@ pub enum Termination {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A participant that hears nothing for commit-timeout decides alone: it commits if precommitted and aborts otherwise.
+    /// A participant decides alone after commit-timeout: it commits if it has precommitted, and aborts otherwise.
     #[variant("3pc-partition", caught_by = AGREEMENT)]
     DecidesAlone,
-    /// A participant acknowledges the precommit before it is on disk; a restart forgets it.
+    /// A participant acknowledges a precommit before it is on disk, so a restart can erase it.
     #[variant(caught_by = AGREEMENT)]
     PrecommitAmnesia,
 }
@@ -66,21 +66,21 @@ impl Options {
         let (quorum, participant_count) = (self.commit_quorum, self.common.participant_count);
         if quorum > participant_count as usize {
             let message = format!(
-                "the commit quorum is {quorum}, but only {participant_count} nodes store keys; use fewer, or 0 for a majority"
+                "commit-quorum = {quorum} exceeds the number of participants ({participant_count}); use less, or 0 for a majority"
             );
             return Err(OptionError { field: "commit-quorum", message });
         }
         Ok(())
     }
 
-    /// Returns the size of a commit quorum if `commit`, and of an abort quorum otherwise. The two sizes add up to `participants +
-    /// 1`, so every commit quorum intersects every abort quorum (Skeen 1982, §3).
+    /// Returns the size of a commit quorum if `commit`, and of an abort quorum otherwise. The two sizes add up to
+    /// `participants + 1`, so every commit quorum intersects every abort quorum (Skeen 1982, §3).
     pub fn quorum(&self, participants: usize, commit: bool) -> usize {
-        let commit_size = match self.commit_quorum {
+        let commit_quorum = match self.commit_quorum {
             0 => participants / 2 + 1,
             size => size.min(participants),
         };
-        if commit { commit_size } else { participants + 1 - commit_size }
+        if commit { commit_quorum } else { participants + 1 - commit_quorum }
     }
 
     /// The number of participants that must be precommitted before the coordinator commits.

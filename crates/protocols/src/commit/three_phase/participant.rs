@@ -1,10 +1,11 @@
-//! The participant: takes locks, votes, precommits, and applies the decision.
+//! The participant of three-phase commit: takes locks, votes, precommits or preaborts, and applies the decision. A transaction's
+//! *parts* are its accesses to keys, and `tx.origin` is its coordinator.
 
 use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, State, Vote};
-use super::node::{Alarm, Ctx, Node, Task};
+use super::node::{Ctx, Node, Task, TimerId};
 use super::options::Mistake;
-use crate::commit::{AbortReason, CommitActor, Fact, LockOutcome, Tx, Value, WaitPolicy, Work};
+use crate::commit::{AbortReason, CommitActor, Fact, LockOutcome, TxId, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -14,7 +15,7 @@ pub(super) struct ParticipantState {
     pub(super) stage: Stage,
     /// Whether the node has crashed since it voted.
     pub(super) has_crashed: bool,
-    /// Number of times that the node has asked for the decision; determines the back-off.
+    /// Number of times that the node has asked for the decision, which determines the back-off.
     pub(super) inquiries: u32,
     /// Whether the coordinator has yet to answer this node's `Inquire`.
     pub(super) awaits_coordinator: bool,
@@ -31,7 +32,7 @@ pub enum Stage {
     Ready,
     /// The node is writing its precommit record to disk.
     Precommitting,
-    /// The node knows that all have voted yes.
+    /// The node has durably recorded that all participants voted yes.
     Precommitted,
     /// The node is writing its preabort record to disk.
     Preaborting,
@@ -64,14 +65,14 @@ impl Stage {
 
 impl Node {
     /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
-    pub(super) fn restore_prepared(&mut self, tx: Tx, work: Work) {
+    pub(super) fn restore_prepared(&mut self, tx: TxId, work: Work) {
         self.resource.restore_prepared(tx);
         let state = ParticipantState { work, stage: Stage::Ready, has_crashed: true, ..ParticipantState::default() };
         self.participant_states.insert(tx, state);
     }
 
     /// Handles `Prepare`: requests the locks, or answers again if the node has voted or knows the decision.
-    pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: Tx, work: Work) {
+    pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: TxId, work: Work) {
         match self.known_decision(tx) {
             Some(true) => return self.send_decision(ctx, tx.origin, tx, true),
             Some(false) => return self.when_durable(ctx, Task::RepeatNoVote(tx)),
@@ -87,7 +88,7 @@ impl Node {
                     LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
                     LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
                     LockOutcome::Waits(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
-                        self.alarms.set(ctx, Alarm::LockTimeout(tx), ctx.options().lock_timeout);
+                        self.timers.set(ctx, TimerId::LockTimeout(tx), ctx.options().lock_timeout);
                     }
                     LockOutcome::Waits(_) => {}
                 }
@@ -96,10 +97,10 @@ impl Node {
     }
 
     /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no if the part cannot commit.
-    fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Locked(tx));
-        self.alarms.cancel(ctx, Alarm::LockTimeout(tx));
+        self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match self.resource.read_values(&state.work.parts, &[]) {
             Err(abort_reason) => self.vote_no(ctx, tx, abort_reason),
@@ -113,7 +114,7 @@ impl Node {
     }
 
     /// Called once the yes vote is durable. Sends it to the coordinator.
-    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
             return;
         };
@@ -125,7 +126,7 @@ impl Node {
     }
 
     /// Sends the yes vote, for the first time or again.
-    fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         if let Some(state) = self.participant_states.get(&tx) {
             let values = state.values_read.clone();
             self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::Yes(values)));
@@ -133,24 +134,24 @@ impl Node {
     }
 
     /// Aborts this node's part, and sends the no vote once the abort is durable.
-    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
+    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         self.resource.outcomes.insert(tx, false);
-        self.journal.append(ctx, Record::Ended { tx, commit: false });
+        self.journal.append(ctx, Record::Applied { tx, commit: false });
         self.drop_transaction(ctx, tx);
-        // The vote must survive a restart before anybody relies on it.
+        // The vote must be durable before another node relies on it.
         self.when_durable(ctx, Task::VoteNo(tx, abort_reason));
     }
 
     /// Called once the abort is durable. Sends the no vote, which a restart can no longer turn into a yes.
-    pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
+    pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
-        ctx.fact(Fact::Ended { tx, commit: false });
+        ctx.fact(Fact::Applied { tx, commit: false });
         self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(abort_reason)));
     }
 
     /// Handles a request to precommit (if `commit`) or to preabort.
-    pub(super) fn handle_move(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, epoch: Epoch, commit: bool) {
+    pub(super) fn handle_predecide(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, epoch: Epoch, commit: bool) {
         if let Some(commit) = self.known_decision(tx) {
             return self.send_decision(ctx, from, tx, commit);
         }
@@ -167,18 +168,18 @@ impl Node {
                 state.stage = next_stage;
                 self.journal.append(ctx, record);
             }
-            // Confirm a repeated request again, but never switch between precommitted and preaborted.
+            // Confirm a duplicate request, but never switch between precommitted and preaborted.
             stage if stage.reported_state() == next_stage.reported_state() => {}
             _ => return,
         }
         match ctx.options().mistake == Some(Mistake::PrecommitAmnesia) {
-            true => self.confirm_move(ctx, from, tx, epoch, commit),
-            false => self.when_durable(ctx, Task::ConfirmMove { to: from, tx, epoch, commit }),
+            true => self.confirm_predecision(ctx, from, tx, epoch, commit),
+            false => self.when_durable(ctx, Task::ConfirmPredecision { to: from, tx, epoch, commit }),
         }
     }
 
     /// Called once the precommit or preabort record is durable. Confirms the new state to `to`.
-    pub(super) fn confirm_move(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: Tx, epoch: Epoch, commit: bool) {
+    pub(super) fn confirm_predecision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, epoch: Epoch, commit: bool) {
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match state.stage {
             Stage::Precommitting => {
@@ -194,22 +195,23 @@ impl Node {
             _ => {}
         }
         let is_from_coordinator = epoch == COORDINATOR_EPOCH;
-        let message = if is_from_coordinator { Message::Acknowledge(tx) } else { Message::Moved { tx, epoch, commit } };
+        let message = if is_from_coordinator { Message::Acknowledge(tx) } else { Message::Predecided { tx, epoch, commit } };
         self.send_or_handle(ctx, to, message);
     }
 
-    pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, commit: bool) {
+    pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, commit: bool) {
         self.apply_decision(ctx, tx, commit);
-        // Finish as the coordinator here only if another node sent the decision. A coordinator that is still writing its own
-        // decision finishes in `announce_decision`, once the write completes.
+        // A decision from another node also ends this node's role as coordinator. The exception is a coordinator that is still
+        // writing its own decision: it finishes in `announce_decision`, once the write completes.
         let state = self.coordinator_states.get(&tx).filter(|_| from != self.me && !self.is_deciding(tx));
         let receivers = state.map(CoordinatorState::decision_receivers);
         let was_coordinator = receivers.is_some();
         let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
         // The coordinator or the leader of a termination attempt forwards the decision, because other nodes may be waiting too.
-        let informed = [self.me, from];
-        for node in attempt_members.or(receivers).unwrap_or_default().into_iter().filter(|node| !informed.contains(node)) {
-            ctx.send(node, Message::Decision { tx, commit, again: true });
+        let already_informed = [self.me, from];
+        for node in attempt_members.or(receivers).unwrap_or_default().into_iter().filter(|node| !already_informed.contains(node))
+        {
+            ctx.send(node, Message::Decision { tx, commit, is_recovery: true });
         }
         if tx.origin == self.me && from != self.me {
             self.decisions.entry(tx).or_insert(commit);
@@ -220,7 +222,7 @@ impl Node {
     }
 
     /// Applies a decision. Idempotent.
-    pub(super) fn apply_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    pub(super) fn apply_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         if self.resource.outcomes.contains_key(&tx) {
             return;
         }
@@ -229,25 +231,25 @@ impl Node {
             // action, since it would have required this participant's vote.
             if !commit && ctx.options().common.stores_keys(self.me) {
                 self.resource.outcomes.insert(tx, false);
-                self.journal.append(ctx, Record::Ended { tx, commit: false });
+                self.journal.append(ctx, Record::Applied { tx, commit: false });
             }
             return;
         };
         ctx.add_cause(tx.operation);
-        ctx.fact(Fact::Ended { tx, commit });
+        ctx.fact(Fact::Applied { tx, commit });
         self.resource.record_outcome(tx, &state.work.parts, commit);
-        self.journal.append(ctx, Record::Ended { tx, commit });
+        self.journal.append(ctx, Record::Applied { tx, commit });
         self.drop_transaction(ctx, tx);
     }
 
     /// Discards a transaction's local state, and resumes the transactions that waited for its locks.
-    fn drop_transaction(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn drop_transaction(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         if self.participant_states.remove(&tx).is_some() {
             self.resource.allow_retry(tx);
         }
-        self.newest_epochs.remove(&tx);
-        for alarm in [Alarm::DecisionTimeout(tx), Alarm::LockTimeout(tx)] {
-            self.alarms.cancel(ctx, alarm);
+        self.highest_epochs.remove(&tx);
+        for timer in [TimerId::DecisionTimeout(tx), TimerId::LockTimeout(tx)] {
+            self.timers.cancel(ctx, timer);
         }
         for granted in self.resource.store.release(tx) {
             self.handle_locks_granted(ctx, granted);

@@ -1,13 +1,17 @@
-//! The termination rules as pure functions of the participants' states. A node that knows the decision answers with it instead of
-//! its state, so known decisions need no rule.
+//! The termination rules of three-phase commit, as pure functions of the participants' states. A node that knows the decision
+//! responds with the decision instead of its state, so the rules only cover undecided participants.
 
 use super::message::State;
 
+/// What the leader of a termination attempt does after it has collected the states.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NextStep {
+    /// Abort immediately.
     Abort,
-    /// `Move(true)`: precommit the ready participants, then commit. `Move(false)`: preabort them, then abort.
-    Move(bool),
+    /// Ask the ready participants to precommit, then commit.
+    Precommit,
+    /// Ask the ready participants to preabort, then abort.
+    Preabort,
     /// No decision is possible.
     Blocked,
 }
@@ -16,26 +20,27 @@ fn count(states: &[State], wanted: State) -> usize {
     states.iter().filter(|state| **state == wanted).count()
 }
 
-/// The quorum-based rule (Skeen 1982, §4). A commit needs at least one precommitted participant, as proof that all voted yes.
-pub fn next_step_by_quorum(states: &[State], [commit_size, abort_size]: [usize; 2]) -> NextStep {
+/// The rule of Skeen ("A quorum-based commit protocol", 1982, §4). A commit needs at least one precommitted participant, as proof
+/// that all voted yes.
+pub fn next_step_with_quorum(states: &[State], [commit_quorum, abort_quorum]: [usize; 2]) -> NextStep {
     let [ready, precommitted, preaborted] =
         [State::Ready, State::Precommitted, State::Preaborted].map(|state| count(states, state));
-    if precommitted > 0 && precommitted + ready >= commit_size {
-        return NextStep::Move(true);
+    if precommitted > 0 && precommitted + ready >= commit_quorum {
+        return NextStep::Precommit;
     }
-    match preaborted + ready >= abort_size {
-        true => NextStep::Move(false),
+    match preaborted + ready >= abort_quorum {
+        true => NextStep::Preabort,
         false => NextStep::Blocked,
     }
 }
 
 /// The rule without quorums (Bernstein, Hadzilacos and Goodman 1987, §7.5, termination rules TR3 and TR4): if no responding
-/// participant has precommitted, nobody can have committed, so abort. TR1 and TR2 cover known decisions and are not needed here.
-pub fn next_step_by_states(states: &[State]) -> NextStep {
+/// participant has precommitted, no node can have committed, so abort. Otherwise, precommit the rest and commit.
+pub fn next_step_without_quorum(states: &[State]) -> NextStep {
     match count(states, State::Precommitted) {
         _ if states.is_empty() => NextStep::Blocked,
         0 => NextStep::Abort,
-        _ => NextStep::Move(true),
+        _ => NextStep::Precommit,
     }
 }
 
@@ -47,14 +52,14 @@ mod tests {
     fn next_step(ready: usize, precommitted: usize, preaborted: usize, quorums: [usize; 2]) -> NextStep {
         let states = [(State::Ready, ready), (State::Precommitted, precommitted), (State::Preaborted, preaborted)];
         let states: Vec<State> = states.into_iter().flat_map(|(state, count)| std::iter::repeat_n(state, count)).collect();
-        next_step_by_quorum(&states, quorums)
+        next_step_with_quorum(&states, quorums)
     }
 
     #[test]
     fn a_fully_connected_leader_is_never_blocked() {
         for participants in 1..=6 {
-            for commit_size in 1..=participants {
-                let quorums = [commit_size, participants + 1 - commit_size];
+            for commit_quorum in 1..=participants {
+                let quorums = [commit_quorum, participants + 1 - commit_quorum];
                 for precommitted in 0..=participants {
                     for preaborted in 0..=participants - precommitted {
                         let ready = participants - precommitted - preaborted;
@@ -62,14 +67,14 @@ mod tests {
                         // If a quorum has precommitted (or preaborted), an earlier leader may already have committed (or
                         // aborted), so this leader must choose the same outcome.
                         if precommitted >= quorums[0] {
-                            assert_eq!(step, NextStep::Move(true));
+                            assert_eq!(step, NextStep::Precommit);
                         } else if preaborted >= quorums[1] {
-                            assert_eq!(step, NextStep::Move(false));
+                            assert_eq!(step, NextStep::Preabort);
                         } else {
                             assert_ne!(
                                 step,
                                 NextStep::Blocked,
-                                "{ready} ready, {precommitted} and {preaborted} of {participants}"
+                                "{ready} ready, {precommitted} precommitted, {preaborted} preaborted"
                             );
                         }
                     }
@@ -82,10 +87,10 @@ mod tests {
     fn minorities_wait_and_commits_need_a_precommit() {
         assert_eq!(next_step(1, 0, 0, [2, 2]), NextStep::Blocked);
         assert_eq!(next_step(0, 1, 0, [2, 2]), NextStep::Blocked);
-        assert_eq!(next_step(3, 0, 0, [2, 2]), NextStep::Move(false));
-        assert_eq!(next_step(1, 1, 0, [2, 2]), NextStep::Move(true));
-        assert_eq!(next_step(1, 1, 0, [3, 1]), NextStep::Move(false), "no commit quorum can have formed");
-        assert_eq!(next_step_by_states(&[State::Ready, State::Ready]), NextStep::Abort);
-        assert_eq!(next_step_by_states(&[State::Ready, State::Precommitted]), NextStep::Move(true));
+        assert_eq!(next_step(3, 0, 0, [2, 2]), NextStep::Preabort);
+        assert_eq!(next_step(1, 1, 0, [2, 2]), NextStep::Precommit);
+        assert_eq!(next_step(1, 1, 0, [3, 1]), NextStep::Preabort, "no commit quorum can have formed");
+        assert_eq!(next_step_without_quorum(&[State::Ready, State::Ready]), NextStep::Abort);
+        assert_eq!(next_step_without_quorum(&[State::Ready, State::Precommitted]), NextStep::Precommit);
     }
 }

@@ -1,13 +1,16 @@
-//! The coordinator collects votes, decides, and retransmits the decision until all participants have acknowledged it.
+//! The coordinator of two-phase commit collects votes, decides, and retransmits the decision until all participants have
+//! acknowledged it. A transaction's *origin* is the node that the client contacted: the coordinator itself, or a participant that
+//! hands the transaction over with `Begin`.
 
 use super::message::{Message, Record, Vote};
-use super::node::{Alarm, Ctx, Node, Task};
+use super::node::{Ctx, Node, Task, TimerId};
 use super::options::{Form, Mistake, Options, Presumption};
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockPolicy, Part, Reads, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockPolicy, Part, Reads, Transaction, TxId, Value, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct CoordinatorState {
+    /// The transaction's accesses, grouped by participant.
     parts: BTreeMap<NodeId, Vec<Part>>,
     reads: Reads,
     /// Participants that have yet to respond in the current stage.
@@ -20,10 +23,10 @@ pub(super) struct CoordinatorState {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 enum Stage {
-    /// The participants execute their parts before the vote.
+    /// The work phase: the participants execute their accesses before they are asked to vote.
     #[default]
     Working,
-    /// The list of participants is being written to disk (only with presumed commit).
+    /// Presumed commit only: the `Collecting` record, which lists the participants, is being written to disk.
     Collecting,
     /// The node waits for votes or, in the forms without a central coordinator, for the decision.
     Voting,
@@ -71,7 +74,7 @@ impl Node {
     }
 
     /// Handles `Begin`: a participant has started a transaction and is ready to commit.
-    pub(super) fn handle_begin(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, transaction: &Transaction, values: Vec<Value>) {
+    pub(super) fn handle_begin(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, request: &Transaction, values: Vec<Value>) {
         // An earlier `Inquire` has caused an abort that is not durable yet. Do not report that abort: a crash could erase it, and
         // a duplicate `Begin` would then start the transaction.
         if self.unsynced_aborts.contains(&tx) {
@@ -84,12 +87,13 @@ impl Node {
         if self.coordinator_states.contains_key(&tx) || self.finished.contains(&tx) {
             return;
         }
-        let mut state = CoordinatorState::new(transaction.by_participant(ctx.options().common.participant_count));
+        let mut state = CoordinatorState::new(request.by_participant(ctx.options().common.participant_count));
         state.awaited.remove(&from);
         state.voted_yes.insert(from);
         state.reads.insert(from, values);
         if self.wounded_transactions.remove(&tx) {
-            // No other participant knows the transaction.
+            // The transaction was wounded before this `Begin` arrived. The other participants never heard of it, so they need no
+            // decision.
             state.done_participants = std::mem::take(&mut state.awaited);
             self.coordinator_states.insert(tx, state);
             return self.decide(ctx, tx, Some(AbortReason::Conflict));
@@ -108,14 +112,14 @@ impl Node {
         if !options.has_work_phase() {
             return self.start_vote(ctx, tx);
         }
-        self.alarms.set(ctx, Alarm::VoteTimeout(tx), options.prepare_timeout);
+        self.timers.set(ctx, TimerId::VoteTimeout(tx), options.prepare_timeout);
         for node in parts.keys() {
             self.send_or_handle(ctx, *node, Message::Work(tx, Box::new(work_for(options, &parts, *node))));
         }
     }
 
-    /// Handles `Worked`: stores a participant's read results, and starts the vote once all have responded.
-    pub(super) fn handle_worked(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, values: Vec<Value>) {
+    /// Handles `WorkDone`: stores a participant's read results, and starts the vote once all have responded.
+    pub(super) fn handle_work_done(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, values: Vec<Value>) {
         let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Working) else {
             return;
         };
@@ -129,7 +133,7 @@ impl Node {
     }
 
     /// Starts the voting phase. Presumed commit first forces the list of participants to disk.
-    fn start_vote(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn start_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         state.stage = Stage::Collecting;
         if ctx.options().presumption == Presumption::Commit {
@@ -141,14 +145,14 @@ impl Node {
     }
 
     /// Sends `Prepare` to the participants that have not voted.
-    pub(super) fn send_prepares(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn send_prepares(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Collecting) else {
             return;
         };
         state.stage = Stage::Voting;
         let (parts, awaited) = (state.parts.clone(), state.awaited.clone());
         let options = ctx.options();
-        self.alarms.set(ctx, Alarm::VoteTimeout(tx), options.prepare_timeout);
+        self.timers.set(ctx, TimerId::VoteTimeout(tx), options.prepare_timeout);
         match options.form {
             // The only participant is the transaction's origin, which has already voted with `Begin`.
             Form::Central if awaited.is_empty() => self.decide(ctx, tx, None),
@@ -172,12 +176,12 @@ impl Node {
         }
     }
 
-    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, vote: Vote) {
+    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, vote: Vote) {
         if ctx.options().form == Form::Decentralised {
             self.handle_peer_vote(ctx, from, tx, &vote);
         }
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
-        // A participant that cannot do its work votes no without being asked.
+        // A participant that fails in the work phase votes no without being asked.
         let is_unsolicited_no = state.stage == Stage::Working && matches!(vote, Vote::No(_));
         if !(is_unsolicited_no || state.stage == Stage::Voting) || !state.awaited.remove(&from) {
             return;
@@ -197,13 +201,14 @@ impl Node {
             }
         }
         if state.awaited.is_empty() {
-            self.decide(ctx, tx, ctx.options().cancel.then_some(AbortReason::Uncovered));
+            // The option `cancel` borrows `InsufficientFunds` as its abort reason, because that reason is never retried.
+            self.decide(ctx, tx, ctx.options().always_abort.then_some(AbortReason::InsufficientFunds));
         }
     }
 
-    /// Decides to commit if `refusal` is `None`, and to abort otherwise.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: Option<AbortReason>) {
-        self.alarms.cancel(ctx, Alarm::VoteTimeout(tx));
+    /// Decides to commit if `abort_reason` is `None`, and to abort otherwise.
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: Option<AbortReason>) {
+        self.timers.cancel(ctx, TimerId::VoteTimeout(tx));
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         state.stage = Stage::Deciding(abort_reason);
         let (options, commit, originated_here) = (ctx.options(), abort_reason.is_none(), tx.origin == self.me);
@@ -212,7 +217,7 @@ impl Node {
         }
         let receivers = state.decision_receivers(commit);
         let is_logged = match options.presumption {
-            // Nobody will ask for the decision.
+            // No participant will ask for the decision.
             _ if receivers.is_empty() => false,
             Presumption::Nothing | Presumption::Commit => true,
             // Presumed abort skips the abort record, unless a duplicate `Begin` could restart the transaction.
@@ -232,7 +237,7 @@ impl Node {
     }
 
     /// Announces a decision. The caller has already forced it to disk if the presumption requires that.
-    pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    pub(super) fn announce_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let options = ctx.options();
         if options.form == Form::Linear {
             return self.handle_linear_commit_durable(ctx, tx);
@@ -246,7 +251,7 @@ impl Node {
         let (is_central, originated_here) = (options.form == Form::Central, tx.origin == self.me);
         if is_central && options.acknowledges(commit) && !receivers.is_empty() {
             state.stage = Stage::Announced { retransmissions: 0, unacknowledged: receivers.iter().copied().collect() };
-            self.alarms.set(ctx, Alarm::ResendDecision(tx), options.commit_timeout);
+            self.timers.set(ctx, TimerId::ResendDecision(tx), options.commit_timeout);
         } else {
             self.coordinator_states.remove(&tx);
             let is_abort_for_other_origin = !commit && !originated_here;
@@ -260,7 +265,7 @@ impl Node {
         for node in receivers.into_iter().filter(|_| is_central) {
             let included_reads = if node == tx.origin && !originated_here { reads.clone() } else { Reads::new() };
             let decision = Decision::without_reason(commit);
-            self.send_or_handle(ctx, node, Message::Decision { tx, decision, again: false, reads: included_reads });
+            self.send_or_handle(ctx, node, Message::Decision { tx, decision, is_recovery: false, reads: included_reads });
         }
         if originated_here {
             match commit {
@@ -272,13 +277,13 @@ impl Node {
 
     pub(super) fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, abort_reason: Option<AbortReason>) {
         if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, abort_reason) {
-            self.alarms.set(ctx, Alarm::Retry(operation), wait);
+            self.timers.set(ctx, TimerId::Retry(operation), wait);
         }
     }
 
     /// Handles a timeout while waiting for votes. A central coordinator aborts. In the other forms the participants decide, so
     /// the coordinator asks them.
-    pub(super) fn handle_vote_timeout(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_vote_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.coordinator_states.get(&tx) else { return };
         ctx.fact(Fact::Suspected(tx));
         if ctx.options().form == Form::Central {
@@ -288,36 +293,36 @@ impl Node {
             self.send_or_handle(ctx, node, Message::Inquire(tx));
         }
         if self.coordinator_states.contains_key(&tx) {
-            self.alarms.set(ctx, Alarm::VoteTimeout(tx), ctx.options().commit_timeout);
+            self.timers.set(ctx, TimerId::VoteTimeout(tx), ctx.options().commit_timeout);
         }
     }
 
     /// Adopts a decision that a participant reports. This happens when a duplicate `Begin` has restarted a finished transaction.
-    pub(super) fn adopt_known_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    pub(super) fn adopt_known_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Voting) else {
             return;
         };
         state.voted_yes = state.parts.keys().copied().collect();
         state.awaited.clear();
-        self.decide(ctx, tx, (!commit).then_some(AbortReason::Known));
+        self.decide(ctx, tx, (!commit).then_some(AbortReason::DuplicateOperation));
     }
 
     /// Retransmits the decision to the participants that have not acknowledged it, with exponential back-off.
-    pub(super) fn resend_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn resend_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(&commit) = self.decisions.get(&tx) else { return };
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         let Stage::Announced { retransmissions, unacknowledged } = &mut state.stage else { return };
         *retransmissions += 1;
         let (options, receivers) = (ctx.options(), unacknowledged.clone());
         let wait = options.retry.backoff_after(options.commit_timeout, *retransmissions);
-        self.alarms.set(ctx, Alarm::ResendDecision(tx), wait);
+        self.timers.set(ctx, TimerId::ResendDecision(tx), wait);
         for node in receivers {
             self.send_decision(ctx, node, tx, commit);
         }
     }
 
     /// Handles an acknowledgement: the sender has the decision on disk.
-    pub(super) fn handle_acknowledge(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx) {
+    pub(super) fn handle_acknowledge(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         let Stage::Announced { unacknowledged, .. } = &mut state.stage else { return };
         unacknowledged.remove(&from);
@@ -326,12 +331,13 @@ impl Node {
             self.decisions.remove(&tx);
             self.remember_finished(tx);
             self.journal.append(ctx, Record::End(tx));
-            self.alarms.cancel(ctx, Alarm::ResendDecision(tx));
+            self.timers.cancel(ctx, TimerId::ResendDecision(tx));
         }
     }
 
-    /// Marks another node's transaction as finished, so that it cannot restart. Drops the decisions that leave the replay window.
-    pub(super) fn remember_finished(&mut self, tx: Tx) {
+    /// Marks a transaction of another origin as finished, so that a duplicate `Begin` cannot restart it. Also forgets the
+    /// decisions of transactions that are now too old to be restarted (see [`super::finished`]).
+    pub(super) fn remember_finished(&mut self, tx: TxId) {
         if tx.origin != self.me {
             for expired in self.finished.insert(tx) {
                 self.decisions.remove(&expired);
@@ -340,11 +346,11 @@ impl Node {
     }
 
     /// Handles `Wound` (wound-wait): aborts `tx` in favour of an older transaction, unless `tx` is already decided.
-    pub(super) fn handle_wound(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_wound(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         match self.coordinator_states.get(&tx).map(|state| &state.stage) {
             Some(Stage::Working | Stage::Collecting | Stage::Voting) => self.decide(ctx, tx, Some(AbortReason::Conflict)),
             Some(Stage::Deciding(_) | Stage::Announced { .. }) => {}
-            // The wound arrived before the participant's `Begin`.
+            // The `Wound` overtook the origin's `Begin`.
             None if tx.origin != self.me && !self.finished.contains(&tx) && !self.decisions.contains_key(&tx) => {
                 self.wounded_transactions.insert(tx);
             }
@@ -353,7 +359,7 @@ impl Node {
     }
 
     /// Called after a restart. Retransmits logged decisions, and aborts transactions that have only a `Collecting` record.
-    pub(super) fn resume_as_coordinator(&mut self, ctx: Ctx<'_, '_>, receivers_by_transaction: BTreeMap<Tx, Vec<NodeId>>) {
+    pub(super) fn resume_as_coordinator(&mut self, ctx: Ctx<'_, '_>, receivers_by_transaction: BTreeMap<TxId, Vec<NodeId>>) {
         let options = ctx.options();
         for (tx, receivers) in receivers_by_transaction {
             let commit = self.decisions.get(&tx).copied().unwrap_or_else(|| {
@@ -363,14 +369,14 @@ impl Node {
             self.decisions.insert(tx, commit);
             // An abort record without receivers only prevents the transaction from starting; it is not a decision.
             if commit || !receivers.is_empty() {
-                ctx.fact(Fact::Recalled { tx, commit });
+                ctx.fact(Fact::Recovered { tx, commit });
             }
             if options.acknowledges(commit) && !receivers.is_empty() {
                 let stage = Stage::Announced { retransmissions: 0, unacknowledged: receivers.into_iter().collect() };
                 self.coordinator_states.insert(tx, CoordinatorState { stage, ..CoordinatorState::default() });
                 self.resend_decision(ctx, tx);
             } else if options.presumption == Presumption::Commit {
-                // Commits are not acknowledged, so nobody needs the record.
+                // Under presumed commit, a forgotten transaction counts as committed, so the decision need not be kept.
                 self.decisions.remove(&tx);
             } else if !commit {
                 self.remember_finished(tx);

@@ -1,26 +1,26 @@
-//! Remembers which transactions of other nodes a coordinator has finished, so that a late duplicate of the first message does not
-//! start one again. Each origin numbers its transactions; numbers below a sliding window count as finished, as in the replay
-//! protection of IPsec (Kent, "IP Encapsulating Security Payload (ESP)", RFC 4303, 2005, §3.4.3).
+//! Remembers which transactions a coordinator has finished, so that a late duplicate of `Begin` does not restart one. Each origin
+//! (the node that starts a transaction) numbers its transactions. Numbers below a sliding window count as finished, as in the
+//! replay protection of IPsec (Kent, "IP Encapsulating Security Payload (ESP)", RFC 4303, 2005, §3.4.3).
 
-use crate::commit::Tx;
+use crate::commit::TxId;
 use quorate::prelude::*;
 
 /// Size of the replay window per origin. An origin never starts this many transactions while one message is in flight. A restart
 /// increments the upper 32 bits of `attempt`, which moves all earlier transactions out of the window.
 const WINDOW_TRANSACTIONS: u64 = 4_096;
 
-/// The recently finished transactions, by origin and [`Tx::attempt`].
+/// The recently finished transactions, by origin and [`TxId::attempt`].
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) struct FinishedTransactions(BTreeMap<NodeId, BTreeMap<u64, Tx>>);
+pub(super) struct FinishedTransactions(BTreeMap<NodeId, BTreeMap<u64, TxId>>);
 
 impl FinishedTransactions {
     /// Whether a transaction is finished, or too old to start.
-    pub(super) fn contains(&self, tx: &Tx) -> bool {
+    pub(super) fn contains(&self, tx: &TxId) -> bool {
         self.0.get(&tx.origin).is_some_and(|recent| recent.contains_key(&tx.attempt) || is_outside_window(recent, tx.attempt))
     }
 
     /// Adds a finished transaction. Returns the transactions that drop out of the window as a result.
-    pub(super) fn insert(&mut self, tx: Tx) -> Vec<Tx> {
+    pub(super) fn insert(&mut self, tx: TxId) -> Vec<TxId> {
         let recent = self.0.entry(tx.origin).or_default();
         recent.insert(tx.attempt, tx);
         let mut expired = Vec::new();
@@ -34,7 +34,7 @@ impl FinishedTransactions {
 }
 
 /// Whether `attempt` lies below the replay window.
-fn is_outside_window(recent: &BTreeMap<u64, Tx>, attempt: u64) -> bool {
+fn is_outside_window(recent: &BTreeMap<u64, TxId>, attempt: u64) -> bool {
     recent.last_key_value().is_some_and(|(newest, _)| newest.saturating_sub(attempt) >= WINDOW_TRANSACTIONS)
 }
 
@@ -45,12 +45,12 @@ mod tests {
 
     #[test]
     fn finished_and_old_transactions_cannot_start() {
-        let tx = |restarts: u64, counter: u64| Tx { operation: OpId(7), origin: NodeId(1), attempt: restarts << 32 | counter };
+        let tx = |restarts: u64, counter: u64| TxId { operation: OpId(7), origin: NodeId(1), attempt: restarts << 32 | counter };
         let mut finished = FinishedTransactions::default();
         assert_eq!(finished.insert(tx(0, 10)), []);
         assert!(finished.contains(&tx(0, 10)));
         assert!(!finished.contains(&tx(0, 9)), "an older transaction may still start");
-        assert!(!finished.contains(&Tx { origin: NodeId(2), ..tx(0, 10) }), "each origin has its own numbers");
+        assert!(!finished.contains(&TxId { origin: NodeId(2), ..tx(0, 10) }), "each origin has its own numbers");
         assert_eq!(finished.insert(tx(0, 9 + WINDOW_TRANSACTIONS)), []);
         assert!(finished.contains(&tx(0, 9)));
         assert_eq!(finished.insert(tx(0, 10 + WINDOW_TRANSACTIONS)), [tx(0, 10)]);
@@ -58,7 +58,7 @@ mod tests {
         assert_eq!(
             finished.insert(tx(1, 1)),
             [tx(0, 9 + WINDOW_TRANSACTIONS), tx(0, 10 + WINDOW_TRANSACTIONS)],
-            "from before a restart"
+            "a restart expires all earlier transactions"
         );
         assert!(!finished.contains(&tx(1, 2)));
     }

@@ -2,21 +2,21 @@
 //! participant decides. In both forms the coordinator only starts the transaction and answers the client.
 
 use super::message::{Message, Record, Vote};
-use super::node::{Alarm, Ctx, Node, Task};
+use super::node::{Ctx, Node, Task, TimerId};
 use super::options::Form;
 use super::participant::Stage;
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, Tx};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, TxId};
 use quorate_engine::NodeId;
 
 impl Node {
-    /// Logs the commit on the last participant of the chain, whose yes vote is the decision.
-    pub(super) fn log_linear_commit(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    /// Logs the commit. Called on the last participant of the chain, whose yes vote decides the transaction.
+    pub(super) fn log_linear_commit(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         self.journal.append(ctx, Record::Decision { tx, commit: true, receivers: Vec::new() });
         self.when_durable(ctx, Task::AnnounceDecision { tx, commit: true });
     }
 
     /// Called once the last participant's commit record is durable. Commits, and sends the decision back along the chain.
-    pub(super) fn handle_linear_commit_durable(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_linear_commit_durable(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get(&tx) else { return };
         let mut reads = state.earlier_reads.clone();
         reads.insert(self.me, state.values_read.clone());
@@ -29,7 +29,7 @@ impl Node {
 
     /// Applies a decision in the linear or decentralised form. In the linear form, a participant forwards it to its predecessor.
     /// The coordinator answers the client.
-    pub(super) fn handle_peer_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, decision: Decision, reads: Reads) {
+    pub(super) fn handle_peer_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision, reads: Reads) {
         let options = ctx.options();
         let coordinator = options.coordinator(tx);
         let state = self.participant_states.get(&tx);
@@ -38,10 +38,10 @@ impl Node {
         if options.form == Form::Linear
             && let Some(previous) = previous.filter(|previous| *previous != self.me)
         {
-            return self.send_or_handle(ctx, previous, Message::Decision { tx, decision, again: false, reads });
+            return self.send_or_handle(ctx, previous, Message::Decision { tx, decision, is_recovery: false, reads });
         }
         if coordinator == self.me && self.coordinator_states.remove(&tx).is_some() {
-            self.alarms.cancel(ctx, Alarm::VoteTimeout(tx));
+            self.timers.cancel(ctx, TimerId::VoteTimeout(tx));
             match decision {
                 Decision::Commit => self.client_table.reply(ctx, tx.operation, &reads),
                 Decision::Abort(abort_reason) => {
@@ -57,7 +57,7 @@ impl Node {
     }
 
     /// Handles a vote in the decentralised form: aborts on the first no, and commits on the last yes.
-    pub(super) fn handle_peer_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, vote: &Vote) {
+    pub(super) fn handle_peer_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, vote: &Vote) {
         if self.resource.outcomes.contains_key(&tx) {
             return;
         }
@@ -72,7 +72,7 @@ impl Node {
     }
 
     /// Commits in the decentralised form, if this participant's yes vote is on disk and all others have voted yes.
-    pub(super) fn commit_if_unanimous(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn commit_if_unanimous(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get(&tx).filter(|state| state.stage == Stage::Prepared) else {
             return;
         };

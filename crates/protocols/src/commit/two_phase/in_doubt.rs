@@ -1,17 +1,17 @@
-//! A participant is *in doubt* from its yes vote until it learns the decision. This module asks for the decision, answers such
-//! inquiries (cooperative termination), makes heuristic decisions, and resumes after a restart.
+//! In two-phase commit, a participant is *in doubt* from its yes vote until it learns the decision. This module asks for the
+//! decision, answers such inquiries (cooperative termination), makes heuristic decisions, and resumes after a restart.
 
 use super::message::{Message, Record, Vote};
-use super::node::{Alarm, Ctx, Node, Task};
+use super::node::{Ctx, Node, Task, TimerId};
 use super::options::{Form, Heuristic, Mistake, Presumption};
 use super::participant::Stage;
-use crate::commit::{AbortReason, CommitActor, Fact, Tx};
+use crate::commit::{AbortReason, CommitActor, Fact, TxId};
 use quorate_engine::NodeId;
 
 impl Node {
     /// Asks for the decision after a timeout or a restart, with exponential back-off. A node that has not voted yet votes no
     /// instead.
-    pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match state.stage {
@@ -36,7 +36,7 @@ impl Node {
         state.inquiries += 1;
         let participants = state.work.participants.clone();
         let wait = options.retry.backoff_after(options.commit_timeout, state.inquiries);
-        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), wait);
+        self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait);
         for node in participants.iter().filter(|node| **node != self.me) {
             ctx.send(*node, Message::Inquire(tx));
         }
@@ -48,8 +48,8 @@ impl Node {
         self.send_or_handle(ctx, coordinator, Message::Inquire(tx));
     }
 
-    /// Handles `Inquire`: sends the decision, if known. A node that has not voted makes sure that the transaction is aborted.
-    pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx) {
+    /// Handles `Inquire`: sends the decision if this node knows it. A node that has not voted yet aborts the transaction.
+    pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         let options = ctx.options();
         let is_coordinator = options.form == Form::Central && options.coordinator(tx) == self.me;
         let coordinates_own_transaction = is_coordinator && tx.origin == self.me;
@@ -98,23 +98,23 @@ impl Node {
     }
 
     /// Logs an abort, so that this node can never vote yes, and answers `from` once the record is durable.
-    fn log_abort_and_reply(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx) {
+    fn log_abort_and_reply(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         self.resource.outcomes.insert(tx, false);
         self.unsynced_aborts.insert(tx);
-        self.journal.append(ctx, Record::Ended { tx, commit: false });
+        self.journal.append(ctx, Record::Applied { tx, commit: false });
         self.when_durable(ctx, Task::SendAbort(tx, from));
     }
 
     /// Schedules a heuristic decision, if the option `heuristic` enables one.
-    pub(super) fn schedule_heuristic_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn schedule_heuristic_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         if options.heuristic != Heuristic::KeepWaiting && !self.heuristic_decisions.contains_key(&tx) {
-            self.alarms.set(ctx, Alarm::DecideHeuristically(tx), options.heuristic_after);
+            self.timers.set(ctx, TimerId::DecideHeuristically(tx), options.heuristic_after);
         }
     }
 
     /// Commits or aborts without knowing the decision, to free the locks (Mohan, Lindsay and Obermarck 1986, §2.3).
-    pub(super) fn decide_heuristically(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn decide_heuristically(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let commit = ctx.options().heuristic == Heuristic::Commit;
         let Some(state) = self.participant_states.get(&tx) else { return };
         if commit {
@@ -134,7 +134,7 @@ impl Node {
         for (tx, state) in self.participant_states.iter_mut().filter(|(tx, _)| !self.heuristic_decisions.contains_key(tx)) {
             state.values_read = self.resource.reacquire_locks(*tx, &state.parts);
         }
-        for tx in self.participant_states.keys().copied().collect::<Vec<Tx>>() {
+        for tx in self.participant_states.keys().copied().collect::<Vec<TxId>>() {
             match self.decisions.get(&tx) {
                 Some(is_commit) => self.apply_decision(ctx, tx, *is_commit),
                 None => {

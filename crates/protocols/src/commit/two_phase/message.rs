@@ -1,6 +1,6 @@
 //! The messages and log records of two-phase commit, in its central, linear and decentralised forms.
 
-use crate::commit::{AbortReason, Decision, Reads, Transaction, Tx, Value, Work};
+use crate::commit::{AbortReason, Decision, Reads, Transaction, TxId, Value, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -14,56 +14,59 @@ pub enum Vote {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    /// BeginCommit: a participant that a client contacted votes yes, and asks a coordinator to handle the others.
+    /// BeginCommit: the participant that the client contacted votes yes, and asks a coordinator to prepare the others.
     Begin {
-        tx: Tx,
+        tx: TxId,
         transaction: Transaction,
         /// The values that the participant has read.
         values: Vec<Value>,
     },
-    /// Asks a participant to do its work before anybody votes. With optimistic concurrency, it only reads, without locks.
-    Work(Tx, Box<Work>),
-    /// The response to `Work`, with the values read.
-    Worked(Tx, Vec<Value>),
-    /// Asks a participant to vote. In the linear form, all earlier participants can commit, and `Reads` are their values.
-    Prepare(Tx, Box<Work>, Reads),
-    Vote(Tx, Vote),
+    /// Asks a participant to execute its accesses before the vote. With optimistic concurrency, it only reads and takes no locks.
+    Work(TxId, Box<Work>),
+    /// The response to `Work`, with the read results.
+    #[kind("worked")]
+    WorkDone(TxId, Vec<Value>),
+    /// Asks a participant to vote. In the linear form, this also means that all earlier participants voted yes, and `Reads` holds
+    /// their read results.
+    Prepare(TxId, Box<Work>, Reads),
+    Vote(TxId, Vote),
     #[kind("decision")]
-    #[kind("decision-again", recovery, again: true)]
+    #[kind("decision-again", recovery, is_recovery: true)]
     Decision {
-        tx: Tx,
-        /// The reason for an abort is only known in the linear form.
+        tx: TxId,
+        /// Includes the reason for an abort only in the linear form.
         decision: Decision,
-        /// Whether this repeats a decision or answers an inquiry.
+        /// Whether this message is a retransmission or answers an `Inquire`.
         #[wire(skip)]
-        again: bool,
-        /// Empty unless the receiver needs them for the client's answer.
+        is_recovery: bool,
+        /// The read results. Empty unless the receiver needs them to answer the client.
         reads: Reads,
     },
     /// The sender has the decision on disk.
-    Acknowledge(Tx),
+    Acknowledge(TxId),
+    /// Asks for the decision.
     #[kind(recovery)]
-    Inquire(Tx),
-    /// An older transaction waits for this one: the coordinator should abort it, unless it is decided.
-    Wound(Tx),
+    Inquire(TxId),
+    /// Wound-wait: an older transaction waits for this one, so the coordinator should abort it unless it is already decided.
+    Wound(TxId),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
-    /// A coordinator will ask these participants to vote (presumed commit).
-    Collecting(Tx, Vec<NodeId>),
-    /// A participant votes yes.
-    Prepared(Tx, Box<Work>),
+    /// Presumed commit only: the coordinator is about to ask these participants to vote.
+    Collecting(TxId, Vec<NodeId>),
+    /// A participant's yes vote.
+    Prepared(TxId, Box<Work>),
     Decision {
-        tx: Tx,
+        tx: TxId,
         commit: bool,
         /// The participants that must learn the decision.
         receivers: Vec<NodeId>,
     },
     /// All participants know the decision, so the coordinator has nothing left to do.
-    End(Tx),
+    End(TxId),
     /// A participant has committed or aborted its part.
-    Ended { tx: Tx, commit: bool },
+    Applied { tx: TxId, commit: bool },
     /// A participant has made a heuristic decision.
-    Guessed { tx: Tx, commit: bool },
+    Guessed { tx: TxId, commit: bool },
 }

@@ -9,19 +9,19 @@
 //! locks at once and holds them until it learns the decision. This rules out deadlocks within a node; the option `concurrency`
 //! selects how deadlocks across nodes are handled.
 //!
-//! **Recovery** relies on forced writes: a participant forces its yes before it sends it, and the coordinator forces a commit
-//! before it announces it. `presumption` defines the outcome of transactions without a record. Transaction ids are never reused:
+//! **Recovery** relies on forced writes: a participant forces its yes vote before sending it, and the coordinator forces a commit
+//! before announcing it. The option `presumption` sets the outcome of transactions without a record. Transaction ids are unique:
 //! they consist of the operation, the node that started the transaction, the number of its restarts, and a counter.
 //!
 //! | literature | here |
 //! |---|---|
 //! | transaction manager, resource manager (Gray and Lamport, "Consensus on transaction commit", TODS 31(1), 2006, §2) | coordinator, participant |
-//! | BeginCommit, Prepare, Prepared, Commit (the same, §3) | [`message::Message::Begin`], [`message::Message::Prepare`], [`message::Message::Vote`], [`message::Message::Decision`] |
+//! | BeginCommit, Prepare, Prepared, Commit (ibid., §3) | [`message::Message::Begin`], [`message::Message::Prepare`], [`message::Message::Vote`], [`message::Message::Decision`] |
 //! | presumed nothing, abort, commit; collecting, prepared, commit, abort and end records (Mohan, Lindsay and Obermarck, "Transaction management in the R* distributed database management system", TODS 11(4), 1986, §2 and §3) | [`options::Presumption`], [`message::Record`] |
-//! | read-only optimisation (the same, §3.1) | `read-only` |
-//! | heuristic decision (the same, §2.3) | `heuristic`, and its damage in `commit.damaged` |
+//! | read-only optimisation (ibid., §3.1) | `read-only` |
+//! | heuristic decision (ibid., §2.3) | `heuristic`, and its damage in `commit.damaged` |
 //! | cooperative termination protocol (Bernstein, Hadzilacos and Goodman 1987, §7.4) | `cooperative`, [`message::Message::Inquire`] |
-//! | linear, decentralised two-phase commit (the same, §7.4) | `form` |
+//! | linear, decentralised two-phase commit (ibid., §7.4) | `form` |
 
 mod coordinator;
 mod finished;

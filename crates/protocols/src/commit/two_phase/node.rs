@@ -1,4 +1,4 @@
-//! The two-phase commit actor: its state, its recovery from the log, and the dispatch of messages and alarms.
+//! The two-phase commit actor: its state, its recovery from the log, and the dispatch of messages and timers.
 
 use super::coordinator::CoordinatorState;
 use super::finished::FinishedTransactions;
@@ -6,8 +6,8 @@ use super::message::{Message, Record};
 use super::options::{Form, Options, Presumption};
 use super::participant::{ParticipantState, Stage};
 use crate::commit::{
-    AbortReason, Alarms, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Part, Reads,
-    ResourceManager, Store, Timer, Transaction, Tx,
+    AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Part, Reads, ResourceManager,
+    Store, Timer, TimerQueue, Transaction, TxId,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -16,16 +16,18 @@ use quorate_engine::trace::StateSummary;
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum Alarm {
+pub(super) enum TimerId {
     /// The coordinator has timed out waiting for votes.
-    VoteTimeout(Tx),
-    ResendDecision(Tx),
+    VoteTimeout(TxId),
+    /// The coordinator has timed out waiting for acknowledgements.
+    ResendDecision(TxId),
     /// A participant has timed out waiting for the decision, and asks for it.
-    DecisionTimeout(Tx),
+    DecisionTimeout(TxId),
     /// A participant has timed out waiting for locks, and votes no.
-    LockTimeout(Tx),
+    LockTimeout(TxId),
     /// A participant stops waiting for the decision and guesses it.
-    DecideHeuristically(Tx),
+    DecideHeuristically(TxId),
+    /// The back-off has elapsed, and the coordinator retries the aborted operation.
     Retry(OpId),
 }
 
@@ -33,47 +35,48 @@ pub(super) enum Alarm {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
     /// Send `Prepare` to the participants in the `Collecting` record.
-    SendPrepares(Tx),
-    VoteYes(Tx),
+    SendPrepares(TxId),
+    VoteYes(TxId),
     VoteNo {
-        tx: Tx,
+        tx: TxId,
         participants: Vec<NodeId>,
         abort_reason: AbortReason,
     },
     AnnounceDecision {
-        tx: Tx,
+        tx: TxId,
         commit: bool,
     },
-    AcknowledgeDecision(Tx),
+    AcknowledgeDecision(TxId),
     /// Tell the given node that the transaction is aborted, because this node will never vote yes.
-    SendAbort(Tx, NodeId),
+    SendAbort(TxId, NodeId),
 }
 
+/// A node that acts as a participant, a coordinator or both.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Node {
     pub(super) me: NodeId,
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
-    pub(super) alarms: Alarms<Alarm>,
+    pub(super) timers: TimerQueue<TimerId>,
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
-    pub(super) participant_states: BTreeMap<Tx, ParticipantState>,
+    pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
     /// As a participant: transactions whose no vote is held back until it is durable.
-    pub(super) unsent_no_votes: BTreeSet<Tx>,
+    pub(super) unsent_no_votes: BTreeSet<TxId>,
     /// Transactions whose abort may not be durable yet. An inquiry about one is answered only after a forced write.
-    pub(super) unsynced_aborts: BTreeSet<Tx>,
-    /// As a participant: guessed outcomes (`true` for commit).
-    pub(super) heuristic_decisions: BTreeMap<Tx, bool>,
+    pub(super) unsynced_aborts: BTreeSet<TxId>,
+    /// As a participant: outcomes (`true` for commit) that this node has guessed instead of waiting for the decision.
+    pub(super) heuristic_decisions: BTreeMap<TxId, bool>,
     /// In the decentralised form: the participants that have voted yes. Their votes may overtake this node's `Prepare`.
-    pub(super) peers_voted_yes: BTreeMap<Tx, BTreeSet<NodeId>>,
+    pub(super) peers_voted_yes: BTreeMap<TxId, BTreeSet<NodeId>>,
     /// As a coordinator: transactions that are not finished.
-    pub(super) coordinator_states: BTreeMap<Tx, CoordinatorState>,
+    pub(super) coordinator_states: BTreeMap<TxId, CoordinatorState>,
     /// This node's decisions (`true` for commit) that other nodes may still ask for.
-    pub(super) decisions: BTreeMap<Tx, bool>,
-    /// As a coordinator: finished transactions of other nodes, which must not start again.
+    pub(super) decisions: BTreeMap<TxId, bool>,
+    /// As a coordinator: finished transactions that other nodes started. A duplicate `Begin` must not restart them.
     pub(super) finished: FinishedTransactions,
-    /// As a coordinator: transactions that an older one has wounded before their `Begin` arrived. They are aborted on arrival.
-    pub(super) wounded_transactions: BTreeSet<Tx>,
+    /// As a coordinator: transactions for which `Wound` arrived before `Begin`. They are aborted when `Begin` arrives.
+    pub(super) wounded_transactions: BTreeSet<TxId>,
     pub(super) client_table: ClientTable,
 }
 
@@ -100,7 +103,7 @@ impl Actor for Node {
             me: node,
             journal: Journal::recovered(0),
             tasks: SyncQueue::default(),
-            alarms: Alarms::default(),
+            timers: TimerQueue::default(),
             resource: ResourceManager::new(&options.common, options.concurrency),
             participant_states: BTreeMap::new(),
             unsent_no_votes: BTreeSet::new(),
@@ -117,13 +120,13 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
-        let mut receivers: BTreeMap<Tx, Vec<NodeId>> = BTreeMap::new();
+        let mut receivers: BTreeMap<TxId, Vec<NodeId>> = BTreeMap::new();
         for record in records {
             self.replay_record(record, &mut receivers);
         }
         ctx.fact(Fact::Restarted);
         for (tx, commit) in &self.resource.outcomes {
-            ctx.fact(Fact::Recalled { tx: *tx, commit: *commit });
+            ctx.fact(Fact::Recovered { tx: *tx, commit: *commit });
         }
         for tx in self.participant_states.keys() {
             ctx.fact(Fact::Voted { tx: *tx, yes: true });
@@ -136,7 +139,7 @@ impl Actor for Node {
         match message {
             Message::Begin { tx, transaction, values } => self.handle_begin(ctx, from, tx, &transaction, values),
             Message::Work(tx, work) => self.handle_work(ctx, from, tx, *work),
-            Message::Worked(tx, values) => self.handle_worked(ctx, from, tx, values),
+            Message::WorkDone(tx, values) => self.handle_work_done(ctx, from, tx, values),
             Message::Prepare(tx, work, reads) => self.handle_prepare(ctx, tx, *work, reads),
             Message::Vote(tx, vote) => self.handle_vote(ctx, from, tx, vote),
             Message::Decision { tx, decision, reads, .. } => self.handle_decision(ctx, from, tx, decision, reads),
@@ -147,18 +150,18 @@ impl Actor for Node {
     }
 
     fn timer(&mut self, ctx: Ctx<'_, '_>, _: Timer) {
-        for alarm in self.alarms.take_due(ctx) {
-            match alarm {
-                Alarm::VoteTimeout(tx) => self.handle_vote_timeout(ctx, tx),
-                Alarm::ResendDecision(tx) => self.resend_decision(ctx, tx),
-                Alarm::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
-                Alarm::LockTimeout(tx) => {
+        for timer in self.timers.take_due(ctx) {
+            match timer {
+                TimerId::VoteTimeout(tx) => self.handle_vote_timeout(ctx, tx),
+                TimerId::ResendDecision(tx) => self.resend_decision(ctx, tx),
+                TimerId::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
+                TimerId::LockTimeout(tx) => {
                     if self.resource.store.stop_waiting(tx) {
                         self.vote_no(ctx, tx, AbortReason::Conflict);
                     }
                 }
-                Alarm::DecideHeuristically(tx) => self.decide_heuristically(ctx, tx),
-                Alarm::Retry(operation) => self.start_transaction(ctx, operation),
+                TimerId::DecideHeuristically(tx) => self.decide_heuristically(ctx, tx),
+                TimerId::Retry(operation) => self.start_transaction(ctx, operation),
             }
         }
     }
@@ -168,7 +171,7 @@ impl Actor for Node {
     }
 
     fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, transaction: Transaction) {
-        if !self.client_table.is_new(ctx, operation) {
+        if self.client_table.handle_duplicate(ctx, operation) {
             return;
         }
         let options = ctx.options();
@@ -228,14 +231,14 @@ impl CommitActor for Node {
         &self.resource.store
     }
 
-    fn undecided_parts(&self) -> impl Iterator<Item = (Tx, &[Part], &'static str)> {
+    fn undecided_parts(&self) -> impl Iterator<Item = (TxId, &[Part], &'static str)> {
         self.participant_states.iter().map(|(tx, state)| (*tx, state.parts.as_slice(), state.stage.description()))
     }
 }
 
 impl Node {
     /// Replays a log record after a restart. Collects in `receivers` the participants that must learn each decision.
-    fn replay_record(&mut self, record: &Record, receivers: &mut BTreeMap<Tx, Vec<NodeId>>) {
+    fn replay_record(&mut self, record: &Record, receivers: &mut BTreeMap<TxId, Vec<NodeId>>) {
         match record {
             Record::Collecting(tx, participants) => _ = receivers.insert(*tx, participants.clone()),
             Record::Decision { tx, commit, receivers: participants } => {
@@ -248,11 +251,11 @@ impl Node {
                 receivers.remove(tx);
             }
             Record::Prepared(tx, work) => self.restore_prepared(*tx, (**work).clone()),
-            Record::Ended { tx, commit } => {
+            Record::Applied { tx, commit } => {
                 let state = self.participant_states.remove(tx).filter(|_| !self.heuristic_decisions.contains_key(tx));
                 self.resource.record_outcome(*tx, &state.unwrap_or_default().parts, *commit);
             }
-            // The participant stays in doubt, so it keeps asking for the decision and never denies having voted.
+            // The participant remains in doubt: it keeps asking for the decision, and does not answer inquiries with an abort.
             Record::Guessed { tx, commit } => {
                 self.heuristic_decisions.insert(*tx, *commit);
                 if let Some(state) = self.participant_states.get(tx).filter(|_| *commit) {
@@ -263,8 +266,8 @@ impl Node {
     }
 
     /// Sends a decision to a node that has asked for it or has not acknowledged it.
-    pub(super) fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: Tx, commit: bool) {
+    pub(super) fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, commit: bool) {
         let decision = Decision::without_reason(commit);
-        self.send_or_handle(ctx, to, Message::Decision { tx, decision, again: true, reads: Reads::new() });
+        self.send_or_handle(ctx, to, Message::Decision { tx, decision, is_recovery: true, reads: Reads::new() });
     }
 }

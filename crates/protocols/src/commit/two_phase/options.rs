@@ -1,7 +1,7 @@
 //! Options and planted mistakes of two-phase commit.
 
-use super::super::report::MONEY;
-use crate::commit::{AGREEMENT, CommonOptions, LockPolicy, Part, RetryOptions, Tx};
+use super::super::report::MONEY_CONSERVED;
+use crate::commit::{AGREEMENT, CommonOptions, LockPolicy, Part, RetryOptions, TxId};
 use crate::options::OptionError;
 use crate::registry::Job;
 use crate::replication::judge::STRICT;
@@ -37,19 +37,19 @@ pub struct Options {
     pub commit_timeout: Nanos,
     #[option(group)]
     pub retry: RetryOptions,
-    /// A participant that waits too long for a decision also asks the other participants.
+    /// Cooperative termination: a participant that times out waiting for the decision also asks the other participants.
     #[option(default = true)]
     pub cooperative: bool,
-    /// What a participant does if it has voted yes and still has no decision after heuristic-after.
+    /// What a participant does if it has voted yes and the decision has not arrived within heuristic-after.
     #[option(default = Heuristic::KeepWaiting)]
     pub heuristic: Heuristic,
-    /// How long a participant waits before its heuristic decision.
+    /// How long a participant that voted yes waits before it makes a heuristic decision.
     #[option(default = "60s")]
     pub heuristic_after: Nanos,
     /// The coordinator aborts every transaction even if all participants voted yes. Use this to measure the cost of aborts.
-    #[option(default = false)]
-    pub cancel: bool,
-    /// Records that are appended during a forced write are batched into the next forced write.
+    #[option(name = "cancel", default = false)]
+    pub always_abort: bool,
+    /// Batches all records that are appended during a forced write into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     #[option(mistake)]
@@ -57,56 +57,56 @@ pub struct Options {
 }
 
 /// The presumed outcome of a transaction that its coordinator has forgotten (Mohan, Lindsay and Obermarck, TODS 11(4), 1986, §2
-/// and §3), or no need for one (Gray and Lamport, TODS 31(1), 2006, §3).
+/// and §3). With `Remember`, the coordinator never forgets a commit (Gray and Lamport, TODS 31(1), 2006, §3).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Presumption {
     /// Presumed nothing: commits and aborts are forced to disk and acknowledged.
     Nothing,
-    /// Presumed abort: a forgotten transaction was aborted; aborts are neither forced nor acknowledged.
+    /// Presumed abort: a forgotten transaction counts as aborted; aborts are neither forced to disk nor acknowledged.
     Abort,
-    /// Presumed commit: a forgotten transaction was committed; commits are not acknowledged, but the participants' names are
-    /// forced to disk first.
+    /// Presumed commit: a forgotten transaction counts as committed; commits are not acknowledged, but the list of participants
+    /// is forced to disk before the vote.
     Commit,
-    /// The coordinator remembers all commits for ever, and needs no acknowledgements.
+    /// The coordinator remembers all commits forever, so it needs no acknowledgements.
     Remember,
 }
 
-/// The path of votes and decisions. The linear form is by Gray ("Notes on data base operating systems", 1978, §5.8.3.3), the
-/// decentralised one by Skeen ("Nonblocking commit protocols", 1981, §3).
+/// The communication topology. The linear form is due to Gray ("Notes on data base operating systems", 1978, §5.8.3.3), and the
+/// decentralised form to Skeen ("Nonblocking commit protocols", 1981, §3).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Form {
-    /// The coordinator asks and informs each participant.
+    /// The coordinator collects all votes and sends the decision to each participant.
     Central,
-    /// A chain: each asks the next, the last decides, and the decision travels back.
+    /// The participants form a chain; each asks the next to vote, the last decides, and the decision travels back.
     Linear,
-    /// The coordinator asks each participant, and each sends its vote to all.
+    /// The coordinator asks each participant to vote, and each participant sends its vote to all others.
     Decentralised,
 }
 
 /// The heuristic decision of a participant that has waited too long.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Heuristic {
-    /// It keeps waiting: blocked.
+    /// The participant stays blocked until the decision arrives.
     #[choice("none")]
     KeepWaiting,
-    /// It aborts; if that was wrong, the damage is counted.
+    /// The participant aborts; commit.damaged counts wrong guesses.
     Abort,
-    /// It commits; if that was wrong, the damage is counted.
+    /// The participant commits; commit.damaged counts wrong guesses.
     Commit,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// The coordinator announces its decision before it is on disk; after a restart it aborts what others have committed.
+    /// The coordinator announces its decision before it is on disk, so after a restart it may abort a committed transaction.
     #[variant(caught_by = AGREEMENT)]
     CoordinatorForgets,
     /// A participant that voted yes aborts on its own after waiting for commit-timeout.
     #[variant(caught_by = AGREEMENT)]
     UnilateralAbort,
-    /// A participant votes yes before the vote is on disk; a restart forgets it.
-    #[variant(caught_by = MONEY.name)]
+    /// A participant votes yes before the vote is on disk, so a restart can erase it.
+    #[variant(caught_by = MONEY_CONSERVED.name)]
     PreparedAmnesia,
-    /// A participant releases its locks when it votes, so that others read and change data that may yet be rolled back.
+    /// A participant releases its locks when it votes, so other transactions can access its keys before it commits or aborts.
     #[variant(caught_by = STRICT.name)]
     EarlyRelease,
 }
@@ -116,7 +116,10 @@ impl Options {
         let error = |field, message: &str| Err(OptionError { field, message: message.to_string() });
         let is_central = self.form == Form::Central;
         if self.read_only && (!is_central || self.concurrency == LockPolicy::Optimistic) {
-            return error("read-only", "needs locks and the central form: set concurrency = \"wait-die\" and form = \"central\"");
+            return error(
+                "read-only",
+                "requires locking and the central form; set concurrency = \"wait-die\" and form = \"central\"",
+            );
         }
         if !is_central && self.presumption != Presumption::Remember {
             return error("form", "only the central form has acknowledgements; set presumption = \"remember\"");
@@ -124,10 +127,10 @@ impl Options {
         if !is_central && self.concurrency == LockPolicy::WoundWait {
             return error(
                 "concurrency",
-                "wound-wait needs a central coordinator, which can be told to abort; set concurrency = \"wait-die\"",
+                "wound-wait needs a central coordinator to abort the wounded transaction; set concurrency = \"wait-die\"",
             );
         }
-        self.common.is_calm &= !self.cancel && self.concurrency != LockPolicy::WoundWait;
+        self.common.is_failure_free &= !self.always_abort && self.concurrency != LockPolicy::WoundWait;
         Ok(())
     }
 
@@ -142,7 +145,7 @@ impl Options {
         !self.read_only || parts.iter().any(|part| part.is_write())
     }
 
-    pub(super) fn coordinator(&self, tx: Tx) -> NodeId {
+    pub(super) fn coordinator(&self, tx: TxId) -> NodeId {
         self.common.coordinator(tx.origin, tx.operation)
     }
 

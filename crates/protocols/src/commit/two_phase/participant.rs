@@ -1,16 +1,17 @@
-//! The participant: takes locks, votes, and applies the decision.
+//! The participant of two-phase commit: takes locks, votes, and applies the decision. A transaction's *parts* are its accesses to
+//! keys, and its *origin* is the node that the client contacted.
 
 use super::message::{Message, Record, Vote};
-use super::node::{Alarm, Ctx, Node, Task};
+use super::node::{Ctx, Node, Task, TimerId};
 use super::options::{Form, Mistake, Presumption};
 use crate::commit::{
-    AbortReason, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, Tx, Value, Work, participant_of,
+    AbortReason, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, TxId, Value, Work, participant_of,
 };
 use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {
-    /// The parts on this node.
+    /// The accesses to this node's keys.
     pub(super) parts: Vec<Part>,
     /// The request as received. In the linear form, it includes the parts of all later participants.
     pub(super) work: Work,
@@ -20,7 +21,7 @@ pub(super) struct ParticipantState {
     pub(super) stage: Stage,
     /// Whether the node has already been asked to vote, and so votes as soon as it holds its locks.
     is_vote_requested: bool,
-    /// Number of times that the node has asked for the decision; determines the back-off.
+    /// Number of times that the node has asked for the decision, which determines the back-off.
     pub(super) inquiries: u32,
 }
 
@@ -50,7 +51,7 @@ impl Stage {
 
 impl Node {
     /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
-    pub(super) fn restore_prepared(&mut self, tx: Tx, work: Work) {
+    pub(super) fn restore_prepared(&mut self, tx: TxId, work: Work) {
         self.resource.restore_prepared(tx);
         let parts = work.parts.clone();
         self.participant_states
@@ -58,30 +59,30 @@ impl Node {
     }
 
     /// Handles `Work`: takes the locks and reads the values before the vote. With optimistic concurrency, it only reads.
-    pub(super) fn handle_work(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, work: Work) {
+    pub(super) fn handle_work(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, work: Work) {
         let options = ctx.options();
         if options.concurrency == LockPolicy::Optimistic {
-            // An overdraft gives no values here; the participant detects it again at `Prepare` and votes no.
+            // An overdraft yields no values here. The participant detects it again at `Prepare` and then votes no.
             let values = self.resource.store.evaluate(&work.parts).unwrap_or_default();
-            return self.send_or_handle(ctx, from, Message::Worked(tx, values));
+            return self.send_or_handle(ctx, from, Message::WorkDone(tx, values));
         }
         if !self.resource.outcomes.contains_key(&tx) && !self.participant_states.contains_key(&tx) {
             // The node has not voted, so it may abort if `Prepare` does not arrive in time.
-            self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.prepare_timeout);
+            self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.prepare_timeout);
             self.request_locks(ctx, tx, ParticipantState { work, ..ParticipantState::default() });
         }
     }
 
     /// Handles `Prepare`: votes, after taking the locks if that has not happened yet.
-    pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: Tx, work: Work, earlier_reads: Reads) {
+    pub(super) fn handle_prepare(&mut self, ctx: Ctx<'_, '_>, tx: TxId, work: Work, earlier_reads: Reads) {
         let options = ctx.options();
         if let Some(commit) = self.resource.outcomes.get(&tx) {
             // The node has voted no, or knows the decision already.
             match (*commit, options.form) {
                 // The no vote is already queued, and will be sent once it is durable.
                 (false, _) if self.unsent_no_votes.contains(&tx) => {}
-                // The coordinator takes a no vote as an acknowledgement of the abort, and may forget the transaction. If a crash
-                // then erased an abort that this node had learned from a peer, the node would ask again and be told to commit.
+                // Make the abort durable first, because the coordinator takes a no vote as an acknowledgement and may forget the
+                // transaction. If a crash then erased an abort learned from a peer, a later inquiry would yield a commit.
                 (false, _) if options.presumption == Presumption::Commit => {
                     let vote = Task::VoteNo { tx, participants: work.participants, abort_reason: AbortReason::Conflict };
                     self.when_durable(ctx, vote);
@@ -109,10 +110,10 @@ impl Node {
         }
     }
 
-    fn request_locks(&mut self, ctx: Ctx<'_, '_>, tx: Tx, state: ParticipantState) {
+    fn request_locks(&mut self, ctx: Ctx<'_, '_>, tx: TxId, state: ParticipantState) {
         let (options, me) = (ctx.options(), self.me);
-        let is_own = |part: &&Part| participant_of(part.key, options.common.participant_count) == me;
-        let parts: Vec<Part> = state.work.parts.iter().filter(is_own).copied().collect();
+        let is_local = |part: &&Part| participant_of(part.key, options.common.participant_count) == me;
+        let parts: Vec<Part> = state.work.parts.iter().filter(is_local).copied().collect();
         let outcome = self.resource.request_locks(tx, &parts);
         self.participant_states.insert(tx, ParticipantState { parts, ..state });
         match outcome {
@@ -120,7 +121,7 @@ impl Node {
             LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
             LockOutcome::Waits(younger) => {
                 if options.concurrency == LockPolicy::Timeout {
-                    self.alarms.set(ctx, Alarm::LockTimeout(tx), options.lock_timeout);
+                    self.timers.set(ctx, TimerId::LockTimeout(tx), options.lock_timeout);
                 }
                 for wounded in younger {
                     self.send_or_handle(ctx, options.coordinator(wounded), Message::Wound(wounded));
@@ -129,10 +130,10 @@ impl Node {
         }
     }
 
-    fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Locked(tx));
-        self.alarms.cancel(ctx, Alarm::LockTimeout(tx));
+        self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match self.resource.read_values(&state.parts, &state.work.expected_reads) {
             Ok(values) => state.values_read = values,
@@ -143,11 +144,11 @@ impl Node {
             return self.prepare_to_commit(ctx, tx);
         }
         let values = state.values_read.clone();
-        self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::Worked(tx, values));
+        self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::WorkDone(tx, values));
     }
 
-    /// Logs a yes vote. A read-only part instead releases its locks and votes without a write.
-    fn prepare_to_commit(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    /// Logs a yes vote. A read-only part instead releases its locks and votes without a log record.
+    fn prepare_to_commit(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         state.stage = Stage::Preparing;
@@ -169,7 +170,7 @@ impl Node {
     }
 
     /// Called once the yes vote is durable. Sends it and starts waiting for the decision.
-    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
             return;
@@ -177,7 +178,7 @@ impl Node {
         state.stage = Stage::Prepared;
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
-        self.alarms.set(ctx, Alarm::DecisionTimeout(tx), options.commit_timeout);
+        self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout);
         self.schedule_heuristic_decision(ctx, tx);
         if options.mistake == Some(Mistake::EarlyRelease) {
             self.release_locks(ctx, tx);
@@ -186,7 +187,7 @@ impl Node {
     }
 
     /// Sends the yes vote, for the first time or again.
-    fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let (options, me) = (ctx.options(), self.me);
         let Some(state) = self.participant_states.get(&tx) else { return };
         let values = state.values_read.clone();
@@ -212,7 +213,7 @@ impl Node {
     }
 
     /// Sends a vote to the coordinator and, in the decentralised form, to all participants.
-    fn send_vote(&mut self, ctx: Ctx<'_, '_>, tx: Tx, vote: Vote) {
+    fn send_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, vote: Vote) {
         let options = ctx.options();
         let coordinator = options.coordinator(tx);
         if options.form != Form::Decentralised {
@@ -229,7 +230,7 @@ impl Node {
     }
 
     /// Aborts this node's part and votes no.
-    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, abort_reason: AbortReason) {
+    pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         let Some(state) = self.participant_states.get(&tx) else { return };
         let options = ctx.options();
         let (participants, must_vote) = (state.work.participants.clone(), options.needs_decision(&state.parts));
@@ -237,12 +238,12 @@ impl Node {
         self.unsynced_aborts.insert(tx);
         if must_vote {
             ctx.fact(Fact::Voted { tx, yes: false });
-            ctx.fact(Fact::Ended { tx, commit: false });
+            ctx.fact(Fact::Applied { tx, commit: false });
         }
         self.drop_transaction(ctx, tx);
-        // Unless aborts are presumed, a no vote must be on disk before anybody relies on it.
+        // Unless aborts are presumed, a no vote must be on disk before another node relies on it.
         if must_vote && (options.acknowledges(false) || options.form != Form::Central) {
-            self.journal.append(ctx, Record::Ended { tx, commit: false });
+            self.journal.append(ctx, Record::Applied { tx, commit: false });
             self.unsent_no_votes.insert(tx);
             return self.when_durable(ctx, Task::VoteNo { tx, participants, abort_reason });
         }
@@ -250,7 +251,7 @@ impl Node {
     }
 
     /// Sends a no vote or, in the linear form, the abort that follows from it.
-    pub(super) fn send_no(&mut self, ctx: Ctx<'_, '_>, tx: Tx, participants: &[NodeId], abort_reason: AbortReason) {
+    pub(super) fn send_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, participants: &[NodeId], abort_reason: AbortReason) {
         let (options, me) = (ctx.options(), self.me);
         let coordinator = options.coordinator(tx);
         match options.form {
@@ -260,7 +261,7 @@ impl Node {
             Form::Linear => {
                 let decision = Decision::Abort(Some(abort_reason));
                 let previous = self.predecessor_in_chain(participants, coordinator);
-                self.send_or_handle(ctx, previous, Message::Decision { tx, decision, again: false, reads: Reads::new() });
+                self.send_or_handle(ctx, previous, Message::Decision { tx, decision, is_recovery: false, reads: Reads::new() });
             }
             Form::Decentralised => {
                 let others = participants.iter().copied().filter(|node| *node != me && *node != coordinator);
@@ -271,24 +272,25 @@ impl Node {
         }
     }
 
-    fn drop_transaction(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    /// Discards a transaction's local state and timers, and releases its locks.
+    fn drop_transaction(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         if self.participant_states.remove(&tx).is_some() {
             self.resource.allow_retry(tx);
         }
-        for alarm in [Alarm::DecisionTimeout(tx), Alarm::DecideHeuristically(tx), Alarm::LockTimeout(tx)] {
-            self.alarms.cancel(ctx, alarm);
+        for timer in [TimerId::DecisionTimeout(tx), TimerId::DecideHeuristically(tx), TimerId::LockTimeout(tx)] {
+            self.timers.cancel(ctx, timer);
         }
         self.release_locks(ctx, tx);
     }
 
-    /// Releases a transaction's locks and continues the transactions that waited for them.
-    pub(super) fn release_locks(&mut self, ctx: Ctx<'_, '_>, tx: Tx) {
+    /// Releases a transaction's locks and resumes the transactions that waited for them.
+    pub(super) fn release_locks(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         for granted in self.resource.store.release(tx) {
             self.handle_locks_granted(ctx, granted);
         }
     }
 
-    pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: Tx, decision: Decision, reads: Reads) {
+    pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, decision: Decision, reads: Reads) {
         let options = ctx.options();
         if options.form != Form::Central {
             return self.handle_peer_decision(ctx, tx, decision, reads);
@@ -310,32 +312,32 @@ impl Node {
     }
 
     /// Applies a decision. Idempotent.
-    pub(super) fn apply_decision(&mut self, ctx: Ctx<'_, '_>, tx: Tx, commit: bool) {
+    pub(super) fn apply_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         if self.resource.outcomes.contains_key(&tx) {
             return;
         }
         let options = ctx.options();
         let state = self.participant_states.get(&tx);
-        let had_vote = state.is_some_and(|state| options.needs_decision(&state.parts));
+        let is_voter = state.is_some_and(|state| options.needs_decision(&state.parts));
         if let Some(guess) = self.heuristic_decisions.get(&tx) {
             if *guess != commit {
-                ctx.fact(Fact::Damaged(tx));
+                ctx.fact(Fact::GuessedWrong(tx));
             }
         } else if let Some(state) = state {
             if commit {
                 self.resource.store.apply(&state.parts);
             }
             ctx.add_cause(tx.operation);
-            if had_vote {
-                ctx.fact(Fact::Ended { tx, commit });
+            if is_voter {
+                ctx.fact(Fact::Applied { tx, commit });
             }
         } else if commit {
             // The node has no part to commit: either the sender is wrong, or this node has lost its vote.
             return;
         }
         self.resource.outcomes.insert(tx, commit);
-        if had_vote || options.acknowledges(commit) {
-            self.journal.append(ctx, Record::Ended { tx, commit });
+        if is_voter || options.acknowledges(commit) {
+            self.journal.append(ctx, Record::Applied { tx, commit });
         }
         self.peers_voted_yes.remove(&tx);
         self.drop_transaction(ctx, tx);

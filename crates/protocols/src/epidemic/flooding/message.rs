@@ -2,9 +2,10 @@
 
 use quorate::prelude::*;
 
-/// A client's broadcast. It is also the record of the log.
+/// A message that a client has asked to broadcast. Also serves as the log record.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub(super) struct Entry {
+    /// The node that first received the message, and its sequence number there.
     pub(super) id: Update,
     pub(super) operation: OpId,
     pub(super) payload: u64,
@@ -29,6 +30,6 @@ pub(super) enum Message {
     },
 }
 
-/// Repeats unacknowledged messages. The timer runs only while there are some.
+/// The retransmission timer. It runs only while there are unacknowledged messages.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub(super) struct Resend;

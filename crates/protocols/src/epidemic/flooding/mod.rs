@@ -2,10 +2,10 @@
 //! except the one that it came from. On a connected graph of n nodes and e links, a broadcast takes 2e - (n - 1) messages, and as
 //! many acknowledgements.
 //!
-//! A node delivers, forwards and acknowledges a message only once it is on disk. It repeats the message until each neighbour has
+//! A node delivers, forwards and acknowledges a message only once it is on disk. It resends the message until each neighbour has
 //! acknowledged it. Acknowledgements are not logged, so a restarted node sends its whole log again.
 //!
-//! Not implemented: batching, garbage collection of the log, and catching up a node that has lost its disk or got a new link.
+//! Not implemented: batching, garbage collection of the log, and catching up a node that has lost its disk or gained a link.
 
 mod message;
 mod node;
@@ -27,7 +27,7 @@ impl Declaration for Flooding {
     const FAMILY: &'static str = "epidemic";
     const SUMMARY: &'static str = "a node forwards each new message to its neighbours in the topology until they acknowledge it";
     const SOURCE: &'static str = "Kingsbury, Maelstrom guide, chapter 3";
-    // The object's check needs final reads. `converges` judges the same promise in every workload.
+    // The check that `Broadcast` provides needs final reads. `converges` checks the same property under any workload.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const SCENARIOS: &'static [&'static str] = &["gossip/flooding.toml", "gossip/flooding-swarm.toml"];

@@ -1,4 +1,4 @@
-//! The state machine of a flooding node.
+//! The flooding actor: logs each new message, delivers it once it is durable, and forwards it until all neighbours acknowledge.
 
 use super::message::{Entry, Message, Resend};
 use super::options::{Mistake, Options};
@@ -8,16 +8,19 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Node {
-    /// The entries on disk.
+    /// The durable entries, by id.
     delivered: BTreeMap<Update, Entry>,
     /// The sum of the digests of the delivered entries, which does not depend on their order.
     digest: u64,
-    /// The entries in the log, on disk or not.
+    /// The ids of all entries in the log, durable or not.
     logged: BTreeSet<Update>,
+    /// Number of entries that clients have submitted to this node.
     own_entry_count: u32,
-    /// The value says whether the message was already unacknowledged at the last tick, and so is repeated at the next.
+    /// Maps (neighbour, entry id) to whether the entry is due for retransmission. An entry becomes due once it has stayed
+    /// unacknowledged for one timer tick.
     unacknowledged: BTreeMap<(NodeId, Update), bool>,
     journal: Journal,
+    /// Received entries that wait for the log to become durable.
     waiting: SyncQueue<(Entry, Sender)>,
 }
 
@@ -123,7 +126,7 @@ impl Actor for Node {
                 self.receive(ctx, Entry { id, operation, payload }, Sender::Client);
             }
             Request::Read => {
-                // A client that retries makes a second entry with the same payload.
+                // A client's retry creates a second entry with the same payload, so deduplicate.
                 let payloads: BTreeSet<u64> = self.delivered.values().map(|entry| entry.payload).collect();
                 ctx.reply(operation, Response::Delivered(payloads.into_iter().collect()));
             }

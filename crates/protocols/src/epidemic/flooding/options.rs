@@ -4,8 +4,8 @@ use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub(super) struct Options {
-    /// Time between retries of unacknowledged messages. One timer serves all messages, so the first retry comes after one to two
-    /// intervals.
+    /// Time between retransmissions of unacknowledged messages. All messages share one timer, so the first retransmission comes
+    /// after one to two intervals.
     #[option(name = "resend", default = "200ms")]
     pub(super) resend_interval: Nanos,
     #[option(mistake)]
@@ -14,10 +14,10 @@ pub(super) struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub(super) enum Mistake {
-    /// A node sends each message only once, so a partition keeps it from the other side for good.
+    /// A node never retransmits, so a message lost in a partition never reaches the other side.
     #[variant(caught_by = "converges")]
     NoResend,
-    /// A restarted node does not send the messages in its log again, although a neighbour may lack them.
+    /// A restarted node does not resend the messages in its log, although a neighbour may lack them.
     #[variant(caught_by = "converges")]
     NoResume,
 }

@@ -1,11 +1,11 @@
 //! The gossip actor. In every round, a replica contacts `fanout` random peers and exchanges full states with them. The exchange
 //! tolerates lost, delayed and reordered messages.
 
-use super::lineage::{Fact, OverwriteMonitor};
 use super::message::{Message, Tick};
+use super::monitor::{Fact, OverwriteMonitor};
 use super::options::{Mode, Partners, Reply, Rounds, Start};
 use super::store::{Store, Write};
-use super::{Mistake, Options, Version};
+use super::{Mistake, Options, VersionClock};
 use crate::registers::{Request, Response};
 use crate::sorted::Merged;
 use quorate_engine::trace::StateSummary;
@@ -44,7 +44,7 @@ impl Replica {
         self.state.as_deref().unwrap_or(&EMPTY)
     }
 
-    /// Replaces and publishes the state.
+    /// Replaces the state, and reports its digest to the simulator, which compares digests to detect convergence.
     fn replace_state(&mut self, ctx: &mut Ctx<'_>, next: SharedContent<Store>) {
         ctx.publish(next.digest());
         self.state = Some(next);
@@ -90,7 +90,7 @@ impl Replica {
     #[inline]
     fn exchange_with(&self, ctx: &mut Ctx<'_>, peer: NodeId) {
         match ctx.options().rounds.mode {
-            Mode::Push if self.state.is_none() => {} // there is nothing to push
+            Mode::Push if self.state.is_none() => {} // Nothing to push.
             Mode::Push => ctx.send(peer, Message::Push(self.state.clone())),
             Mode::Pull => ctx.send(peer, Message::Pull),
             Mode::PushPull => ctx.send(peer, Message::PushPull(self.state.clone())),
@@ -203,7 +203,7 @@ impl Actor for Replica {
     }
 
     fn reads_clocks(options: &Options) -> bool {
-        options.version == Version::Hybrid || options.mistake == Some(Mistake::WallClock)
+        options.version == VersionClock::Hybrid || options.mistake == Some(Mistake::WallClock)
     }
 }
 

@@ -1,5 +1,5 @@
 //! Gossip messages: full states and requests for them. States are shared by reference, so a message occupies 16 bytes of memory,
-//! but the engine's traffic statistics (the ledger) count the full encoded size of the state.
+//! but the traffic statistics count the full encoded size of the state.
 
 use super::store::Store;
 use quorate_derive::{Message, Timer};

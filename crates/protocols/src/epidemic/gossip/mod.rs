@@ -1,24 +1,22 @@
 //! Gossip of a versioned key-value state: anti-entropy between random peers (Demers et al., "Epidemic algorithms for replicated
 //! database maintenance", PODC 1987, §1.3).
 //!
-//! Each key has a value and a version, and the later version wins ([`store`]). Versions come from Lamport or hybrid clocks.
-//! Messages carry whole states; for deltas and Merkle trees, see the replicated data types.
+//! Each key has a value and a version, and the higher version wins ([`store`]). Versions come from Lamport or hybrid clocks.
+//! Messages carry whole states; for deltas and Merkle trees, see [`crate::crdt`].
 
 pub mod actor;
-pub mod lineage;
 pub mod message;
+pub mod monitor;
 pub mod options;
 pub(crate) mod report;
 pub mod store;
 
-use crate::harness::{CONVERGES, RunView};
+use crate::harness::CONVERGES;
 use crate::registers::Register;
-use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use actor::Replica;
-use lineage::NO_LOST_UPDATE;
+use monitor::NO_LOST_UPDATE;
 use options::Rounds;
-use quorate_derive::{Choice, Options, Variant};
-use quorate_harness::declaration::Declaration;
+use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::of::<Gossip>();
 
@@ -38,11 +36,11 @@ impl Declaration for Gossip {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(NO_LOST_UPDATE, "no write is replaced by one that its author had already overwritten"),
-        CheckInfo::new(REGISTER_CHECK, "at the end registers hold a value that was written and not overwritten"),
+        CheckInfo::new(NO_LOST_UPDATE, "a write that has been overwritten is never restored"),
+        CheckInfo::new(REGISTER_CHECK, "each register's final value was written by a client and never overwritten"),
     ];
     const METRICS: &'static [MetricInfo] =
-        &[MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until every live replica had it")];
+        &[MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until it reached every live replica")];
     const SCENARIOS: &'static [&'static str] = &[
         "gossip/push-pull-100.toml",
         "gossip/push.toml",
@@ -73,29 +71,28 @@ impl Declaration for Gossip {
 pub struct Options {
     #[option(group)]
     pub rounds: Rounds,
-    /// The source of a write's version. The highest version wins.
-    #[option(default = Version::Lamport)]
-    pub version: Version,
+    /// The clock that gives each write its version. The highest version wins.
+    #[option(default = VersionClock::Lamport)]
+    pub version: VersionClock,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-pub enum Version {
-    /// A counter: one more than any version that the writer knows.
-    // Lamport 1978.
+pub enum VersionClock {
+    /// A Lamport clock: one more than the highest version that the writer knows.
     Lamport,
-    /// The wall clock, but always later than any version that the writer knows.
-    // Hybrid logical clocks (Kulkarni et al. 2014), with the counter folded into the nanoseconds.
+    /// A hybrid logical clock: the wall clock, but always above the highest version that the writer knows.
+    // Kulkarni et al. 2014. Here, the logical counter is folded into the nanoseconds.
     Hybrid,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Versions come from the local wall clock: under clock skew an older write replaces a newer one.
+    /// Versions come from the local wall clock, so under clock skew an older write can replace a newer one.
     #[variant(caught_by = NO_LOST_UPDATE)]
     WallClock,
-    /// Equal timestamps have no tie-break: two writes with equal timestamps never replace each other.
-    #[variant(caught_by = CONVERGES.name)]
-    StrictTimestamp,
+    /// Ties between equal timestamps are not broken, so replicas can keep different writes forever.
+    #[variant("strict-timestamp", caught_by = CONVERGES.name)]
+    NoTieBreak,
 }

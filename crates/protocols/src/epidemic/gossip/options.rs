@@ -1,8 +1,7 @@
-//! Options for gossip rounds, shared with the replicated data types.
+//! Options for gossip rounds. The CRDT protocols use them too.
 
 use super::actor::FANOUT_MAX;
-use quorate_derive::{Choice, Options};
-use quorate_engine::time::Nanos;
+use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Rounds {
@@ -12,7 +11,7 @@ pub struct Rounds {
     /// Number of peers that a replica contacts in each round.
     #[option(default = 3, range = 1..=FANOUT_MAX)]
     pub fanout: usize,
-    /// Time between two rounds of a replica, on its own clock.
+    /// Time between two rounds of a replica, measured on the replica's clock.
     #[option(default = "1s", range = "1us"..="24h")]
     pub interval: Nanos,
     /// When a replica's first round starts.
@@ -28,19 +27,19 @@ pub struct Rounds {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Mode {
-    /// Push: the caller sends its state.
+    /// The replica sends its state to the peer.
     Push,
-    /// Pull: the caller asks for the peer's state.
+    /// The replica requests the peer's state.
     Pull,
-    /// Both: the caller sends its state and the peer answers with its own.
+    /// The replica sends its state, and the peer replies with its own.
     PushPull,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Start {
-    /// Drawn uniformly within the first interval, for each replica.
+    /// Each replica starts at a uniformly random time within the first interval.
     Spread,
-    /// After one interval for all: synchronous rounds, if clocks agree.
+    /// All replicas start after one interval, so rounds are synchronous if the clocks agree.
     Together,
 }
 
@@ -48,14 +47,14 @@ pub enum Start {
 pub enum Reply {
     /// The state at the moment of the reply.
     Live,
-    /// The state at the replying replica's latest round, as in the literature's count of rounds.
+    /// The state at the start of the replying replica's current round, as the literature assumes when it counts rounds.
     RoundStart,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Partners {
-    /// Its neighbours in the topology.
+    /// The replica's neighbours in the topology.
     Neighbours,
-    /// All other replicas: messages to distant ones are forwarded hop by hop.
+    /// All other replicas; messages to non-neighbours are forwarded hop by hop.
     Anyone,
 }

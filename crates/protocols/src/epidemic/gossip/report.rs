@@ -1,20 +1,17 @@
-//! Checks the final register values, and reports how updates spread from round to round.
+//! The gossip report: checks the final register values, and shows how updates spread from round to round.
 
 use super::actor::Replica;
-use super::lineage::Fact;
+use super::monitor::Fact;
 use super::options::Mode;
 use super::{REGISTER_CHECK, ROUNDS_METRIC};
-use crate::harness::RunView;
 use crate::registers::Request;
-use crate::registry::{Check, Report};
-use quorate_check::{Verdict, register};
-use quorate_engine::Update;
+use quorate::prelude::*;
+use quorate_check::register;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::outcome::OperationStatus;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
-/// The maximum number of updates that are reported one by one.
+/// The maximum number of updates that the report lists individually.
 const UPDATES_SHOWN_MAX: usize = 10;
 
 pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
@@ -94,9 +91,9 @@ fn theoretical_rounds(nodes: u64, growth: u64) -> u32 {
 
 /// Evaluates [`REGISTER_CHECK`]: every final value was written, and no acknowledged write had overwritten it.
 fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
-    // Only the facts tell which write overwrote which. If the engine dropped facts, the check could miss a violation.
+    // Only the recorded facts show which write overwrote which. If the engine dropped some, the check could miss a violation.
     if run.facts.len() >= quorate_engine::simulate::FACTS_KEPT_MAX {
-        return Verdict::Unknown(format!("the run states more than {} facts; no more are kept", run.facts.len()));
+        return Verdict::Unknown(format!("the run reached the limit of {} recorded facts", run.facts.len()));
     }
     let outcome = &report.outcome;
     let operations: BTreeMap<Update, usize> =

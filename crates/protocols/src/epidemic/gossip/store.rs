@@ -1,11 +1,11 @@
 //! A last-writer-wins key-value store. Each entry has a version, which consists of a timestamp and the write's id as tie-breaker.
+//! The store also reports its changes: to the engine's convergence tracking (`holds`, `supersede`), and to the monitor (`fact`).
 
 use super::actor::Ctx;
-use super::lineage::Fact;
-use super::{Mistake, Options, Version};
+use super::monitor::Fact;
+use super::{Mistake, Options, VersionClock};
 use crate::sorted::{Merged, Sorted};
-use quorate_derive::Wire;
-use quorate_engine::{OpId, Update};
+use quorate::prelude::*;
 
 /// The value and the version of each key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -16,8 +16,8 @@ pub struct Store {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Entry {
     pub value: u64,
-    /// The timestamp: a Lamport counter or a time in ns, depending on the option `version`.
-    pub stamp: i64,
+    /// A Lamport counter or a time in ns, depending on the option `version`.
+    pub timestamp: i64,
     /// The id of the write. It breaks ties between equal timestamps.
     pub update: Update,
 }
@@ -25,8 +25,8 @@ pub struct Entry {
 impl Entry {
     fn is_later_than(&self, other: &Entry, options: &Options) -> bool {
         match options.mistake {
-            Some(Mistake::StrictTimestamp) => self.stamp > other.stamp,
-            _ => (self.stamp, self.update) > (other.stamp, other.update),
+            Some(Mistake::NoTieBreak) => self.timestamp > other.timestamp,
+            _ => (self.timestamp, self.update) > (other.timestamp, other.update),
         }
     }
 }
@@ -37,7 +37,7 @@ pub struct Write {
     pub operation: OpId,
     key: u32,
     value: u64,
-    stamp: i64,
+    timestamp: i64,
     /// Id of the write that the key held when this write was prepared; `None` if the key was absent.
     overwritten: Option<Update>,
 }
@@ -56,21 +56,20 @@ impl Store {
 
     /// Turns a client's request into a write with a version.
     pub(super) fn prepare_write(&self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, value: u64) -> Write {
-        let latest_stamp = self.entries().map(|(_, entry)| entry.stamp).max().unwrap_or(0);
-        let stamp = match (ctx.options().mistake, ctx.options().version) {
+        let latest_timestamp = self.entries().map(|(_, entry)| entry.timestamp).max().unwrap_or(0);
+        let timestamp = match (ctx.options().mistake, ctx.options().version) {
             (Some(Mistake::WallClock), _) => ctx.wall(),
-            (_, Version::Lamport) => latest_stamp.saturating_add(1),
-            (_, Version::Hybrid) => ctx.wall().max(latest_stamp.saturating_add(1)),
+            (_, VersionClock::Lamport) => latest_timestamp.saturating_add(1),
+            (_, VersionClock::Hybrid) => ctx.wall().max(latest_timestamp.saturating_add(1)),
         };
-        Write { operation, key, value, stamp, overwritten: self.get(key).map(|entry| entry.update) }
+        Write { operation, key, value, timestamp, overwritten: self.get(key).map(|entry| entry.update) }
     }
 
     /// Returns the store after a local write. The write always replaces the entry that it observed. An entry that arrived while
     /// the write was being synced is concurrent, so the higher version wins.
     fn apply(&self, options: &Options, write: &Write, update: Update) -> Store {
-        let entry = Entry { value: write.value, stamp: write.stamp, update };
+        let entry = Entry { value: write.value, timestamp: write.timestamp, update };
         match self.get(write.key) {
-            // A concurrent write with a later version stays.
             Some(current) if Some(current.update) != write.overwritten && !entry.is_later_than(current, options) => self.clone(),
             _ => Store { entries: self.entries.with(write.key, entry) },
         }
@@ -124,7 +123,7 @@ impl Store {
         }
     }
 
-    /// `self` is the store received from a peer. Reports each of its entries that lost the merge to the entry in `kept`.
+    /// Reports each entry of `self`, a store received from a peer, that lost the merge to the entry in `kept`.
     pub(super) fn emit_discarded_facts(&self, ctx: &mut Ctx<'_>, kept: &Store) {
         for (_, theirs, kept) in self.entries.join(&kept.entries) {
             if let (Some(theirs), Some(kept)) = (theirs, kept)
@@ -138,12 +137,13 @@ impl Store {
     /// Returns a corrupted copy for a byzantine node to send: one value is increased and, half of the time, its timestamp too.
     /// Returns `None` if the store is empty.
     pub(super) fn forged(&self, random: u64) -> Option<Store> {
-        let entry_index = usize::try_from(random % self.entries.len().max(1) as u64).expect("an index that exceeds usize");
+        let entry_index =
+            usize::try_from(random % self.entries.len().max(1) as u64).expect("the index is below the number of entries");
         let (key, entry) = self.entries().nth(entry_index)?;
         let remaining_random = random / self.entries.len() as u64;
         let value = entry.value.wrapping_add(1 + remaining_random % 1024);
-        let stamp = entry.stamp.saturating_add(i64::from(remaining_random & 1024 != 0));
-        Some(Store { entries: self.entries.with(key, Entry { value, stamp, ..*entry }) })
+        let timestamp = entry.timestamp.saturating_add(i64::from(remaining_random & 1024 != 0));
+        Some(Store { entries: self.entries.with(key, Entry { value, timestamp, ..*entry }) })
     }
 }
 

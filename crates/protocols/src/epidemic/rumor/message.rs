@@ -2,11 +2,10 @@
 //! with the traffic figures of Demers et al. 1987.
 
 use crate::epidemic::newest::Entry;
-use quorate_derive::{Message, Timer, Wire};
-use quorate_engine::{OpId, Update};
+use quorate::prelude::*;
 
-/// Counts a node's unnecessary contacts for a rumor: those with peers that already knew the rumor. In push-pull, when both nodes
-/// know the rumor, only the node with the smaller counter counts the contact, or both on a tie ("minimization" in Demers et al.).
+/// Counts a node's unnecessary contacts for a rumor, that is, contacts with peers that already knew it. If both nodes know the
+/// rumor in push-pull, only the smaller counter is incremented, or both on a tie (Demers et al. call this "minimization").
 pub type Counter = u32;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -14,18 +13,18 @@ pub type Counter = u32;
 pub enum Message {
     /// Push: a rumor, with the sender's counter.
     Rumor(Entry, Counter),
-    /// Pull: requests the rumors that the receiver spreads. Contains the ids of the rumors that the sender pushes at the same
-    /// time; the answer leaves these out.
+    /// Requests the rumors that the receiver is spreading. Lists the rumors that the sender pushes in the same contact, which the
+    /// reply omits.
     Pull(Vec<Update>),
     /// Answers [`Message::Pull`] with one rumor.
     PullReply(Entry, Counter),
-    /// Tells the sender of a rumor whether the rumor was new to its recipient.
+    /// The reply to a rumor: says whether the rumor was new to the replying node.
     Feedback {
         key: u32,
         update: Update,
-        is_needed: bool,
-        /// The counter of the rumor's recipient, for minimization. [`Counter::MAX`] if the mode is not push-pull, if the rumor
-        /// was needed, or if the recipient no longer spreads the rumor.
+        was_necessary: bool,
+        /// The replying node's counter, for minimization. [`Counter::MAX`] if the mode is not push-pull, if the rumor was new, or
+        /// if that node has stopped spreading the rumor.
         counter: Counter,
     },
 }
@@ -40,14 +39,14 @@ impl Message {
                 rumor.value = rumor.value.wrapping_add(1 + random % 1024);
                 rumor.stamp = rumor.stamp.saturating_add(u64::from(random & 1024 != 0));
             }
-            Message::Feedback { is_needed, .. } => *is_needed = !*is_needed,
+            Message::Feedback { was_necessary, .. } => *was_necessary = !*was_necessary,
             Message::Pull(_) => return None,
         }
         Some(forged)
     }
 }
 
-/// A record of the log.
+/// The log record: a rumor that the node has heard.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct LoggedRumor {
     /// The client operation that wrote the rumor. `None` if the rumor came from another node.

@@ -3,18 +3,19 @@
 //! mongering costs far less than anti-entropy and ends by itself, but some nodes may never hear a rumor.
 //!
 //! **Cycles.** In each cycle a node contacts one random peer. With `start = "together"` and latencies far below the interval,
-//! cycles are synchronous, as in the paper. A client's write makes the receiving node infective. A node syncs a rumor to disk
-//! before it accepts and spreads the rumor. Only the newest rumor of each key is spread.
+//! cycles are synchronous, as in the paper. A client's write starts a new rumor at the contacted node. A node syncs a rumor to
+//! disk before it accepts and spreads the rumor. Only the newest rumor of each key is spread.
 //!
 //! **Termination.** With `push`, a node goes quiet when it has nothing to spread, so the run ends by itself. With pull, nodes
 //! keep polling until the end of the run. Pull requests are small and do not count towards the paper's traffic.
 //!
-//! **Ambiguities** in the paper are options: `judged` selects the state of the recipient that decides whether a contact was
-//! necessary, and `reset` selects whether a necessary contact resets the counter. The defaults reproduce the paper's tables.
+//! **Ambiguities** in the paper are resolved by options. A contact is *necessary* if the recipient did not know the rumor:
+//! `judged` selects when that is tested, and `reset` whether such a contact resets the counter. The defaults reproduce the
+//! paper's tables.
 //!
 //! | literature | here |
 //! |---|---|
-//! | susceptible, infective, removed (§1.4) | a rumor that [`node::Node`] does not have, spreads, or only has |
+//! | susceptible, infective, removed (§1.4) | a [`node::Node`] that lacks the rumor, spreads it, or has stopped spreading it |
 //! | blind or feedback, counter or coin, push or pull, k (§1.4) | [`options::Options`] |
 //! | minimization (§1.4) | [`options::Mode::PushPull`] |
 //! | several requests in one cycle (§1.4, the note of table 3) | `evaluate_contacts` of [`node::Node`] |
@@ -30,11 +31,10 @@ pub mod options;
 mod report;
 
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
-use crate::harness::{RunView, VERIFIED};
+use crate::harness::VERIFIED;
 use crate::registers::Register;
-use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use node::Node;
-use quorate_harness::declaration::Declaration;
+use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::of::<RumorMongering>();
 
@@ -53,14 +53,14 @@ impl Declaration for RumorMongering {
     const NAME: &'static str = "rumor-mongering";
     const FAMILY: &'static str = "epidemic";
     const SUMMARY: &'static str =
-        "a node that hears a rumor spreads it until enough contacts know it already: cheap, and some nodes may never hear it";
+        "a node spreads a new rumor until enough of its contacts already know it; cheap, but some nodes may never hear it";
     const SOURCE: &'static str = "Demers et al. 1987, §1.4";
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[
         VERIFIED,
-        CheckInfo::new(NEWEST_WINS, "a newer rumor under a key is never replaced by an older one"),
-        CheckInfo::new(NO_FORGETTING, "a node remembers what it has heard until something newer arrives, across restarts too"),
-        CheckInfo::new(NO_INVENTION, "every rumor that nodes hold was written by a client under that key"),
+        CheckInfo::new(NEWEST_WINS, "a rumor is never replaced by an older rumor for the same key"),
+        CheckInfo::new(NO_FORGETTING, "a node keeps each rumor until a newer one replaces it, even across restarts"),
+        CheckInfo::new(NO_INVENTION, "every rumor that a node holds was written by a client under that key"),
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::ratio(
@@ -68,7 +68,7 @@ impl Declaration for RumorMongering {
             "share of the nodes that never heard a rumor, averaged over the rumors that were not replaced by newer ones",
         ),
         MetricInfo::count(TRAFFIC, "messages that carried a rumor, per node and rumor"),
-        MetricInfo::count(T_LAST, "mean number of cycles until the last node that heard a rumor heard it"),
+        MetricInfo::count(T_LAST, "mean number of cycles until a rumor reached its last new node"),
         MetricInfo::count(T_AVE, "mean number of cycles until a node heard a rumor"),
     ];
     const SCENARIOS: &'static [&'static str] = &["gossip/rumor.toml", "gossip/rumor-table.toml", "gossip/rumor-swarm.toml"];

@@ -1,18 +1,18 @@
-//! The facts that nodes report about rumors. Missing a rumor is not a violation; the metric `rumor.residue` measures it.
+//! The facts (events) that nodes report about rumors, and the monitor that checks them. A node that misses a rumor violates no
+//! property; the metric `rumor.residue` measures how often that happens.
 
 use super::node::Node;
 use super::options::Options;
 use crate::epidemic::newest::{Entry, LatestEntries, NEWEST_WINS, NO_FORGETTING};
-use quorate_derive::Fact;
-use quorate_engine::{Monitor, NodeId, PropertyViolation, Update};
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A node heard a new rumor and spreads it.
+    /// A node heard a new rumor and started to spread it.
     Heard(Entry),
     /// A node stopped spreading a rumor.
     Removed(Update),
-    /// A node restarted with the rumors in its log.
+    /// A node restarted and recovered the rumors in its log.
     Restarted {
         /// The newest rumor of each key, ascending by key.
         known: Vec<Entry>,

@@ -18,8 +18,8 @@ type Ctx<'a> = Context<'a, Node>;
 pub struct Node {
     /// The newest durable rumor of each key.
     known: Sorted<u32, Entry>,
-    /// The rumors that the node is still spreading, by key.
-    interests: BTreeMap<u32, Interest>,
+    /// The hot rumors, that is, those that the node is still spreading, by key.
+    hot_rumors: BTreeMap<u32, HotRumor>,
     /// Rumors that are logged but not yet durable. Invariant: each is newer than all known and earlier queued rumors of its key.
     pending_writes: VecDeque<LoggedRumor>,
     durable_records: u64,
@@ -28,9 +28,9 @@ pub struct Node {
     is_cycle_scheduled: bool,
 }
 
-/// Per-rumor statistics on contacts, which decide when the node stops spreading the rumor.
+/// The contact statistics of a hot rumor, which decide when the node stops spreading it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
-struct Interest {
+struct HotRumor {
     /// The number of unnecessary contacts so far. If the option `reset` is set, only those since the last necessary one.
     counter: Counter,
     /// Whether the node heard the rumor in the current cycle, and so did not know it when the cycle began.
@@ -58,7 +58,7 @@ impl Node {
         pending.or_else(|| self.known.get(key))
     }
 
-    fn latest_stamp(&self) -> u64 {
+    fn highest_stamp(&self) -> u64 {
         let pending = self.pending_writes.iter().map(|logged| &logged.rumor);
         self.known().chain(pending).map(|rumor| rumor.stamp).max().unwrap_or(0)
     }
@@ -87,7 +87,7 @@ impl Node {
     /// Accepts a rumor and starts to spread it: the node becomes infective.
     fn become_infective(&mut self, ctx: &mut Ctx<'_>, LoggedRumor { operation, rumor }: LoggedRumor) {
         newest::store(ctx, &mut self.known, rumor, operation);
-        self.interests.insert(rumor.key, Interest { is_fresh: true, ..Interest::default() });
+        self.hot_rumors.insert(rumor.key, HotRumor { is_fresh: true, ..HotRumor::default() });
         ctx.fact(Fact::Heard(rumor));
         ctx.publish(self.known.wire_digest());
         if let Some(operation) = operation {
@@ -99,7 +99,7 @@ impl Node {
     fn is_newer(&self, options: &Options, rumor: &Entry) -> bool {
         match self.newest(rumor.key) {
             None => true,
-            Some(own) if options.mistake == Some(Mistake::Overwrites) => rumor.update != own.update,
+            Some(own) if options.mistake == Some(Mistake::OlderOverwritesNewer) => rumor.update != own.update,
             Some(own) => rumor.timestamp() > own.timestamp(),
         }
     }
@@ -107,25 +107,25 @@ impl Node {
     /// Whether the node has heard this rumor since the current cycle began.
     fn is_fresh(&self, rumor: &Entry) -> bool {
         self.newest(rumor.key) == Some(rumor)
-            && (self.get(rumor.key) != Some(*rumor) || self.interests.get(&rumor.key).is_some_and(|interest| interest.is_fresh))
+            && (self.get(rumor.key) != Some(*rumor) || self.hot_rumors.get(&rumor.key).is_some_and(|stats| stats.is_fresh))
     }
 
     /// Handles a rumor from a node whose counter for the rumor is `their_counter`.
     fn handle_rumor(&mut self, ctx: &mut Ctx<'_>, from: NodeId, rumor: Entry, their_counter: Counter) {
         let options = ctx.options();
         let is_new = self.is_newer(options, &rumor);
-        let is_needed = is_new || options.judged_state == JudgedState::CycleStart && self.is_fresh(&rumor);
+        let was_necessary = is_new || options.judged_state == JudgedState::CycleStart && self.is_fresh(&rumor);
         let mut counter = Counter::MAX;
-        if options.mode == Mode::PushPull && !is_needed {
+        if options.mode == Mode::PushPull && !was_necessary {
             // Minimization: if both nodes know the rumor, only the node with the smaller counter counts the contact. If the
             // counters are equal, both nodes count it.
-            if let Some(interest) = self.interest(rumor.key, rumor.update) {
-                counter = interest.counter;
-                interest.had_unnecessary_contact |= counter <= their_counter;
+            if let Some(stats) = self.hot_rumor(rumor.key, rumor.update) {
+                counter = stats.counter;
+                stats.had_unnecessary_contact |= counter <= their_counter;
             }
         }
         if options.uses_feedback {
-            ctx.send(from, Message::Feedback { key: rumor.key, update: rumor.update, is_needed, counter });
+            ctx.send(from, Message::Feedback { key: rumor.key, update: rumor.update, was_necessary, counter });
         }
         if is_new {
             self.log_and_sync_rumor(ctx, LoggedRumor { operation: None, rumor });
@@ -135,45 +135,44 @@ impl Node {
         }
     }
 
-    /// The node's interest in a rumor. `None` if the node does not spread it.
-    fn interest(&mut self, key: u32, update: Update) -> Option<&mut Interest> {
+    /// The statistics of a rumor, or `None` if the node is not spreading it.
+    fn hot_rumor(&mut self, key: u32, update: Update) -> Option<&mut HotRumor> {
         self.known.get(key).filter(|rumor| rumor.update == update)?;
-        self.interests.get_mut(&key)
+        self.hot_rumors.get_mut(&key)
     }
 
     /// Answers a pull request with the rumors that the node spreads, except those in `pushed`, which the requesting node has.
     fn handle_pull(&mut self, ctx: &mut Ctx<'_>, from: NodeId, pushed: &[Update]) {
         let options = ctx.options();
-        for (key, interest) in &mut self.interests {
-            let rumor = *self.known.get(*key).expect("a node spreads a rumor that it does not know");
+        for (key, stats) in &mut self.hot_rumors {
+            let rumor = *self.known.get(*key).expect("every hot rumor is known");
             // A rumor heard during this cycle is not spread until the next cycle.
-            let is_too_new = options.judged_state == JudgedState::CycleStart && interest.is_fresh;
+            let is_too_new = options.judged_state == JudgedState::CycleStart && stats.is_fresh;
             if !is_too_new && !pushed.contains(&rumor.update) {
-                ctx.send(from, Message::PullReply(rumor, interest.counter));
-                interest.had_unnecessary_contact |= !options.uses_feedback;
+                ctx.send(from, Message::PullReply(rumor, stats.counter));
+                stats.had_unnecessary_contact |= !options.uses_feedback;
             }
         }
     }
 
-    /// Updates the counters from the contacts of the last cycle, and stops spreading the rumors in which the node has lost
-    /// interest.
+    /// Updates the counters from the last cycle's contacts, and stops spreading the rumors in which the node has lost interest.
     fn evaluate_contacts(&mut self, ctx: &mut Ctx<'_>) {
-        if self.interests.is_empty() {
-            return; // the common case if nodes pull
+        if self.hot_rumors.is_empty() {
+            return; // The common case in pull mode.
         }
         let options = ctx.options();
         let known = &self.known;
-        self.interests.retain(|key, interest| {
-            let Interest { had_necessary_contact, had_unnecessary_contact, counter, .. } = *interest;
+        self.hot_rumors.retain(|key, stats| {
+            let HotRumor { had_necessary_contact, had_unnecessary_contact, counter, .. } = *stats;
             let was_unnecessary = had_unnecessary_contact && !had_necessary_contact;
             let counter = if had_necessary_contact && options.resets_counter { 0 } else { counter + u32::from(was_unnecessary) };
-            *interest = Interest { counter, ..Interest::default() };
+            *stats = HotRumor { counter, ..HotRumor::default() };
             let is_removed = match options.removal {
                 Removal::Counter => counter >= options.k,
                 Removal::Coin => was_unnecessary && ctx.choose(u64::from(options.k)) == 0,
             };
             if is_removed {
-                ctx.fact(Fact::Removed(known.get(*key).expect("a node spreads a rumor that it does not know").update));
+                ctx.fact(Fact::Removed(known.get(*key).expect("every hot rumor is known").update));
             }
             !is_removed
         });
@@ -181,16 +180,16 @@ impl Node {
 
     fn contact_random_node(&mut self, ctx: &mut Ctx<'_>) {
         let (options, others) = (ctx.options(), ctx.others());
-        if others.is_empty() || options.mode == Mode::Push && self.interests.is_empty() {
+        if others.is_empty() || options.mode == Mode::Push && self.hot_rumors.is_empty() {
             return;
         }
         let partner = others.get(ctx.choose(u64::from(others.len())) as u32);
         let mut pushed = Vec::new();
         if options.mode != Mode::Pull {
-            for (key, interest) in &mut self.interests {
-                let rumor = *self.known.get(*key).expect("a node spreads a rumor that it does not know");
-                ctx.send(partner, Message::Rumor(rumor, interest.counter));
-                interest.had_unnecessary_contact |= !options.uses_feedback;
+            for (key, stats) in &mut self.hot_rumors {
+                let rumor = *self.known.get(*key).expect("every hot rumor is known");
+                ctx.send(partner, Message::Rumor(rumor, stats.counter));
+                stats.had_unnecessary_contact |= !options.uses_feedback;
                 pushed.push(rumor.update);
             }
         }
@@ -203,7 +202,7 @@ impl Node {
     /// called from the cycle timer, in which case the next cycle is a full interval away.
     fn schedule_cycle(&mut self, ctx: &mut Ctx<'_>, is_cycle_start: bool) {
         let options = ctx.options();
-        if self.is_cycle_scheduled || options.mode == Mode::Push && self.interests.is_empty() {
+        if self.is_cycle_scheduled || options.mode == Mode::Push && self.hot_rumors.is_empty() {
             return;
         }
         self.is_cycle_scheduled = true;
@@ -231,7 +230,7 @@ impl Actor for Node {
 
     fn summary(&self) -> StateSummary {
         // The roles of Demers et al. 1987, §1.4.
-        let role = match (self.known.is_empty(), self.interests.is_empty()) {
+        let role = match (self.known.is_empty(), self.hot_rumors.is_empty()) {
             (true, _) => "susceptible",
             (false, false) => "infective",
             (false, true) => "removed",
@@ -239,14 +238,14 @@ impl Actor for Node {
         StateSummary {
             role,
             is_highlighted: false,
-            values: [("rumors", self.known.len() as u64), ("spreads", self.interests.len() as u64), ("", 0)],
+            values: [("rumors", self.known.len() as u64), ("spreads", self.hot_rumors.len() as u64), ("", 0)],
         }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
         Node {
             known: Sorted::default(),
-            interests: BTreeMap::new(),
+            hot_rumors: BTreeMap::new(),
             pending_writes: VecDeque::new(),
             durable_records: 0,
             own_write_count: 0,
@@ -260,7 +259,7 @@ impl Actor for Node {
         for LoggedRumor { operation, rumor } in records {
             self.own_write_count += u32::from(operation.is_some());
             newest::store(ctx, &mut self.known, *rumor, *operation);
-            self.interests.insert(rumor.key, Interest::default());
+            self.hot_rumors.insert(rumor.key, HotRumor::default());
         }
         if ctx.restarts() > 0 {
             ctx.fact(Fact::Restarted { known: self.known().copied().collect(), disk_is_new: ctx.disk_is_new() });
@@ -280,10 +279,10 @@ impl Actor for Node {
         match message {
             Message::Rumor(rumor, counter) | Message::PullReply(rumor, counter) => self.handle_rumor(ctx, from, rumor, counter),
             Message::Pull(pushed) => self.handle_pull(ctx, from, &pushed),
-            Message::Feedback { key, update, is_needed, counter } => {
-                if let Some(interest) = self.interest(key, update) {
-                    interest.had_necessary_contact |= is_needed;
-                    interest.had_unnecessary_contact |= !is_needed && interest.counter <= counter;
+            Message::Feedback { key, update, was_necessary, counter } => {
+                if let Some(stats) = self.hot_rumor(key, update) {
+                    stats.had_necessary_contact |= was_necessary;
+                    stats.had_unnecessary_contact |= !was_necessary && stats.counter <= counter;
                 }
             }
         }
@@ -295,7 +294,7 @@ impl Actor for Node {
             Request::Write(key, value) => {
                 self.own_write_count += 1;
                 let update = Update { origin: ctx.node(), number: self.own_write_count };
-                let rumor = Entry { key, value, stamp: self.latest_stamp().saturating_add(1), update };
+                let rumor = Entry { key, value, stamp: self.highest_stamp().saturating_add(1), update };
                 self.log_and_sync_rumor(ctx, LoggedRumor { operation: Some(operation), rumor });
             }
         }

@@ -1,33 +1,32 @@
 //! Options of rumor mongering: the paper's variations (Demers et al. 1987, §1.4), and two questions that the paper leaves open.
 
 use crate::epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
-use quorate_derive::{Choice, Options, Variant};
-use quorate_engine::time::Nanos;
+use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// In which direction rumors travel.
+    /// The direction in which rumors travel.
     #[option(default = Mode::Push)]
     pub mode: Mode,
-    /// Recipients report whether they already knew a rumor, and only those contacts count towards k. Without feedback (blind),
-    /// every contact counts.
+    /// Recipients report whether they already knew a rumor, and only contacts with such recipients count towards k. If false
+    /// (blind), every contact counts.
     #[option(name = "feedback", default = true)]
     pub uses_feedback: bool,
-    /// When a node stops spreading a rumor. At most one contact per cycle counts towards k; if several nodes ask in one cycle,
-    /// the cycle counts only if none of them needed the rumor.
+    /// When a node stops spreading a rumor. At most one contact per cycle counts towards k; if several nodes pull in one cycle,
+    /// the cycle counts only if all of them already knew the rumor.
     #[option(default = Removal::Counter)]
     pub removal: Removal,
     /// Number of counted contacts after which a node stops spreading a rumor.
     #[option(default = 1, range = 1..=1_000_000)]
     pub k: u32,
-    /// Which state of the recipient decides whether a contact was necessary. The paper does not say.
+    /// At which moment a recipient must already know a rumor for the contact to count as unnecessary. The paper leaves this open.
     #[option(name = "judged", default = JudgedState::CycleStart)]
     pub judged_state: JudgedState,
-    /// A contact that needed the rumor resets the counter, so a node stops only after k unnecessary contacts in a row. The paper
-    /// leaves this open.
+    /// A contact with a node that lacked the rumor resets the counter, so a node stops only after k unnecessary contacts in a
+    /// row. The paper leaves this open.
     #[option(name = "reset", default = true)]
     pub resets_counter: bool,
-    /// The length of a cycle, on a node's own clock.
+    /// The length of a cycle, measured on each node's clock.
     #[option(default = "1s", range = "1us"..="24h")]
     pub interval: Nanos,
     /// When a node's cycles begin.
@@ -39,45 +38,45 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Mode {
-    /// Push: a node that spreads a rumor sends it to one random node in each cycle.
+    /// In each cycle, a node sends the rumors that it is spreading to one random node.
     Push,
-    /// Pull: every node asks one random node in each cycle, and never stops asking.
+    /// In each cycle, every node asks one random node for rumors; this never stops.
     Pull,
-    /// Both; if both nodes know the rumor, only the one with the smaller counter increases it (minimization).
+    /// Push and pull; if both nodes know the rumor, only the smaller of their counters is incremented (minimization).
     PushPull,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Removal {
-    /// After k contacts that count.
+    /// After k counted contacts.
     Counter,
-    /// After each contact that counts, with probability 1/k.
+    /// With probability 1/k after each counted contact.
     Coin,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum JudgedState {
-    /// The rumors that it knew when its cycle began; it passes newer ones on in its next cycle.
+    /// At the start of the recipient's cycle; the recipient passes on newer rumors only in its next cycle.
     // If two nodes send the same new rumor to a third one in one cycle, both contacts were necessary.
     CycleStart,
-    /// The rumors that it knows when the message arrives.
+    /// When the message arrives.
     Live,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Start {
-    /// At multiples of the interval: synchronous cycles, if clocks agree.
+    /// At multiples of the interval, so cycles are synchronous if the clocks agree.
     Together,
-    /// Drawn by each node when it has something to do again.
+    /// At a random offset, drawn whenever an idle node becomes active.
     Spread,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// An arriving rumor replaces the stored rumor for its key, even if the stored one is newer.
-    #[variant(caught_by = NEWEST_WINS)]
-    Overwrites,
-    /// A node acknowledges a rumor before it is on disk; a restart forgets it.
+    #[variant("overwrites", caught_by = NEWEST_WINS)]
+    OlderOverwritesNewer,
+    /// A node acknowledges a rumor before it is on disk, so a restart can erase it.
     #[variant("tells-before-force", caught_by = NO_FORGETTING)]
     AcknowledgesBeforeSync,
 }

@@ -1,23 +1,21 @@
-//! The protocol's section of the report: the paper's residue, traffic and delay (Demers et al. 1987, §1.4).
+//! The report of rumor mongering: its checks, and the paper's residue, traffic and delay (Demers et al. 1987, §1.4).
 
 use super::monitor::Fact;
 use super::node::Node;
 use super::options::Options;
 use super::{NO_FORGETTING, NO_INVENTION, RESIDUE, T_AVE, T_LAST, TRAFFIC};
 use crate::epidemic::newest::Entry;
-use crate::harness::RunView;
 use crate::registers::Request;
-use crate::registry::{Check, Report};
-use quorate_check::{Verdict, register};
+use quorate::prelude::*;
+use quorate_check::register;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::simulate::FACTS_KEPT_MAX;
-use quorate_engine::{NodeId, Time, Update};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of rumors that are reported one by one.
+/// The maximum number of rumors that the report lists individually.
 const RUMORS_SHOWN_MAX: usize = 10;
 
+/// How one rumor spread through the cluster.
 struct RumorSpread {
     /// When the rumor was first heard, which is when it was written.
     written_at: Time,
@@ -52,7 +50,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         ]);
     }
     report.metrics.extend(traffic.map(|traffic| (TRAFFIC, traffic)));
-    report.evidence = run.with_evidence(|| build_section(run.options, &spreads, &replaced, nodes, traffic));
+    report.evidence = run.with_evidence(|| build_evidence(run.options, &spreads, &replaced, nodes, traffic));
 }
 
 impl RumorSpread {
@@ -84,7 +82,7 @@ impl RumorSpread {
     }
 }
 
-/// Reconstructs the spread of each rumor from the facts.
+/// Reconstructs the spread of each rumor from the facts (events) that the nodes reported.
 fn collect_spreads(run: &RunView<'_, Node>) -> BTreeMap<Update, RumorSpread> {
     let interval = run.options.interval;
     let mut spreads: BTreeMap<Update, RumorSpread> = BTreeMap::new();
@@ -112,17 +110,17 @@ fn traffic(report: &Report, nodes: f64) -> Option<f64> {
     (rumors > 0).then(|| sent as f64 / (nodes * rumors as f64))
 }
 
-fn build_section(
+fn build_evidence(
     options: &Options,
     spreads: &BTreeMap<Update, RumorSpread>,
     replaced: &BTreeSet<Update>,
     nodes: f64,
     traffic: Option<f64>,
 ) -> Value {
-    let mut latest: Vec<(&Update, &RumorSpread)> = spreads.iter().collect();
-    latest.sort_by_key(|(update, spread)| (spread.written_at, **update));
-    let first_shown = latest.len().saturating_sub(RUMORS_SHOWN_MAX);
-    let rumors: Vec<Value> = latest[first_shown..]
+    let mut by_write_time: Vec<(&Update, &RumorSpread)> = spreads.iter().collect();
+    by_write_time.sort_by_key(|(update, spread)| (spread.written_at, **update));
+    let first_shown = by_write_time.len().saturating_sub(RUMORS_SHOWN_MAX);
+    let rumors: Vec<Value> = by_write_time[first_shown..]
         .iter()
         .map(|(update, spread)| {
             json!({
@@ -172,8 +170,8 @@ fn check_no_invention(run: &RunView<'_, Node>, report: &Report) -> Verdict {
     });
     let to_final_value = |(replica, rumor): (u32, Entry)| register::FinalValue { replica, key: rumor.key, value: rumor.value };
     let final_values: Vec<register::FinalValue> = current.chain(heard).map(to_final_value).collect();
-    let settled = true;
-    register::judge(&writes, &final_values, settled)
+    let is_settled = true;
+    register::judge(&writes, &final_values, is_settled)
 }
 
 /// Checks that every live node still has the rumors that it has heard, or newer ones.

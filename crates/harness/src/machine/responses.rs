@@ -4,24 +4,24 @@ use super::Response;
 use quorate_derive::Wire;
 use quorate_engine::OpId;
 
-/// The number of entries at the end that are searched linearly.
+/// The number of trailing entries that are searched linearly before falling back to binary search.
 const RECENT_ENTRIES: usize = 8;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
-pub(super) struct Answers {
-    /// Each applied operation with its response, in ascending order of operations.
+pub(super) struct ResponseCache {
+    /// Each applied operation with its response, sorted by operation id.
     entries: Vec<(OpId, Response)>,
 }
 
-impl Answers {
+impl ResponseCache {
     pub(super) fn get(&self, operation: OpId) -> Option<&Response> {
         self.search(operation).ok().map(|index| &self.entries[index].1)
     }
 
-    pub(super) fn insert(&mut self, operation: OpId, answer: Response) {
+    pub(super) fn insert(&mut self, operation: OpId, response: Response) {
         match self.search(operation) {
-            Ok(index) => self.entries[index].1 = answer,
-            Err(index) => self.entries.insert(index, (operation, answer)),
+            Ok(index) => self.entries[index].1 = response,
+            Err(index) => self.entries.insert(index, (operation, response)),
         }
     }
 

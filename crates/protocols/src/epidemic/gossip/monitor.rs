@@ -1,39 +1,36 @@
-//! The lost-update monitor: once write B has overwritten write A, no replica may replace B with A. The `converges` check catches
-//! replicas that merely lack a write.
+//! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. The monitor reads the
+//! facts (events) that replicas report. Replicas that merely lack a write are caught by the check `converges`.
 
 use super::Options;
 use super::actor::Replica;
-use quorate_derive::Fact;
-use quorate_engine::{Monitor, NodeId, PropertyViolation, Update};
-use std::collections::BTreeMap;
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A local write took effect.
     Wrote {
         update: Update,
-        /// The write that the author held under the key. The new write overwrites it.
+        /// The write that the key held on this replica before, if any.
         overwritten: Option<Update>,
     },
-    /// A write replaced another that it met.
+    /// A replica resolved a conflict between two writes to one key, and discarded one of them.
     Replaced { old: Update, new: Update },
 }
 
-/// The property that an overwritten write never replaces a write that overwrote it, directly or through other writes.
+/// The property that a write is never restored after it has been overwritten, directly or transitively.
 pub const NO_LOST_UPDATE: &str = "no-lost-update";
 
 /// Tracks which write each write has overwritten.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct OverwriteMonitor {
-    /// Maps each write to the write that it overwrote. Invariant: a write is reported after its predecessor, so there is no
-    /// cycle.
+    /// Maps each write to the write that it overwrote. Invariant: no cycles, because a write is reported after its predecessor.
     overwritten: BTreeMap<Update, Update>,
-    /// The sequence number of each node's latest write. The number goes back when a node loses its disk and reuses ids.
-    latest: BTreeMap<NodeId, u32>,
+    /// The sequence number of each node's latest write. It decreases when a node loses its disk and reuses ids.
+    last_write_numbers: BTreeMap<NodeId, u32>,
 }
 
 impl OverwriteMonitor {
-    /// Whether `descendant` has overwritten `ancestor`, directly or through other writes.
+    /// Whether `descendant` has overwritten `ancestor`, directly or transitively.
     fn has_overwritten(&self, descendant: Update, ancestor: Update) -> bool {
         std::iter::successors(self.overwritten.get(&descendant), |update| self.overwritten.get(update))
             .any(|update| *update == ancestor)
@@ -41,14 +38,14 @@ impl OverwriteMonitor {
 
     /// Records a write and the write that it overwrites, if any.
     fn record_write(&mut self, update: Update, overwritten: Option<Update>) {
-        let is_known = self.latest.get(&update.origin).is_some_and(|latest| *latest >= update.number);
-        if is_known && self.overwritten.get(&update) == overwritten.as_ref() {
-            return; // a duplicate, replayed from the log after a restart
+        let is_used_id = self.last_write_numbers.get(&update.origin).is_some_and(|latest| *latest >= update.number);
+        if is_used_id && self.overwritten.get(&update) == overwritten.as_ref() {
+            return; // A duplicate, replayed from the log after a restart.
         }
         let is_reused = |write: &Update| write.origin == update.origin && write.number >= update.number;
         // A node that lost its disk restarts its sequence numbers at 1, so forget the earlier writes whose ids it reuses.
-        self.latest.insert(update.origin, update.number);
-        if is_known {
+        self.last_write_numbers.insert(update.origin, update.number);
+        if is_used_id {
             self.overwritten.retain(|update, overwritten| !is_reused(update) && !is_reused(overwritten));
         }
         if let Some(overwritten) = overwritten.filter(|overwritten| !is_reused(overwritten)) {
@@ -84,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reused_id_loses_the_ancestors_of_the_former_write() {
+    fn reusing_a_write_id_discards_its_old_ancestors() {
         let mut monitor = OverwriteMonitor::default();
         monitor.record_write(write(0, 1), None);
         monitor.record_write(write(1, 1), Some(write(0, 1)));
@@ -94,7 +91,7 @@ mod tests {
         monitor.record_write(write(0, 1), Some(write(1, 1)));
         assert!(monitor.has_overwritten(write(0, 1), write(1, 1)));
         assert!(!monitor.has_overwritten(write(1, 1), write(0, 1)) && !monitor.has_overwritten(write(0, 2), write(1, 1)));
-        // The node receives a write of its own from before it lost its disk.
+        // Node 0 overwrites a write that it made before it lost its disk.
         monitor.record_write(write(0, 2), Some(write(0, 9)));
         assert_eq!(monitor.overwritten.len(), 1, "{monitor:?}");
     }
