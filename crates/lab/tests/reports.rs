@@ -205,7 +205,7 @@ fn a_check_that_does_not_apply_is_reported_as_not_judged() {
     let check = |name: &str| report.checks.iter().find(|check| check.name == name).unwrap().verdict.clone();
     assert_eq!((check("linearizable").name(), check("nothing-lost").name()), ("not-judged", "not-judged"));
     let report_text = report.to_text(Style::Plain, "");
-    let not_judged = "  -     nothing-lost\n          not judged: an asynchronous primary may lose writes";
+    let not_judged = "  -     nothing-lost\n          not judged: asynchronous mode may lose writes";
     assert!(report_text.contains(not_judged), "{report_text}");
     let summary = summarise(&plan, &[report.brief()], StoppingRule::FixedSample).to_json();
     let nothing_lost = summary["checks"].as_array().unwrap().iter().find(|check| check["name"] == "nothing-lost").unwrap();

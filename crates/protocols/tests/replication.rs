@@ -156,7 +156,7 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
         assert_eq!(first.status, second.status, "seed {seed}: both restarts must detect the same damage");
         if first.status == OperationStatus::Refused {
             refusing_runs += 1;
-            assert!(verdict(&report, "nothing-lost").starts_with("unknown: n0 found its log damaged"), "seed {seed}");
+            assert!(verdict(&report, "nothing-lost").starts_with("unknown: n0 reported a damaged log"), "seed {seed}");
             assert!(
                 verdict(&report, "linearizable").starts_with("ok"),
                 "seed {seed}: the register must never return a wrong value"

@@ -1,4 +1,4 @@
-//! Liveness metrics: every request that is sent after the last fault should get a response.
+//! Liveness metrics. Every operation that starts after the last fault should get a response; one that does not is "unserved".
 
 use crate::harness::RunView;
 use crate::registry::{MetricInfo, Report};
@@ -7,12 +7,11 @@ use crate::replication::machine::Request;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::{Actor, Time};
 
-pub(crate) const UNSERVED: MetricInfo = MetricInfo::count(
-    "consensus.unserved",
-    "Operations that clients started after the last fault and whose outcome they never learned",
-);
+pub(crate) const UNSERVED: MetricInfo =
+    MetricInfo::count("consensus.unserved", "Operations that started after the last fault and never got a response");
 
-/// The metric that exposes planted mistakes which only delay responses.
+/// The name of the metric for the longest unavailability. It exposes planted mistakes (deliberate bugs) that only delay
+/// responses.
 pub(crate) const LONGEST_GAP: &str = "availability.longest_gap";
 
 /// Counts the operations that started after the last fault and never got a response, excluding admin commands. A refusal counts
@@ -31,9 +30,9 @@ pub(crate) fn count_unserved<A: Actor>(
     let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
     let last_fault =
         applied_faults.flat_map(|fault| fault.applications.iter().map(|(time, _)| *time).chain(fault.first_applied)).max();
-    let quiet_since = last_fault.unwrap_or(Time::ZERO);
+    let last_fault_time = last_fault.unwrap_or(Time::ZERO);
     let late_operations = outcome.operations.iter().zip(view.exchanges).filter(|(operation, (request, _))| {
-        operation.invoked().is_some_and(|time| time >= quiet_since) && is_counted(request, operation)
+        operation.invoked().is_some_and(|time| time >= last_fault_time) && is_counted(request, operation)
     });
     late_operations.filter(|(operation, _)| operation.status == OperationStatus::Unknown).count() as f64
 }

@@ -1,4 +1,4 @@
-//! Consensus by majorities: decisions are never undone, whatever nodes crash or lose contact.
+//! Majority-based consensus protocols. A decision is never undone, even if nodes crash or the network partitions.
 
 pub(crate) mod liveness;
 pub mod paxos;

@@ -12,9 +12,9 @@ use std::collections::VecDeque;
 pub(super) struct PendingReads {
     /// The reads that are not answered yet, in order of arrival.
     pending: VecDeque<PendingRead>,
-    /// The number of the latest round, from 1; 0 before the first.
+    /// The number of the latest heartbeat round. The first round is 1.
     latest_round: u64,
-    /// The rounds that may still grant a lease, as (round, start time in ns on the leader's elapsed clock).
+    /// The rounds that may still grant a lease, as (round, start time in ns on the leader's monotonic clock).
     round_starts: VecDeque<(u64, u64)>,
 }
 
@@ -22,8 +22,8 @@ pub(super) struct PendingReads {
 struct PendingRead {
     operation: OpId,
     request: Request,
-    /// The read index, which the state machine must reach first. `None` until the leader knows every entry that earlier leaders
-    /// committed.
+    /// The read index: the log index that the state machine must have applied before the read is answered. `None` until the
+    /// leader knows every entry that earlier leaders committed.
     index: Option<u64>,
     /// The round that a majority must acknowledge first. `None` until a round begins after the read arrived.
     round: Option<u64>,
@@ -47,12 +47,11 @@ impl PendingReads {
         });
     }
 
-    /// The number of the latest round.
     pub(super) fn round(&self) -> u64 {
         self.latest_round
     }
 
-    /// Begins a new round. `now` is the leader's elapsed clock in ns; it is only needed for leases.
+    /// Begins a new round. `now` is the leader's monotonic clock in ns; it is only needed for leases.
     pub(super) fn begin_round(&mut self, now: Option<u64>) -> u64 {
         self.latest_round += 1;
         self.round_starts.extend(now.map(|now| (self.latest_round, now)));
@@ -97,7 +96,7 @@ impl PendingReads {
         self.round_starts.front().is_some_and(|(round, started_at)| *round <= confirmed_round && now < started_at + lease)
     }
 
-    /// Implements a planted mistake: restarts the lease at `now` if the confirmed round is new. This is unsafe, because another
+    /// Implements a deliberate bug: restarts the lease at `now` if the confirmed round is new. This is unsafe, because another
     /// leader may have been elected while this one was paused.
     pub(super) fn restart_lease(&mut self, confirmed_round: u64, now: u64) {
         while self.round_starts.len() > 1 && self.round_starts[1].0 <= confirmed_round {
@@ -120,18 +119,18 @@ mod tests {
     fn reads_wait_for_their_round_and_index() {
         let mut reads = PendingReads::default();
         reads.push(OpId(1), Request::Read(0));
-        assert_eq!(reads.pop_ready(9, 9, true), None, "it has no read index yet");
+        assert_eq!(reads.pop_ready(9, 9, true), None, "the read has no read index yet");
         reads.set_read_index(5);
         assert!(reads.needs_round());
         let round = reads.begin_round(Some(100));
         reads.assign_round();
         reads.push(OpId(2), Request::Read(0));
         reads.set_read_index(6);
-        assert!(!reads.needs_round(), "one round at a time");
+        assert!(!reads.needs_round(), "only one round may be in flight");
         assert_eq!(reads.pop_ready(4, round, false), None);
         assert_eq!(reads.pop_ready(5, round - 1, false), None);
         assert_eq!(reads.pop_ready(5, round, false), Some((OpId(1), Request::Read(0))));
-        assert_eq!(reads.pop_ready(9, round, false), None, "it came after the round began");
+        assert_eq!(reads.pop_ready(9, round, false), None, "the read arrived after the round began");
         assert!(reads.needs_round());
         assert_eq!(reads.pop_ready(6, 0, true), Some((OpId(2), Request::Read(0))));
     }
@@ -140,7 +139,7 @@ mod tests {
     fn a_lease_counts_from_the_start_of_its_round() {
         let mut reads = PendingReads::default();
         let (first, second) = (reads.begin_round(Some(100)), reads.begin_round(Some(150)));
-        assert!(!reads.has_lease(0, 110, 20), "nobody has answered");
+        assert!(!reads.has_lease(0, 110, 20), "no round is confirmed yet");
         assert!(reads.has_lease(first, 119, 20) && !reads.has_lease(first, 120, 20));
         assert!(reads.has_lease(second, 169, 20) && !reads.has_lease(second, 170, 20));
     }

@@ -1,4 +1,4 @@
-//! Replicated key-value stores, which differ in what a write costs and in what its acknowledgement guarantees. The protocols
+//! Replicated key-value stores, which differ in the cost of a write and in the guarantees of its acknowledgement. The protocols
 //! share the state machine ([`machine`]), the write-ahead log ([`journal`]), hung-disk detection, and the history checks.
 
 #[cfg(test)]

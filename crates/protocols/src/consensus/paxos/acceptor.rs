@@ -1,5 +1,6 @@
-//! The acceptor ("Paxos made simple", §2.2): one promise, which covers a single instance or a whole log, and the accepted
-//! proposals. The caller persists the state and sends the replies.
+//! The acceptor of Lamport's "Paxos made simple", §2.2. It stores the accepted proposals and one promise, which covers either a
+//! single instance or a whole log. The caller persists the state and sends the replies. A [`Mistake`] is a deliberate bug that a
+//! scenario can enable.
 
 use super::ballot::{Ballot, Proposal};
 use super::options::{Mistake, STATE_TTL_NS};
@@ -69,8 +70,8 @@ impl<I: Ord + Copy, V: Clone> Acceptor<I, V> {
         self.accepted_proposals.get(&instance).map(|accepted| &accepted.proposal)
     }
 
-    /// The accepted proposals in the range `instances`. `now` is `None` except with [`Mistake::StateTtl`], where it is the
-    /// wall-clock time and expired proposals are omitted.
+    /// Returns the accepted proposals in the range `instances`. With [`Mistake::StateTtl`], pass the wall-clock time as `now` to
+    /// omit expired proposals; otherwise pass `None`.
     pub fn accepted_in(&self, instances: impl RangeBounds<I>, now: Option<i64>) -> impl Iterator<Item = (I, Proposal<V>)> {
         let is_unexpired =
             move |accepted: &Accepted<V>| now.is_none_or(|now| now.saturating_sub(accepted.accepted_at) < STATE_TTL_NS);

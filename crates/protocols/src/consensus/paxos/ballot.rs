@@ -14,7 +14,8 @@ pub struct Ballot {
 }
 
 impl Ballot {
-    /// The proposer's ballot in round `round + 1`, which is higher than every ballot of `round`.
+    /// Returns the ballot of `proposer` in round `round + 1`, which is higher than every ballot of `round`. `mistake` is the
+    /// deliberate bug that the scenario enables, if any.
     pub(crate) fn above(round: u64, proposer: NodeId, mistake: Option<Mistake>) -> Ballot {
         let proposer = if mistake == Some(Mistake::BallotReuse) { 0 } else { proposer.0 };
         Ballot { round: round + 1, proposer }
@@ -45,7 +46,7 @@ impl std::fmt::Display for Ballot {
 }
 
 impl From<Ballot> for u128 {
-    /// Encodes the ballot as a leader term, preserving the order of ballots.
+    /// Encodes the ballot as one integer with the same ordering, which serves as the leader's term number.
     fn from(ballot: Ballot) -> u128 {
         u128::from(ballot.round) << 32 | u128::from(ballot.proposer)
     }

@@ -1,17 +1,17 @@
 //! Paxos (Lamport, "The part-time parliament", ACM TOCS 1998; "Paxos made simple", 2001). A majority of acceptors chooses a
 //! single value, despite competing proposers and nodes that crash and recover.
 //!
-//! | "Paxos made simple" | here |
+//! | "Paxos made simple" | implementation |
 //! |---|---|
 //! | proposal number (§2.2) | [`ballot::Ballot`] |
 //! | acceptor, P1a, P2b (§2.2) | [`acceptor::Acceptor`] |
 //! | one instance (§2) | [`single`]: one per key |
 //! | a sequence of instances (§3) | [`multi`]: one per slot of a log |
 //! | requirements (§2.1) | [`monitor`] |
-//! | stable storage (§2.5) | log records; answers wait until they are durable |
+//! | stable storage (§2.5) | log records; a node replies only after its records are durable |
 //!
-//! A node that has lost any durable record withdraws permanently, because it may have forgotten a promise for any ballot in any
-//! instance.
+//! A node that has lost any durable record stops participating permanently, because it may have forgotten a promise for any
+//! ballot in any instance.
 
 pub mod acceptor;
 pub mod ballot;
@@ -20,7 +20,7 @@ pub mod multi;
 pub mod options;
 pub mod single;
 
-/// Whether `count` is a majority of `acceptor_count`.
+/// Whether `count` acceptors form a majority.
 fn is_majority(count: usize, acceptor_count: u32) -> bool {
     count > acceptor_count as usize / 2
 }

@@ -1,18 +1,18 @@
-//! A monitor that checks the safety requirements of "Paxos made simple", §2.1, at every step, along with the invariants P1 and P2
-//! that imply them. An instance is a key in single-decree Paxos and a log slot in Multi-Paxos.
+//! A monitor that checks the safety requirements of Lamport's "Paxos made simple" (§2.1), and the invariants that imply them,
+//! after every protocol step. An instance is a key in single-decree Paxos and a log slot in Multi-Paxos.
 
 use super::ballot::Ballot;
 use super::is_majority;
 use quorate_engine::{NodeId, PropertyViolation};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The digest of a value's encoding; `None` for a no-op.
+/// The hash of an encoded value; `None` for a no-op.
 pub type Digest = Option<u64>;
 
 /// A protocol step that a server reports to the monitor.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Step {
-    /// A client requests the value with this digest.
+    /// A client submits the value that has this digest.
     Requested(u64),
     /// An acceptor sends a promise that it has persisted. The promise covers all instances in `scope`: one key, or the whole log.
     Promised { scope: u64, ballot: Ballot },
@@ -20,7 +20,7 @@ pub enum Step {
     Proposed { instance: u64, ballot: Ballot, value: Digest },
     /// An acceptor reports an acceptance that it has persisted.
     Accepted {
-        /// The scope of the acceptor's promise.
+        /// The scope of the promise that this acceptance implies; see `Promised`.
         scope: u64,
         instance: u64,
         ballot: Ballot,
@@ -77,9 +77,9 @@ impl ConsensusMonitor {
                 Some(chosen) if chosen == value => Ok(()),
                 Some(_) => violation(
                     AGREEMENT,
-                    format!("{node} learns another value in instance {instance} than the one that was chosen"),
+                    format!("{node} learns a value in instance {instance} that differs from the chosen value"),
                 ),
-                None => violation(AGREEMENT, format!("{node} learns a value in instance {instance}, although none is chosen")),
+                None => violation(AGREEMENT, format!("{node} learns a value in instance {instance} before any value is chosen")),
             },
         }
     }
@@ -89,7 +89,7 @@ impl ConsensusMonitor {
         match self.promised.insert((node, scope), ballot) {
             Some(previous) if previous > ballot => violation(
                 PROMISE_MONOTONE,
-                format!("{node} answers in ballot {ballot}, although it has answered in ballot {previous}"),
+                format!("{node} replies in ballot {ballot} after replying in the higher ballot {previous}"),
             ),
             _ => Ok(()),
         }
@@ -104,7 +104,7 @@ impl ConsensusMonitor {
             );
         }
         if value.is_some_and(|value| !self.requested_values.contains(&value)) {
-            return violation(VALIDITY, format!("{node} proposes a value in instance {instance} that no client asked for"));
+            return violation(VALIDITY, format!("{node} proposes a value in instance {instance} that no client submitted"));
         }
         Ok(())
     }
@@ -128,14 +128,14 @@ impl ConsensusMonitor {
             return violation(
                 AGREEMENT,
                 format!(
-                    "a majority accepts a value in instance {instance_number} and ballot {ballot}, but another was chosen there"
+                    "a majority accepts a value in instance {instance_number} and ballot {ballot}, but a different value was chosen"
                 ),
             );
         }
         if !instance.proposed.contains_key(&ballot) {
             return violation(
                 VALIDITY,
-                format!("the value chosen in instance {instance_number} and ballot {ballot} was not proposed in it"),
+                format!("a value was chosen in instance {instance_number} and ballot {ballot} without being proposed"),
             );
         }
         Ok(())
@@ -150,11 +150,11 @@ pub(super) fn violation(property: &'static str, evidence: String) -> Result<(), 
 mod tests {
     use super::*;
 
-    const B1: Ballot = Ballot { round: 1, proposer: 0 };
-    const B2: Ballot = Ballot { round: 1, proposer: 1 };
+    const LOW: Ballot = Ballot { round: 1, proposer: 0 };
+    const HIGH: Ballot = Ballot { round: 1, proposer: 1 };
 
     /// Returns the properties violated when three servers report these (node, step) pairs.
-    fn check(steps: &[(u32, Step)]) -> Vec<&'static str> {
+    fn violations(steps: &[(u32, Step)]) -> Vec<&'static str> {
         let mut monitor = ConsensusMonitor::default();
         monitor.requested_values.extend([1, 2]);
         steps
@@ -178,16 +178,22 @@ mod tests {
 
     #[test]
     fn each_property_is_violated_by_its_counterexample() {
-        let chosen = [proposed(B1, 1), accepted(0, B1, 1), accepted(1, B1, 1), learned(1)];
-        assert_eq!(check(&chosen), [""; 0]);
-        assert_eq!(check(&[chosen.as_slice(), &[proposed(B2, 1), accepted(1, B2, 1), accepted(2, B2, 1)]].concat()), [""; 0]);
-        assert_eq!(check(&[chosen.as_slice(), &[proposed(B2, 2), accepted(1, B2, 2), accepted(2, B2, 2)]].concat()), [AGREEMENT]);
-        assert_eq!(check(&[proposed(B1, 1), accepted(0, B1, 1), learned(1)]), [AGREEMENT]);
-        assert_eq!(check(&[proposed(B1, 3)]), [VALIDITY]);
-        assert_eq!(check(&[accepted(0, B1, 1), accepted(1, B1, 1)]), [VALIDITY]);
-        assert_eq!(check(&[proposed(B1, 1), proposed(B1, 2)]), [ONE_VALUE_PER_BALLOT]);
+        let chosen = [proposed(LOW, 1), accepted(0, LOW, 1), accepted(1, LOW, 1), learned(1)];
+        assert_eq!(violations(&chosen), [""; 0]);
+        assert_eq!(
+            violations(&[chosen.as_slice(), &[proposed(HIGH, 1), accepted(1, HIGH, 1), accepted(2, HIGH, 1)]].concat()),
+            [""; 0]
+        );
+        assert_eq!(
+            violations(&[chosen.as_slice(), &[proposed(HIGH, 2), accepted(1, HIGH, 2), accepted(2, HIGH, 2)]].concat()),
+            [AGREEMENT]
+        );
+        assert_eq!(violations(&[proposed(LOW, 1), accepted(0, LOW, 1), learned(1)]), [AGREEMENT]);
+        assert_eq!(violations(&[proposed(LOW, 3)]), [VALIDITY]);
+        assert_eq!(violations(&[accepted(0, LOW, 1), accepted(1, LOW, 1)]), [VALIDITY]);
+        assert_eq!(violations(&[proposed(LOW, 1), proposed(LOW, 2)]), [ONE_VALUE_PER_BALLOT]);
         let promised = |ballot| (0, Step::Promised { scope: 0, ballot });
-        assert_eq!(check(&[promised(B2), promised(B2), promised(B1)]), [PROMISE_MONOTONE]);
-        assert_eq!(check(&[promised(B2), accepted(0, B1, 1)]), [PROMISE_MONOTONE]);
+        assert_eq!(violations(&[promised(HIGH), promised(HIGH), promised(LOW)]), [PROMISE_MONOTONE]);
+        assert_eq!(violations(&[promised(HIGH), accepted(0, LOW, 1)]), [PROMISE_MONOTONE]);
     }
 }

@@ -1,4 +1,4 @@
-//! Planted mistakes and option validation shared by both Paxos protocols.
+//! Planted mistakes (deliberate bugs that the checks must catch) and option validation, shared by both Paxos protocols.
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT};
 use crate::options::{OptionError, Options};
@@ -6,7 +6,6 @@ use crate::registry::Job;
 use quorate_derive::Variant;
 use quorate_engine::time::SECOND;
 
-/// The planted mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// An acceptor does not raise its promised ballot when it accepts a proposal, so it may later accept a lower ballot.
@@ -28,6 +27,6 @@ pub(super) const STATE_TTL_NS: i64 = SECOND as i64;
 
 /// Checks that the duration option named `low` does not exceed the one named `high`. Both must be fields of `O`.
 pub(super) fn check_range<O: Options>(job: &Job<'_>, low: &str, high: &str) -> Result<(), OptionError> {
-    let field = |name: &str| O::FIELDS.iter().find(|field| field.name == name).expect("the protocol has this option");
+    let field = |name: &str| O::FIELDS.iter().find(|field| field.name == name).expect("the protocol declares this option");
     job.options.range(field(low), field(high)).map(|_| ())
 }

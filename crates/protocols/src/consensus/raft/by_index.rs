@@ -2,10 +2,9 @@
 
 use super::log::Index;
 
-/// A map from log indices to values.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct ByIndex<T> {
-    /// The index of the first value.
+    /// The log index of `values[0]`.
     first: Index,
     // Invariant: the first and last slots are filled, and `first` is 0 if the map is empty. The derived `Eq` and `Hash` rely on
     // this canonical form.
@@ -97,17 +96,17 @@ mod tests {
     /// Compares `ByIndex` with a `BTreeMap` under random operations, and checks that equality depends only on the contents.
     #[test]
     fn behaves_like_a_map() {
-        let mut state = 1u64;
-        let mut draw = |bound: u64| {
+        let mut rng_state = 1u64;
+        let mut random_below = |bound: u64| {
             // Knuth's linear congruential generator (MMIX).
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            (state >> 33) % bound
+            rng_state = rng_state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            (rng_state >> 33) % bound
         };
         for _ in 0..300 {
             let (mut by_index, mut oracle) = (ByIndex::default(), BTreeMap::new());
             for step in 0..30 {
-                let index = draw(12);
-                match draw(5) {
+                let index = random_below(12);
+                match random_below(5) {
                     0 => {
                         let (removed, expected) = (by_index.split_off(index), oracle.split_off(&index));
                         assert!(removed.iter().eq(expected.iter().map(|(index, value)| (*index, value))));

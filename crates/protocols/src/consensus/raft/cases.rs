@@ -17,18 +17,18 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 /// Cases from etcd's `raft_paper_test.go`, and scripts modelled on its `testdata`.
-const PUBLISHED: &str = include_str!("cases/paper.json");
+const BUNDLED_CASES: &str = include_str!("cases/paper.json");
 
 #[test]
-fn published_cases_hold() {
-    run_cases("cases/paper.json", PUBLISHED);
+fn bundled_cases_pass() {
+    run_cases("cases/paper.json", BUNDLED_CASES);
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "who runs the test says which cases to run")]
+#[expect(clippy::disallowed_methods, reason = "the user selects the case file through the environment")]
 fn raft_cases() {
     let Ok(path) = std::env::var("QUORATE_RAFT_CASES") else {
-        return print_always("raft cases: skipped, as QUORATE_RAFT_CASES names no file");
+        return print_always("raft cases: skipped, because QUORATE_RAFT_CASES is not set");
     };
     let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"));
     print_always(&run_cases(&path, &text));
@@ -39,8 +39,7 @@ fn run_cases(path: &str, text: &str) -> String {
     let cases: Vec<Value> = serde_json::from_str(text).unwrap_or_else(|error| panic!("{path}: {error}"));
     let (mut passed, mut failed) = (BTreeMap::<&str, u32>::new(), Vec::new());
     for case in &cases {
-        let (name, kind) =
-            (case["name"].as_str().unwrap_or("(without a name)"), case["kind"].as_str().unwrap_or("(without a kind)"));
+        let (name, kind) = (case["name"].as_str().unwrap_or("(unnamed)"), case["kind"].as_str().unwrap_or("(no kind)"));
         match run_case_catching_panics(case) {
             Ok(()) => *passed.entry(kind).or_default() += 1,
             Err(error) => failed.push(format!("{name} ({kind}): {error}")),
@@ -49,7 +48,7 @@ fn run_cases(path: &str, text: &str) -> String {
     let kinds: Vec<String> = passed.iter().map(|(kind, count)| format!("{kind} {count}")).collect();
     let summary = format!("raft cases: {} of {} cases passed: {}", passed.values().sum::<u32>(), cases.len(), kinds.join(", "));
     assert!(failed.is_empty(), "{summary}\n{path}: {} failed:\n{}", failed.len(), failed.join("\n"));
-    assert!(!cases.is_empty(), "{path} holds no case");
+    assert!(!cases.is_empty(), "{path} contains no cases");
     summary
 }
 
@@ -57,14 +56,14 @@ fn run_cases(path: &str, text: &str) -> String {
 fn run_case_catching_panics(case: &Value) -> CaseResult<()> {
     std::panic::catch_unwind(|| run_case(case)).unwrap_or_else(|payload| {
         let text = payload.downcast_ref::<String>().map(String::as_str).or_else(|| payload.downcast_ref::<&str>().copied());
-        Err(format!("panicked: {}", text.unwrap_or("with no text")))
+        Err(format!("panicked: {}", text.unwrap_or("no message")))
     })
 }
 
 /// Changes each expected value in turn, which must make its case fail. This shows that every expectation is evaluated.
 #[test]
 fn every_expectation_is_evaluated() {
-    let cases: Vec<Value> = serde_json::from_str(PUBLISHED).expect("the file is a list");
+    let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
     let mut changed_count = 0;
     for case in &cases {
         let steps = case["steps"].as_array().map_or(0, Vec::len);
@@ -73,7 +72,7 @@ fn every_expectation_is_evaluated() {
             let Some(expectations) = case.pointer(&path).and_then(Value::as_object) else { continue };
             for key in expectations.keys().filter(|key| *key != "node") {
                 let mut changed_case = case.clone();
-                let value = changed_case.pointer_mut(&format!("{path}/{key}")).expect("it was there");
+                let value = changed_case.pointer_mut(&format!("{path}/{key}")).expect("the copy has the same keys");
                 *value = different_value(value);
                 changed_count += 1;
                 assert!(
@@ -83,7 +82,7 @@ fn every_expectation_is_evaluated() {
             }
         }
     }
-    assert!(changed_count > cases.len(), "{changed_count} expectations");
+    assert!(changed_count > cases.len(), "only {changed_count} expectations were changed");
 }
 
 /// A different value of the same type.
@@ -98,10 +97,10 @@ fn different_value(value: &Value) -> Value {
     }
 }
 
-/// Checks that each of these planted mistakes fails at least one case.
+/// Checks that each of these planted mistakes (deliberate bugs) fails at least one case.
 #[test]
 fn planted_mistakes_fail_a_case() {
-    let cases: Vec<Value> = serde_json::from_str(PUBLISHED).expect("the file is a list");
+    let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
     for mistake in [Mistake::CommitEarlierTerm, Mistake::TruncateAlways, Mistake::VoteByLength, Mistake::CommitPastMatch] {
         cluster::MISTAKE.set(Some(mistake));
         let failed: Vec<&str> = cases
@@ -110,13 +109,13 @@ fn planted_mistakes_fail_a_case() {
             .filter_map(|case| case["name"].as_str())
             .collect();
         cluster::MISTAKE.set(None);
-        assert!(!failed.is_empty(), "no case sees that {mistake:?}");
+        assert!(!failed.is_empty(), "no case catches {mistake:?}");
     }
 }
 
 #[test]
 fn unknown_fields_are_errors() {
-    let cases: Vec<Value> = serde_json::from_str(PUBLISHED).expect("the file is a list");
+    let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
     let unknown_fields = [
         ("/kind", "dance"),
         ("/setup/colour", "red"),
@@ -125,7 +124,7 @@ fn unknown_fields_are_errors() {
         ("/steps/0/do", "dance"),
     ];
     for (path, value) in unknown_fields {
-        let (parent, key) = path.rsplit_once('/').expect("a place has a parent");
+        let (parent, key) = path.rsplit_once('/').expect("a JSON pointer contains a slash");
         for case in &cases {
             let mut changed_case = case.clone();
             let Some(object) = changed_case.pointer_mut(parent).and_then(Value::as_object_mut) else { continue };
@@ -147,14 +146,14 @@ fn run_case(case: &Value) -> CaseResult<()> {
     for key in ["name", "source", "note"] {
         case.text(key)?;
     }
-    match case.text("kind")?.ok_or("it has no kind")? {
+    match case.text("kind")?.ok_or("the field `kind` is missing")? {
         "election" => single::run_election_case(&case)?,
         "vote" => single::run_vote_case(&case)?,
         "append" => single::run_append_case(&case)?,
         "sync" => single::run_sync_case(&case)?,
         "commit" => single::run_commit_case(&case)?,
         "trace" => traces::run_trace_case(&case)?,
-        kind => return Err(format!("kind {kind:?} is unknown")),
+        kind => return Err(format!("unknown kind {kind:?}")),
     }
     case.check_all_read()
 }

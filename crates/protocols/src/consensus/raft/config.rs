@@ -1,4 +1,4 @@
-//! Cluster configurations (§6; Ongaro's thesis, chapter 4): voters, the outgoing voters during joint consensus, and learners.
+//! Cluster configurations (Raft paper, §6; Ongaro's thesis, chapter 4): voters, outgoing voters in joint consensus, and learners.
 
 use quorate_derive::Wire;
 use quorate_engine::NodeId;
@@ -28,11 +28,11 @@ pub struct Configuration {
 impl Configuration {
     /// Builds a configuration in which every server has generation 0.
     pub fn new(voters: impl IntoIterator<Item = NodeId>, learners: impl IntoIterator<Item = NodeId>) -> Configuration {
-        let first = |node| Server { node, generation: 0 };
+        let initial_server = |node| Server { node, generation: 0 };
         Configuration {
-            voters: voters.into_iter().map(first).collect(),
+            voters: voters.into_iter().map(initial_server).collect(),
             outgoing: BTreeSet::new(),
-            learners: learners.into_iter().map(first).collect(),
+            learners: learners.into_iter().map(initial_server).collect(),
         }
     }
 
@@ -159,24 +159,24 @@ mod tests {
         let has_quorum =
             |configuration: &Configuration, members: u32| configuration.is_quorum(|server| members >> server.node.0 & 1 == 1);
         let all: Vec<(u32, u32)> = (1..16).flat_map(|voters| [0, 7, 12].map(|outgoing| (voters, outgoing))).collect();
-        for (one, other) in all.iter().flat_map(|one| all.iter().map(move |other| (*one, *other))) {
-            let (one, other) = (configuration(one), configuration(other));
-            let can_split = (0..16).any(|members| has_quorum(&one, members) && has_quorum(&other, !members));
-            let is_joint = one.is_joint() || other.is_joint();
-            assert!(!(one.overlaps(&other) && can_split), "{one:?} {other:?}");
-            assert!(one.overlaps(&other) || can_split || is_joint, "{one:?} {other:?}");
+        for (first, second) in all.iter().flat_map(|first| all.iter().map(move |second| (*first, *second))) {
+            let (first, second) = (configuration(first), configuration(second));
+            let can_split = (0..16).any(|members| has_quorum(&first, members) && has_quorum(&second, !members));
+            let is_joint = first.is_joint() || second.is_joint();
+            assert!(!(first.overlaps(&second) && can_split), "{first:?} {second:?}");
+            assert!(first.overlaps(&second) || can_split || is_joint, "{first:?} {second:?}");
         }
     }
 
     #[test]
-    fn agreed_value_is_the_greatest_that_a_quorum_has() {
+    fn reached_by_quorum_returns_the_highest_value_that_a_quorum_has() {
         for (voters, outgoing) in (1..32).flat_map(|voters| (0..32).map(move |outgoing| (voters, outgoing))) {
-            // Each base-3 digit of `code` is the value of one of the five servers.
             let configuration = Configuration {
                 voters: servers_from_bits(voters),
                 outgoing: servers_from_bits(outgoing),
                 learners: BTreeSet::new(),
             };
+            // Each base-3 digit of `code` is the value of one of the five servers.
             for code in 0..243u32 {
                 let value_of = |server: Server| u64::from(code / 3u32.pow(server.node.0) % 3);
                 let is_reached = |value: u64| configuration.is_quorum(|server| value_of(server) >= value);

@@ -1,4 +1,4 @@
-//! Tracks the entries and votes on each server's disk, for the invariants about durability.
+//! Tracks the entries and votes on each Raft server's disk, so that the monitor can check the durability invariants.
 
 use super::by_index::ByIndex;
 use super::config::Server;
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The disks of all servers. A replaced disk stays in the map, because earlier decisions relied on its contents.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Disks {
-    /// The current [`Server::generation`] of each node. A node gets a new generation when its disk is replaced.
+    /// The current [`Server::generation`] of each node, which increases whenever the node's disk is replaced.
     generations: BTreeMap<NodeId, u64>,
     disks: BTreeMap<Server, Disk>,
 }
@@ -31,7 +31,7 @@ impl Disks {
     pub(super) fn add_records(&mut self, node: NodeId, records: &[Record]) {
         let generation = self.generations.entry(node).or_default();
         for record in records {
-            if let Record::Born(new_generation) = record {
+            if let Record::NewGeneration(new_generation) = record {
                 *generation = *new_generation;
             }
             self.disks.entry(Server { node, generation: *generation }).or_default().add_record(record);
@@ -68,7 +68,7 @@ impl Disk {
                 }
                 self.base = last;
             }
-            Record::Born(_) => *self = Disk::default(),
+            Record::NewGeneration(_) => *self = Disk::default(),
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Leader election (§5.2, §5.4.1), with pre-vote (thesis §9.6) and leader stickiness: voters ignore candidates while they hear
-//! from a leader (thesis §4.2.3).
+//! Leader election (Raft paper, §5.2, §5.4.1), with pre-vote (Ongaro's thesis, §9.6) and leader stickiness: voters ignore
+//! candidates while they hear from a leader (thesis §4.2.3). A [`Mistake`] is a deliberate bug that a scenario can enable.
 
 use super::config::Server;
-use super::leading::Leader;
+use super::leader::Leader;
 use super::log::{Entry, Payload, Position, Term};
 use super::message::{Message, Timer, Vote};
 use super::monitor::Fact;
@@ -66,7 +66,7 @@ impl Raft {
     /// Handles a pre-vote request: replies whether this server would grant its vote, without changing its term or vote.
     pub(super) fn handle_pre_vote_request(&mut self, ctx: Ctx<'_, '_>, from: NodeId, term: Term, last: Position) {
         self.notify_if_removed(ctx, from);
-        if ctx.options().makes(Mistake::PreVoteIsContact) && self.leader == Some(from) {
+        if ctx.options().has_mistake(Mistake::PreVoteIsContact) && self.leader == Some(from) {
             self.handle_leader_contact(ctx, from);
         }
         let is_granted = term > self.term && self.is_up_to_date(ctx, last) && !self.has_recent_leader_contact;
@@ -98,7 +98,7 @@ impl Raft {
         }
     }
 
-    /// The response to RequestVote in the current term.
+    /// Builds the response to RequestVote in the current term.
     fn vote(&self, is_granted: bool) -> Vote {
         Vote { term: self.term, generation: self.me.generation, is_granted, is_pre_vote: false, leader: None }
     }
@@ -153,8 +153,8 @@ impl Raft {
         self.update_followers(ctx);
         self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
-        ctx.cancel_timer(Timer::Silence);
-        ctx.set_timer(Timer::Quorum, ctx.options().election_max);
+        ctx.cancel_timer(Timer::LeaderSilence);
+        ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
         ctx.fact(Fact::Elected(self.term));
         if ctx.options().leader_noop || self.configuration.is_joint() {
             self.append_entry(ctx, Entry { term: self.term, payload: Payload::Noop });
@@ -173,7 +173,7 @@ impl Raft {
     /// "If the logs have last entries with different terms, then the log with the later term is more up-to-date. If the logs end
     /// with the same term, then whichever log is longer is more up-to-date" (§5.4.1).
     fn is_up_to_date(&self, ctx: Ctx<'_, '_>, last: Position) -> bool {
-        match ctx.options().makes(Mistake::VoteByLength) {
+        match ctx.options().has_mistake(Mistake::VoteByLength) {
             true => last.index >= self.log.last_index(),
             false => last >= self.log.last_position(),
         }

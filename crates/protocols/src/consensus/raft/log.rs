@@ -1,14 +1,14 @@
-//! The log of figure 2. Entries are numbered from 1, and a prefix of them may have been compacted into a snapshot (§7).
+//! The replicated log (Raft paper, figure 2). Entries are numbered from 1, and a prefix may be compacted into a snapshot (§7).
 
 use super::config::Configuration;
 use crate::replication::machine::Command;
 use quorate_derive::Wire;
 use quorate_engine::{OpId, SharedContent, Sink, Wire};
 
-/// The index of an entry, from 1; 0 is before the first.
+/// The 1-based index of an entry. 0 means "before the first entry".
 pub type Index = u64;
 
-/// A term, from 1; 0 is before the first election.
+/// A term number. The first election starts term 1.
 pub type Term = u64;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -20,10 +20,10 @@ pub struct Entry {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Payload {
-    /// A new leader's first entry, which commits those before it (§8).
+    /// A new leader's first entry, which lets it commit the entries of earlier terms (§8).
     Noop,
     Command(Command),
-    /// The members of the cluster from this entry on (§6).
+    /// A new cluster membership, which applies from this entry on (§6).
     Configuration(Configuration),
 }
 
@@ -68,7 +68,6 @@ impl Log {
         self.base
     }
 
-    /// The index of the last entry.
     pub fn last_index(&self) -> Index {
         self.base.index + self.entries.len() as u64
     }
@@ -131,7 +130,7 @@ impl Log {
 }
 
 impl Wire for Entries {
-    /// Encodes each entry itself, not the digest that [`SharedContent`] keeps.
+    /// Encodes the entries in full. Encoding a [`SharedContent`] would use its cached digest instead.
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.0.len() as u32);
         for entry in &self.0 {

@@ -1,8 +1,9 @@
-//! Membership changes by joint consensus (§6; thesis §4.3) or one server at a time (thesis §4.1). New servers receive the log
-//! without a vote until they have caught up (thesis §4.2.1). A server with a replaced disk joins as a new one.
+//! Membership changes by joint consensus (Raft paper, §6; Ongaro's thesis, §4.3) or one server at a time (thesis §4.1). New
+//! servers receive the log as non-voters until they have caught up (thesis §4.2.1). A node whose disk was replaced gets a new
+//! *generation* number, and joins as a new server.
 
 use super::config::{Configuration, MemberNodes, Server};
-use super::leading::{PendingChange, Progress};
+use super::leader::{PendingChange, Progress};
 use super::log::{Entries, Entry, Index, Payload};
 use super::message::{AppendReason, Message};
 use super::monitor::Fact;
@@ -49,7 +50,7 @@ impl Raft {
                 return;
             }
             for node in self.update_followers(ctx) {
-                self.send_entries(ctx, node, AppendReason::Again);
+                self.send_entries(ctx, node, AppendReason::Retry);
             }
             if self.configuration.is_joint() {
                 let next = Configuration { outgoing: BTreeSet::new(), ..self.configuration.clone() };
@@ -77,7 +78,7 @@ impl Raft {
             // Commit an entry of this term first, because an earlier leader may have left a competing uncommitted change (Ongaro,
             // raft-dev, 10 July 2015).
             let has_committed_own_term = self.log.term(self.commit_index) == Some(self.term);
-            if !has_committed_own_term && !ctx.options().makes(Mistake::ChangeBeforeOwnTerm) {
+            if !has_committed_own_term && !ctx.options().has_mistake(Mistake::ChangeBeforeOwnTerm) {
                 return self.ensure_entry_of_own_term(ctx);
             }
             let next_configuration = match ctx.options().membership {
@@ -91,12 +92,12 @@ impl Raft {
     }
 
     /// Confirms the first pending change to its operator if `is_successful`, and refuses it otherwise. Returns whether a change
-    /// was removed from the queue. If the queue is empty, a leader that is no longer a voter hands over (thesis §4.2.2).
+    /// was removed from the queue. If the queue is empty, a leader that no longer votes transfers leadership (thesis §4.2.2).
     fn finish_change(&mut self, ctx: Ctx<'_, '_>, is_successful: bool) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         if let Some(PendingChange { operation, last_index_at_request, .. }) = leader.pending_changes.front() {
             let (operation, last_index_at_request) = (*operation, *last_index_at_request);
-            // A change without effect has committed nothing, so this leader may have been deposed unnoticed. Commit a new entry
+            // A no-op change has committed nothing, so this leader may already be deposed without knowing. Commit a new entry
             // before confirming.
             if is_successful && self.commit_index <= last_index_at_request {
                 self.ensure_entry_after(ctx, last_index_at_request);
@@ -155,19 +156,21 @@ impl Raft {
     /// nodes that were added.
     pub(super) fn update_followers(&mut self, ctx: Ctx<'_, '_>) -> Vec<NodeId> {
         let MemberNodes { voters, learners } = self.target_members();
-        let mut wanted: BTreeMap<NodeId, Option<u64>> = voters.into_iter().chain(learners).map(|node| (node, None)).collect();
+        let mut generations: BTreeMap<NodeId, Option<u64>> =
+            voters.into_iter().chain(learners).map(|node| (node, None)).collect();
         for server in self.configuration.members() {
-            let generation = wanted.entry(server.node).or_default();
+            let generation = generations.entry(server.node).or_default();
             *generation = (*generation).max(Some(server.generation));
         }
-        wanted.remove(&self.me.node);
+        generations.remove(&self.me.node);
         let last = self.log.last_index();
         let Role::Leader(leader) = &mut self.role else { return Vec::new() };
         let is_committed = self.configuration_index <= self.commit_index;
-        let removed: Vec<NodeId> = leader.followers.keys().filter(|node| is_committed && !wanted.contains_key(node)).collect();
-        let added: Vec<NodeId> = wanted.keys().copied().filter(|node| leader.followers.get(*node).is_none()).collect();
+        let removed: Vec<NodeId> =
+            leader.followers.keys().filter(|node| is_committed && !generations.contains_key(node)).collect();
+        let added: Vec<NodeId> = generations.keys().copied().filter(|node| leader.followers.get(*node).is_none()).collect();
         for node in &added {
-            leader.followers.insert(*node, Progress::new(wanted[node], last));
+            leader.followers.insert(*node, Progress::new(generations[node], last));
         }
         for node in removed {
             // Send a last heartbeat, so that the node learns that its removal is committed.
@@ -195,13 +198,14 @@ impl Raft {
         }
     }
 
-    /// Returns the configuration in effect at `index`, preceded by the index of the entry that holds it.
+    /// Returns the configuration in effect at `index`, as (index of its log entry, configuration).
     pub(super) fn configuration_at(&self, options: &Options, index: Index) -> (Index, Configuration) {
         let in_log = self.log.iter().rev().find_map(|(entry_index, entry)| match &entry.payload {
             Payload::Configuration(configuration) if entry_index <= index => Some((entry_index, configuration.clone())),
             _ => None,
         });
-        let in_snapshot = || self.snapshot.as_ref().map(|snapshot| (snapshot.configured, snapshot.configuration.clone()));
+        let in_snapshot =
+            || self.snapshot.as_ref().map(|snapshot| (snapshot.configuration_index, snapshot.configuration.clone()));
         // A server that lost its disk does not know the other members.
         let initial = || if self.me.generation == 0 { options.initial_members.clone() } else { Configuration::default() };
         in_log.or_else(in_snapshot).unwrap_or_else(|| (0, initial()))
@@ -210,13 +214,14 @@ impl Raft {
     /// "A server always uses the latest configuration in its log, regardless of whether the entry is committed" (§6).
     pub(super) fn adopt_configuration(&mut self, ctx: Ctx<'_, '_>) {
         let options = ctx.options();
-        let (configured, latest) = self.configuration_at(options, self.log.last_index());
+        let (configuration_index, latest) = self.configuration_at(options, self.log.last_index());
         let includes_this_server = |configuration: &Configuration| configuration.members().any(|server| server == self.me);
-        self.configuration_index = configured;
-        let was_removed = self.removed_as_of.is_some_and(|removed| configured <= removed) && includes_this_server(&latest);
+        self.configuration_index = configuration_index;
+        let was_removed =
+            self.removed_as_of.is_some_and(|removed| configuration_index <= removed) && includes_this_server(&latest);
         self.configuration = if was_removed {
             Configuration::default()
-        } else if options.makes(Mistake::ConfigOnCommit) {
+        } else if options.has_mistake(Mistake::ConfigOnCommit) {
             self.configuration_at(options, self.commit_index).1
         } else {
             latest
@@ -247,7 +252,7 @@ impl Raft {
 
     /// Called when the configuration entry at `index` has been committed and applied.
     pub(super) fn handle_configuration_committed(&mut self, ctx: Ctx<'_, '_>, index: Index) {
-        if ctx.options().makes(Mistake::ConfigOnCommit) {
+        if ctx.options().has_mistake(Mistake::ConfigOnCommit) {
             self.adopt_configuration(ctx);
         }
         if let Role::Leader(leader) = &mut self.role {
@@ -259,11 +264,11 @@ impl Raft {
     /// Sends `Removed` if `node` is not a member. The node may be unaware of its removal, because the leader no longer replicates
     /// to it.
     pub(super) fn notify_if_removed(&self, ctx: Ctx<'_, '_>, node: NodeId) {
-        // A server that was removed itself has an empty configuration.
+        // If this server has itself been removed, its configuration is empty.
         let knows_members = self.configuration_index > 0 && !self.configuration.voters.is_empty();
         if knows_members && self.configuration.members().all(|server| server.node != node) {
             let voters = self.configuration.voters.iter().map(|server| server.node).collect();
-            ctx.send(node, Message::Removed { configured: self.configuration_index, commit: self.commit_index, voters });
+            ctx.send(node, Message::Removed { configuration_index: self.configuration_index, commit: self.commit_index, voters });
         }
     }
 
@@ -284,17 +289,23 @@ impl Raft {
         }
     }
 
-    /// Handles `Removed`: the sender's configuration, at index `configured`, excludes this server. The message is ignored if this
-    /// server has a newer configuration. If the removal is not known to be committed, the server only remembers `voters` to ask
-    /// them later.
-    pub(super) fn handle_removed(&mut self, ctx: Ctx<'_, '_>, configured: Index, commit: Index, voters: BTreeSet<NodeId>) {
-        let has_newer_configuration = self.configuration_index > configured && self.configuration_index > commit;
+    /// Handles `Removed`: the sender's configuration excludes this server. The message is ignored if this server has a newer
+    /// configuration. If the removal is not known to be committed, the server only remembers `voters`, in order to include them
+    /// in its next pre-vote.
+    pub(super) fn handle_removed(
+        &mut self,
+        ctx: Ctx<'_, '_>,
+        configuration_index: Index,
+        commit: Index,
+        voters: BTreeSet<NodeId>,
+    ) {
+        let has_newer_configuration = self.configuration_index > configuration_index && self.configuration_index > commit;
         if has_newer_configuration || self.leading_term().is_some() {
             return;
         }
         self.known_voters.extend(voters);
         // Until its removal is committed, this server may still be needed as a leader.
-        if configured > commit || !self.is_member {
+        if configuration_index > commit || !self.is_member {
             return;
         }
         self.removed_as_of = self.removed_as_of.max(Some(commit));

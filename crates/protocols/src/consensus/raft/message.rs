@@ -1,4 +1,5 @@
-//! Messages (figures 2 and 13; thesis §3.10, §9.6) and log records.
+//! The messages (Raft paper, figures 2 and 13; Ongaro's thesis, §3.10, §9.6), disk records and timers of Raft. A server's
+//! *generation* identifies its disk: a node that loses its disk returns as a new server with a higher generation.
 
 use super::config::Configuration;
 use super::log::{Entries, Entry, Index, Position, Term};
@@ -20,19 +21,20 @@ pub enum Message {
         last: Position,
         #[wire(skip)]
         is_pre_vote: bool,
-        /// The leader asked the candidate to take over, so voters may vote for it although they hear from that leader.
+        /// Set during a leadership transfer. Voters may then grant their vote even though they still hear from the leader.
         is_transfer: bool,
     },
     /// The response to `RequestVote`.
     Vote(Vote),
+    /// AppendEntries, which also serves as the heartbeat.
     #[kind("append", 0: AppendReason::New)]
-    #[kind("append-again", retry, 0: AppendReason::Again)]
+    #[kind("append-again", retry, 0: AppendReason::Retry)]
     #[kind("heartbeat", heartbeat)]
     Append(#[wire(skip)] AppendReason, Append),
     /// The response to `Append`.
     #[kind("appended", is_heartbeat: false)]
     #[kind("heartbeat-answer", heartbeat)]
-    Appended {
+    AppendResponse {
         term: Term,
         result: AppendResult,
         /// Whether this answers a heartbeat.
@@ -40,14 +42,14 @@ pub enum Message {
         is_heartbeat: bool,
         /// The [`Append::round`] that this answers.
         round: u64,
-        /// The follower's [`generation`](super::config::Server::generation).
+        /// The follower's generation.
         generation: u64,
     },
     #[kind(recovery)]
     InstallSnapshot(Chunk),
     /// The response to `InstallSnapshot`.
-    #[kind(recovery)]
-    Installed {
+    #[kind("installed", recovery)]
+    InstallSnapshotResponse {
         term: Term,
         /// The index of the snapshot's last entry.
         last: Index,
@@ -55,7 +57,7 @@ pub enum Message {
         bytes: u64,
         /// The [`Chunk::round`] that this answers.
         round: u64,
-        /// The follower's [`generation`](super::config::Server::generation).
+        /// The follower's generation.
         generation: u64,
     },
     /// The leader asks the receiver to start an election at once (thesis §3.10).
@@ -63,10 +65,10 @@ pub enum Message {
     /// Tells a candidate that it is not a member of the sender's configuration.
     Removed {
         /// The index of the entry that holds the sender's configuration.
-        configured: Index,
+        configuration_index: Index,
         /// The sender's commit index.
         commit: Index,
-        /// The voters of that configuration, which may know a later one.
+        /// The voters of that configuration, which may know a newer configuration.
         voters: BTreeSet<NodeId>,
     },
 }
@@ -74,14 +76,14 @@ pub enum Message {
 /// The response to RequestVote (figure 2).
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Vote {
-    /// The voter's term; for a granted pre-vote, the term that was asked for.
+    /// The voter's term; for a granted pre-vote, the term in the request.
     pub term: Term,
-    /// The voter's [`generation`](super::config::Server::generation).
+    /// The voter's generation.
     pub generation: u64,
     /// `voteGranted`.
     pub is_granted: bool,
     pub is_pre_vote: bool,
-    /// Set if the voter refuses because it still hears from this leader.
+    /// The current leader, if the voter refuses because it still hears from that leader.
     pub leader: Option<NodeId>,
 }
 
@@ -106,8 +108,8 @@ pub enum AppendReason {
     /// New entries.
     New,
     /// A retransmission after a suspected loss, or a probe of an unknown log.
-    Again,
-    /// No entries: shows that the leader is alive.
+    Retry,
+    /// An append without entries, which shows that the leader is alive.
     Heartbeat,
 }
 
@@ -148,7 +150,7 @@ pub struct Snapshot {
     /// The configuration as of that entry.
     pub configuration: Configuration,
     /// The index of the entry that holds the configuration.
-    pub configured: Index,
+    pub configuration_index: Index,
     /// The state machine after the last entry.
     pub machine: Machine,
 }
@@ -162,27 +164,26 @@ pub enum Record {
     Entry(Index, SharedContent<Entry>),
     /// Replaces the log up to the snapshot's last entry, or the whole log if the log does not contain that entry.
     Snapshot(SharedContent<Snapshot>),
-    /// The disk was replaced or unreadable: the node continues as a new server with this
-    /// [`generation`](super::config::Server::generation). Earlier records are void.
-    Born(u64),
+    /// The disk was replaced or is corrupt: the node is now a new server with this generation. Invalidates earlier records.
+    NewGeneration(u64),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// No leader was heard for an election timeout.
+    /// Fires when no leader has been heard for a randomized election timeout.
     Election,
-    /// No leader was heard for the shortest election timeout, so the server may vote for others.
-    Silence,
-    /// The leader sends heartbeats.
+    /// Fires when no leader has been heard for the minimum election timeout. The server may then vote for other candidates.
+    LeaderSilence,
+    /// Makes the leader send heartbeats.
     Heartbeat,
-    /// The leader checks whether it has heard from a majority.
-    Quorum,
-    /// The leader aborts a leadership transfer.
+    /// Makes the leader check that it has heard from a majority.
+    QuorumCheck,
+    /// Makes the leader abort a leadership transfer that has timed out.
     Transfer,
 }
 
 impl Wire for Vote {
-    /// The flags share a byte.
+    /// Packs the three flags into one byte.
     fn encode(&self, sink: &mut impl Sink) {
         let Vote { term, generation, is_granted, is_pre_vote, leader } = self;
         sink.u64(*term);
@@ -205,13 +206,13 @@ impl Wire for Chunk {
 }
 
 impl Wire for Record {
-    /// Writes the bytes of an entry itself, not those that [`SharedContent`] derives from its digest.
+    /// Encodes an entry in full. Encoding its [`SharedContent`] would use the cached digest instead.
     fn encode(&self, sink: &mut impl Sink) {
         match self {
             Record::Term(term, voted_for) => (0u8, (term, voted_for)).encode(sink),
             Record::Entry(index, entry) => (1u8, (index, &**entry)).encode(sink),
             Record::Snapshot(snapshot) => (2u8, snapshot).encode(sink),
-            Record::Born(generation) => (3u8, generation).encode(sink),
+            Record::NewGeneration(generation) => (3u8, generation).encode(sink),
         }
     }
 }

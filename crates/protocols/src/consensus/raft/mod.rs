@@ -1,13 +1,13 @@
 //! Raft (Ongaro and Ousterhout, "In search of an understandable consensus algorithm", USENIX ATC 2014, extended version; Ongaro's
 //! thesis, "Consensus: bridging theory and practice", Stanford 2014): a leader replicates a log of commands to a majority.
 //!
-//! | paper | here |
+//! | paper | implementation (lowercase names are modules) |
 //! |---|---|
 //! | `currentTerm`, `votedFor`, `log[]`, `commitIndex`, `lastApplied` (figure 2) | fields of [`server::Raft`] |
-//! | `nextIndex[]`, `matchIndex[]` (figure 2) | `Progress` of each follower in `leading` |
-//! | AppendEntries (figure 2, §5.3) | [`message::Message::Append`], [`message::Message::Appended`]; `replication` |
+//! | `nextIndex[]`, `matchIndex[]` (figure 2) | `Progress` of each follower in `leader` |
+//! | AppendEntries (figure 2, §5.3) | [`message::Message::Append`], [`message::Message::AppendResponse`]; `replication` |
 //! | RequestVote (figure 2, §5.2, §5.4.1) | [`message::Message::RequestVote`], [`message::Message::Vote`]; `election` |
-//! | InstallSnapshot (figure 13, §7) | [`message::Message::InstallSnapshot`], [`message::Message::Installed`]; `snapshots` |
+//! | InstallSnapshot (figure 13, §7) | [`message::Message::InstallSnapshot`], [`message::Message::InstallSnapshotResponse`]; `snapshots` |
 //! | `readIndex`, leases (thesis §6.4) | `reads` |
 //! | PreVote (thesis §9.6), CheckQuorum (thesis §6.2), leader stickiness (thesis §4.2.3) | [`options`], `election` |
 //! | the properties of figure 3 | [`monitor`] |
@@ -15,19 +15,19 @@
 //! Figure 2 requires some state to be on stable storage before a server responds. The server appends that state to its journal
 //! and defers the response until the write is durable (`AfterSync`).
 
+mod admin_check;
 mod by_index;
 #[cfg(test)]
 mod cases;
 pub mod config;
 mod disks;
 mod election;
-mod leading;
+mod leader;
 pub mod log;
 mod membership;
 pub mod message;
 pub mod monitor;
 pub mod options;
-mod orders;
 mod reads;
 mod replication;
 mod report;
@@ -47,27 +47,27 @@ use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 use server::Raft;
 
-/// The declared protocol, wrapped so that each run first validates its scheduled membership changes.
+/// Raft's entry in the protocol registry. Each run first validates the scenario's scheduled membership changes.
 pub const PROTOCOL: Protocol = Protocol {
     run: |job| {
         schedule::validate(job)?;
-        (DECLARED.run)(job)
+        (UNVALIDATED_PROTOCOL.run)(job)
     },
-    ..DECLARED
+    ..UNVALIDATED_PROTOCOL
 };
 
-const DECLARED: Protocol = Protocol::of::<ReplicatedLog>();
+const UNVALIDATED_PROTOCOL: Protocol = Protocol::of::<ReplicatedLog>();
 
 const ELECTIONS: &str = "raft.elections";
-const UNANSWERED_ORDERS: &str = "raft.unanswered_orders";
+const UNANSWERED_ADMIN_COMMANDS: &str = "raft.unanswered_orders";
 const ABSENT_VOTERS: &str = "raft.absent_voters";
 const TERMS: &str = "raft.terms";
-const LOG_LENGTH: &str = "raft.committed";
-const LOG_HELD: &str = "raft.log_held";
+const COMMITTED_ENTRIES: &str = "raft.committed";
+const RETAINED_LOG_LENGTH: &str = "raft.log_held";
 const SNAPSHOT_BYTES: &str = "raft.snapshot_bytes";
 const MESSAGES_PER_COMMIT: &str = "raft.messages_per_commit";
 const BYTES_PER_COMMIT: &str = "raft.bytes_per_commit";
-const FORCED_PER_COMMIT: &str = "raft.forced_per_commit";
+const FSYNCS_PER_COMMIT: &str = "raft.forced_per_commit";
 const ELECTION_TIME: &str = "raft.election_time";
 const FIRST_ELECTION_TERMS: &str = "raft.first_election_terms";
 const SPLIT_VOTES: &str = "raft.split_votes";
@@ -88,7 +88,7 @@ impl Declaration for ReplicatedLog {
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[
         monitor::ELECTION_SAFETY,
-        monitor::PROMISES,
+        monitor::TERM_AND_VOTE,
         monitor::LEADER_APPEND_ONLY,
         monitor::LOG_MATCHING,
         monitor::LEADER_COMPLETENESS,
@@ -96,7 +96,8 @@ impl Declaration for ReplicatedLog {
         monitor::COMMITTED_KEPT,
         monitor::MAJORITY_ON_DISK,
         monitor::MAJORITIES_OVERLAP,
-        orders::ORDERS_DONE,
+        admin_check::ADMIN_COMMANDS_DONE,
+        // Checks of the client history.
         LINEARIZABLE,
         SESSIONS,
         STRICT,
@@ -105,28 +106,28 @@ impl Declaration for ReplicatedLog {
         WRITTEN,
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(ELECTIONS, "leaders that were elected"),
+        MetricInfo::count(ELECTIONS, "elections won"),
         UNSERVED,
         MetricInfo::count(
-            UNANSWERED_ORDERS,
-            "membership changes and leadership transfers that operators asked for after the last fault and that nobody answered or refused",
+            UNANSWERED_ADMIN_COMMANDS,
+            "membership changes and leadership transfers requested after the last fault that were neither confirmed nor refused",
         ),
         MetricInfo::count(
             ABSENT_VOTERS,
             "voters in the last leader's configuration that are down at the end or have lost their disk",
         ),
         MetricInfo::count(TERMS, "the highest term that any server started"),
-        MetricInfo::count(LOG_LENGTH, "entries that were committed"),
-        MetricInfo::count(LOG_HELD, "entries in the longest log at the end, not counting its snapshot"),
+        MetricInfo::count(COMMITTED_ENTRIES, "committed log entries"),
+        MetricInfo::count(RETAINED_LOG_LENGTH, "length of the longest log at the end of the run, excluding compacted entries"),
         MetricInfo::bytes(SNAPSHOT_BYTES, "size of the largest snapshot at the end"),
-        MetricInfo::count(MESSAGES_PER_COMMIT, "append messages, retries and responses included, per committed entry"),
-        MetricInfo::bytes(BYTES_PER_COMMIT, "bytes of append messages, retries and responses included, per committed entry"),
-        MetricInfo::count(FORCED_PER_COMMIT, "forced writes of all servers per committed entry"),
+        MetricInfo::count(MESSAGES_PER_COMMIT, "append messages per committed entry, including retries and responses"),
+        MetricInfo::bytes(BYTES_PER_COMMIT, "bytes of append messages per committed entry, including retries and responses"),
+        MetricInfo::count(FSYNCS_PER_COMMIT, "forced writes (fsyncs) per committed entry, summed over all servers"),
         MetricInfo::seconds(ELECTION_TIME, "time from the start of the run until the first leader was elected"),
-        MetricInfo::count(FIRST_ELECTION_TERMS, "terms that were started until the first leader was elected, its own included"),
+        MetricInfo::count(FIRST_ELECTION_TERMS, "terms needed to elect the first leader, including the successful term"),
         MetricInfo::ratio(
             SPLIT_VOTES,
-            "1 if the first term ended without a leader, else 0; over many runs, how often the first vote was split",
+            "1 if the first term ended without a leader, else 0; the mean over many runs is the split-vote rate",
         ),
     ];
     const SCENARIOS: &'static [&'static str] = &[

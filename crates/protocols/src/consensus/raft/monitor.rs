@@ -1,4 +1,4 @@
-//! Checks the safety properties of figure 3 against the facts that servers report during a run.
+//! A monitor that checks Raft's safety properties (Raft paper, figure 3) against the facts (events) that servers report.
 
 use super::by_index::ByIndex;
 use super::config::Configuration;
@@ -12,13 +12,14 @@ use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
 use std::collections::BTreeMap;
 
-/// What a server states about itself.
+/// Events that a server reports for checks, triggers and traces. Scenarios cannot refer to `unnamed` facts, and only the
+/// monitor sees `unkept` facts.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// The server starts with this term and snapshot. [`Fact::Stored`] follows for each entry of the rest of its log.
     #[fact(unnamed, unkept)]
     Started {
-        /// The server's [`generation`](super::config::Server::generation). If it differs from the last one, this is a new server.
+        /// Identifies the server's disk. A changed [`generation`](super::config::Server::generation) means a new server.
         generation: u64,
         term: Term,
         /// The index of the last entry that the snapshot includes.
@@ -29,13 +30,13 @@ pub enum Fact {
     /// A server became the leader of a term.
     #[fact(leads = 0)]
     Elected(Term),
-    /// A leader stepped down: it learned of a later term, lost contact with a majority, or could not write.
+    /// A leader stepped down: it learned of a later term, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
     Deposed(Term),
     /// A server voted in a term.
     #[fact(unkept)]
     Voted { term: Term, candidate: NodeId },
-    /// The server's log has this entry.
+    /// The server appended this entry to its log, or recovered it from disk.
     #[fact(unnamed, unkept)]
     Stored { index: Index, term: Term, digest: u64, previous_term: Term },
     /// The server removed the entries from this index on.
@@ -55,31 +56,33 @@ pub enum Fact {
         /// The digest of the state machine after the entry.
         digest: u64,
     },
-    /// A server replaced its log by a snapshot.
+    /// A server compacted its log into a snapshot.
     Snapshot {
         /// The index of the last entry that the snapshot includes.
         last: Index,
-        /// The digest of its state machine.
+        /// The digest of the snapshot's state machine.
         digest: u64,
     },
     /// A follower installed its leader's snapshot.
     Installed {
         /// The last entry that the snapshot includes.
         last: Position,
-        /// The digest of its state machine.
+        /// The digest of the snapshot's state machine.
         digest: u64,
         /// Whether the server kept the entries after the snapshot.
         keeps_suffix: bool,
     },
-    /// A server lost its disk or cannot read it, and starts again with a new identity.
-    Born,
+    /// A server restarted under a new identity, because its disk was lost or unreadable.
+    #[fact("born")]
+    NewGeneration,
     /// The server uses this configuration from now on.
     #[fact(unnamed, unkept)]
     Configured(Configuration),
-    /// A leader committed a configuration.
+    /// A leader committed a new cluster configuration.
     Reconfigured(Index),
-    /// A leader told another server to start an election.
-    HandsOver(NodeId),
+    /// A leader began handing over leadership by telling another server to start an election.
+    #[fact("hands-over")]
+    TimeoutNowSent(NodeId),
 }
 
 // The properties of figure 3 (§5.2 to §5.4.3).
@@ -88,15 +91,15 @@ pub const LEADER_APPEND_ONLY: CheckInfo = CheckInfo::new("leader-append-only", "
 pub const LOG_MATCHING: CheckInfo =
     CheckInfo::new("log-matching", "two entries with the same index and term are equal, and so are all entries before them");
 pub const LEADER_COMPLETENESS: CheckInfo =
-    CheckInfo::new("leader-completeness", "every elected leader has all entries that were committed before");
+    CheckInfo::new("leader-completeness", "every elected leader has all entries that were committed in earlier terms");
 pub const STATE_MACHINE_SAFETY: CheckInfo = CheckInfo::new(
     "state-machine-safety",
-    "all servers apply the same entry at each index with the same result, and snapshots equal the state at their index",
+    "all servers apply the same entry at each index with the same result, and every snapshot matches the state at its index",
 );
 
-// What figure 2 requires of the persistent state.
-pub const PROMISES: CheckInfo =
-    CheckInfo::new("promises", "a server votes once per term, and its term never decreases, not even after a restart");
+// The requirements on persistent state (figure 2).
+pub const TERM_AND_VOTE: CheckInfo =
+    CheckInfo::new("promises", "a server votes at most once per term, and its term never decreases, not even after a restart");
 pub const COMMITTED_KEPT: CheckInfo =
     CheckInfo::new("committed-kept", "no server drops a committed entry or rolls back an entry that it has applied");
 pub const MAJORITY_ON_DISK: CheckInfo = CheckInfo::new(
@@ -104,10 +107,10 @@ pub const MAJORITY_ON_DISK: CheckInfo = CheckInfo::new(
     "when a leader is elected or commits an entry, a majority has the votes or the entry on disk",
 );
 
-// What chapter 4 of the thesis requires of membership changes.
+// The requirement on membership changes (Ongaro's thesis, chapter 4).
 pub const MAJORITIES_OVERLAP: CheckInfo = CheckInfo::new(
     "majorities-overlap",
-    "when a leader changes the members, old and new majorities have a server in common, and no learner is a voter too",
+    "when a leader changes the membership, old and new majorities intersect, and no learner is also a voter",
 );
 
 /// Tracks the state of all servers, in order to check the properties above after each fact.
@@ -120,15 +123,14 @@ pub struct Invariants {
     /// For each term and index: the digest of the entry, and the term of the entry before it.
     entries: BTreeMap<Term, ByIndex<(u64, Term)>>,
     /// For each index, the first entry that any server applied there.
-    applied: ByIndex<Committed>,
+    applied: ByIndex<AppliedEntry>,
     /// Every configuration that has reached some server's disk, keyed by the index and term of its entry.
     configurations: BTreeMap<(Index, Term), Configuration>,
     disks: Disks,
 }
 
-/// An entry that was applied.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Committed {
+struct AppliedEntry {
     term: Term,
     /// The term of the leader that committed the entry.
     commit_term: Term,
@@ -144,13 +146,13 @@ struct ServerState {
     term: Term,
     /// Its vote in that term.
     voted_for: Option<NodeId>,
-    /// The term that the server leads.
+    /// The term in which the server is leader, if any.
     leading_term: Option<Term>,
     /// The terms of the entries in its log.
     log: ByIndex<Term>,
     /// The last entry that its snapshot includes.
     base: Position,
-    /// The last entry that it has applied or that its snapshot includes.
+    /// The index of the last entry that it has applied or that its snapshot includes.
     applied: Index,
     configuration: Configuration,
 }
@@ -158,7 +160,7 @@ struct ServerState {
 impl Monitor<Raft> for Invariants {
     const PROPERTIES: &'static [&'static str] = &[
         ELECTION_SAFETY.name,
-        PROMISES.name,
+        TERM_AND_VOTE.name,
         LEADER_APPEND_ONLY.name,
         LOG_MATCHING.name,
         LEADER_COMPLETENESS.name,
@@ -197,7 +199,7 @@ fn ensure(property: CheckInfo, holds: bool, evidence: impl FnOnce() -> String) -
 impl Invariants {
     fn check_fact(&mut self, node: NodeId, fact: &Fact) -> CheckResult {
         match *fact {
-            Fact::Candidate(_) | Fact::Born | Fact::Reconfigured(_) | Fact::HandsOver(_) => {}
+            Fact::Candidate(_) | Fact::NewGeneration | Fact::Reconfigured(_) | Fact::TimeoutNowSent(_) => {}
             Fact::Configured(ref configuration) => self.check_configured(node, configuration)?,
             Fact::Deposed(_) => self.server(node).leading_term = None,
             Fact::Started { generation, term, last_included } => self.check_started(node, generation, term, last_included)?,
@@ -208,12 +210,12 @@ impl Invariants {
             }
             Fact::Truncated { from, term } => self.check_truncated(node, from, term)?,
             Fact::Applied { index, term, commit_term, digest } => {
-                self.check_applied(node, index, Committed { term, commit_term, digest })?;
+                self.check_applied(node, index, AppliedEntry { term, commit_term, digest })?;
             }
             Fact::Snapshot { last, digest } => {
                 let applied = self.server(node).applied;
                 ensure(STATE_MACHINE_SAFETY, last == applied, || {
-                    format!("{node} has applied entry {applied}, but installs a snapshot up to entry {last}")
+                    format!("{node} has applied entry {applied}, but takes a snapshot up to entry {last}")
                 })?;
                 self.check_state_digest(node, last, digest)?;
             }
@@ -239,7 +241,7 @@ impl Invariants {
         let server = self.server(node);
         let previous = std::mem::replace(&mut server.configuration, next.clone());
         let is_safe = server.leading_term.is_none() || (previous.overlaps(next) && next.learners.is_disjoint(&next.voters));
-        ensure(MAJORITIES_OVERLAP, is_safe, || format!("{node}, a leader, changes the members from {previous:?} to {next:?}"))
+        ensure(MAJORITIES_OVERLAP, is_safe, || format!("leader {node} changes the membership from {previous:?} to {next:?}"))
     }
 
     /// Checks that a restarted server's term is at least the last term in which it voted.
@@ -252,7 +254,7 @@ impl Invariants {
         server.applied = last_included;
         server.log.split_off(last_included + 1);
         let last_voted_term = server.term;
-        ensure(PROMISES, term >= last_voted_term, || {
+        ensure(TERM_AND_VOTE, term >= last_voted_term, || {
             format!("{node} restarts in term {term}, although it voted or led in term {last_voted_term}")
         })
     }
@@ -260,7 +262,7 @@ impl Invariants {
     /// Checks a new leader: it is the only one of its term, has all committed entries, and has a majority of votes on disk.
     fn check_elected(&mut self, node: NodeId, term: Term) -> CheckResult {
         if let Some(other_leader) = self.leaders.insert(term, node) {
-            let evidence = format!("{node} is elected in term {term}, but {other_leader} was elected in it before");
+            let evidence = format!("{node} is elected in term {term}, but {other_leader} already won that term");
             return violation(ELECTION_SAFETY, evidence);
         }
         // Ignore entries committed in this or later terms: delayed votes can elect a leader whose term is already obsolete.
@@ -272,17 +274,17 @@ impl Invariants {
             let stored_term = server.log.get(index).copied();
             ensure(LEADER_COMPLETENESS, stored_term == Some(committed_term), || {
                 let actual_entry = match stored_term {
-                    Some(stored_term) => format!("has one of term {stored_term} there"),
+                    Some(stored_term) => format!("its entry {index} has term {stored_term}"),
                     None => format!("has no entry {index}"),
                 };
                 format!(
-                    "{node} is elected in term {term} but {actual_entry}; entry {index} of term {committed_term} was committed before"
+                    "{node} is elected in term {term} but {actual_entry}; entry {index} of term {committed_term} was already committed"
                 )
             })?;
         }
         let has_votes = self.servers[node.index()].configuration.is_quorum(|voter| self.disks.has_vote(voter, term, node));
         ensure(MAJORITY_ON_DISK, has_votes, || {
-            format!("{node} is elected in term {term}, but no majority has its votes for {node} on disk")
+            format!("{node} is elected in term {term}, but its votes are not on a majority of disks")
         })
     }
 
@@ -290,15 +292,15 @@ impl Invariants {
     fn check_voted(&mut self, node: NodeId, term: Term, candidate: NodeId) -> CheckResult {
         let server = self.server(node);
         let last_voted_term = server.term;
-        ensure(PROMISES, term >= last_voted_term, || {
-            format!("{node} votes in term {term}, although it has acted in term {last_voted_term}")
+        ensure(TERM_AND_VOTE, term >= last_voted_term, || {
+            format!("{node} votes in term {term}, although it already voted in term {last_voted_term}")
         })?;
         if term > server.term {
             (server.term, server.voted_for) = (term, None);
         }
         let first_candidate = server.voted_for.replace(candidate).unwrap_or(candidate);
-        ensure(PROMISES, candidate == first_candidate, || {
-            format!("{node} votes for {candidate} in term {term}, although it voted for {first_candidate}")
+        ensure(TERM_AND_VOTE, candidate == first_candidate, || {
+            format!("{node} votes for {candidate} in term {term}, although it already voted for {first_candidate}")
         })
     }
 
@@ -308,8 +310,8 @@ impl Invariants {
         self.server(node).log.insert(index, term);
         let first_content = *self.entries.entry(term).or_default().get_or_insert(index, content);
         ensure(LOG_MATCHING, content == first_content, || {
-            let difference = if first_content.0 == content.0 { "behind another entry" } else { "with another content" };
-            format!("{node} has an entry {index} of term {term} {difference} than the first server that had it")
+            let difference = if first_content.0 == content.0 { "a different predecessor" } else { "different content" };
+            format!("entry {index} of term {term} has {difference} on {node} than on the first server that stored it")
         })
     }
 
@@ -318,7 +320,7 @@ impl Invariants {
         let server = self.server(node);
         let removed = server.log.split_off(from);
         if let Some(term) = server.leading_term {
-            let evidence = format!("{node}, which leads term {term}, removes its entries from {from} on");
+            let evidence = format!("{node}, the leader of term {term}, truncates its log at entry {from}");
             return violation(LEADER_APPEND_ONLY, evidence);
         }
         self.check_removed_entries(node, &removed, current_term)
@@ -349,14 +351,14 @@ impl Invariants {
         (server.log, server.base) = (log, last);
         let applied = std::mem::replace(&mut server.applied, last.index);
         ensure(COMMITTED_KEPT, last.index >= applied, || {
-            format!("{node} has applied entry {applied}, but goes back to a snapshot up to entry {}", last.index)
+            format!("{node} has applied entry {applied}, but rolls back to a snapshot that ends at entry {}", last.index)
         })?;
         self.check_removed_entries(node, &removed, Term::MAX)?;
         self.check_state_digest(node, last.index, digest)
     }
 
     /// Checks that entries are applied in order, are stored by a majority, and are the same on all servers.
-    fn check_applied(&mut self, node: NodeId, index: Index, entry: Committed) -> CheckResult {
+    fn check_applied(&mut self, node: NodeId, index: Index, entry: AppliedEntry) -> CheckResult {
         let previously_applied = std::mem::replace(&mut self.server(node).applied, index);
         ensure(STATE_MACHINE_SAFETY, index == previously_applied + 1, || {
             format!("{node} applies entry {index} after entry {previously_applied}")
@@ -372,7 +374,9 @@ impl Invariants {
         })?;
         ensure(STATE_MACHINE_SAFETY, term == first.term, || {
             let first_term = first.term;
-            format!("{node} applies entry {index} of term {term}, but an entry of term {first_term} was applied there")
+            format!(
+                "{node} applies entry {index} of term {term}, but an entry of term {first_term} was already applied at that index"
+            )
         })?;
         self.check_state_digest(node, index, entry.digest)
     }
@@ -415,8 +419,8 @@ mod tests {
         for node in [0, 1, 2].map(NodeId) {
             monitor
                 .check_fact(node, &Fact::Started { generation: 0, term: 0, last_included: 0 })
-                .expect("a start breaks nothing");
-            monitor.check_fact(node, &Fact::Configured(members.clone())).expect("a configuration breaks nothing");
+                .expect("starting violates no property");
+            monitor.check_fact(node, &Fact::Configured(members.clone())).expect("the configuration is valid");
         }
         for node in [0, 1].map(NodeId) {
             monitor.durable(node, &[Record::Term(TERM, Some(NodeId(0))), entry(1), entry(2)]);
@@ -424,7 +428,7 @@ mod tests {
         monitor.durable(NodeId(0), &[entry(3)]);
         for index in 1..=4 {
             let stored = Fact::Stored { index, term: TERM, digest: index, previous_term: TERM };
-            monitor.check_fact(NodeId(0), &stored).expect("an entry breaks nothing");
+            monitor.check_fact(NodeId(0), &stored).expect("storing an entry violates no property");
         }
         for index in 1..=2 {
             monitor.check_fact(NodeId(0), &applied(index)).expect("a majority has the entry on disk");

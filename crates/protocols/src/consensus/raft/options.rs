@@ -1,7 +1,7 @@
-//! Options and planted mistakes of Raft. Each mistake changes one branch.
+//! Raft's options and planted mistakes: deliberate bugs that the checks must catch. Section numbers refer to the Raft paper.
 
 use super::config::Configuration;
-use super::monitor::{ELECTION_SAFETY, LEADER_COMPLETENESS, LOG_MATCHING, PROMISES, STATE_MACHINE_SAFETY};
+use super::monitor::{ELECTION_SAFETY, LEADER_COMPLETENESS, LOG_MATCHING, STATE_MACHINE_SAFETY, TERM_AND_VOTE};
 use crate::consensus::liveness::LONGEST_GAP;
 use crate::options::{Field, OptionError, Options as _};
 use crate::registry::Job;
@@ -11,7 +11,7 @@ use quorate_derive::{Choice, Options, Variant};
 use quorate_engine::NodeId;
 use quorate_engine::time::Nanos;
 
-/// The options of Raft. Comments on fields and values are help texts.
+/// The doc comments on the fields are shown to users as help texts.
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::complete)]
 pub struct Options {
@@ -21,7 +21,7 @@ pub struct Options {
     /// Longest election timeout.
     #[option(default = "300ms")]
     pub election_max: Nanos,
-    /// Time between two heartbeats of a leader. Lost messages are sent again with them.
+    /// Interval between a leader's heartbeats. Each heartbeat also retransmits entries that may have been lost.
     #[option(name = "heartbeat", default = "50ms")]
     pub heartbeat_interval: Nanos,
     /// A server asks whether it could win an election before it starts a new term.
@@ -31,8 +31,8 @@ pub struct Options {
     /// leader.
     #[option(default = true)]
     pub check_quorum: bool, // thesis §6.2, §4.2.3
-    /// A new leader starts with an empty entry, which commits the entries of earlier terms. If false, it appends one only when a
-    /// request needs it, or after twice election-max without any entry.
+    /// A new leader appends a no-op entry, which commits the entries of earlier terms. If false, the leader appends a no-op only
+    /// when a request needs one, or after twice election-max without any entry.
     #[option(name = "noop", default = true)]
     pub leader_noop: bool, // §8
     /// How a leader answers reads.
@@ -47,8 +47,8 @@ pub struct Options {
     /// Maximum number of unacknowledged append messages that a leader has in flight to one follower.
     #[option(name = "pipeline", default = 8, range = 1..=10_000)]
     pub pipeline_max: usize,
-    /// Commands that arrive during a forced write are batched into the next one; if false, each command gets its own forced
-    /// write. Entries are sent to followers immediately in both cases.
+    /// Combine all commands that arrive during one forced write (fsync) into the next forced write. If false, each command gets
+    /// its own. Entries are sent to followers immediately in both cases.
     #[option(default = true)]
     pub group_commit: bool,
     /// Whether servers compact their logs into snapshots.
@@ -60,10 +60,10 @@ pub struct Options {
     /// Maximum number of snapshot bytes in one message.
     #[option(name = "snapshot-chunk", default = 65_536, range = 16..=1_073_741_824)]
     pub chunk_bytes: u64,
-    /// How many nodes, from the first on, vote at first; the others wait to be added. 0: all but the learners.
+    /// Number of initial voters, counted from node 0. Spare nodes wait to be added. 0 means all nodes except the learners.
     #[option(default = 0, range = 0..=u32::MAX)]
     pub members: u64,
-    /// Number of initial learners, which receive the log but do not vote. They are the nodes that follow the voters.
+    /// Number of initial learners, which receive the log but do not vote. Their node numbers follow those of the voters.
     #[option(default = 0, range = 0..=u32::MAX)]
     pub learners: u64,
     /// How the cluster changes its membership.
@@ -72,7 +72,7 @@ pub struct Options {
     /// Minimum number of voters. A membership change that would reduce the voters below this number is refused.
     #[option(default = 1, range = 1..=u32::MAX)]
     pub voters_min: usize,
-    /// The kind of object under each key.
+    /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub object: Object,
     /// The configuration that `members` and `learners` determine.
@@ -85,33 +85,32 @@ pub struct Options {
 /// How a leader answers reads (§8; thesis §6.4, §6.4.1).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum ReadMode {
-    /// Through the log, like commands.
+    /// Reads go through the log, like writes.
     Log,
-    /// After a round of heartbeats that confirms the leader.
+    /// The leader answers after a majority has confirmed its leadership in a round of heartbeats.
     ReadIndex,
-    /// At once, while a majority has recently confirmed the leader; needs check-quorum and a bound on clock drift.
+    /// The leader answers immediately while it holds a lease from a majority. Requires check-quorum and bounded clock drift.
     Lease,
 }
 
-/// How the members of a cluster change (§6; thesis §4.1).
+/// How a cluster changes its membership (§6; thesis §4.1).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Membership {
-    /// Any set takes the place of any other; in between, majorities of both decide (joint consensus).
+    /// Joint consensus: any set of voters can replace any other. During the change, decisions need a majority of both sets.
     Joint,
-    /// One server comes or goes at a time, so that majorities before and after overlap.
+    /// Add or remove one server at a time, so that the old and new majorities always overlap.
     SingleServer,
 }
 
-/// The planted mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// An entry of an earlier term counts as committed once a majority stores it (figure 8 of the paper).
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     CommitEarlierTerm,
-    /// A server votes before its vote is on disk.
+    /// A server does not persist its vote, so it may vote again in the same term after a restart.
     #[variant(caught_by = ELECTION_SAFETY.name)]
     VoteAmnesia,
-    /// An entry counts as stored while it is only in memory.
+    /// A server acknowledges an entry while it is still only in memory.
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     AckBeforeSync,
     /// A follower truncates its log after every append, not only at conflicts.
@@ -123,7 +122,7 @@ pub enum Mistake {
     /// A server compares logs only by length when it votes, and ignores the terms of their entries.
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     VoteByLength,
-    /// A leader takes any append response as an acknowledgement of everything that it has sent so far.
+    /// A leader treats any append response as an acknowledgement of everything that it has sent so far.
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     MatchFromNext,
     /// A leader answers reads from its own state without checking that it still leads.
@@ -144,8 +143,8 @@ pub enum Mistake {
     /// A server applies a new configuration only when it is committed, not when it is appended.
     #[variant(caught_by = STATE_MACHINE_SAFETY.name)]
     ConfigOnCommit,
-    /// A server that lost its disk comes back under its old identity.
-    #[variant(caught_by = PROMISES.name)]
+    /// A server that lost its disk rejoins under its old identity.
+    #[variant(caught_by = TERM_AND_VOTE.name)]
     WipedReturns,
     /// A lease starts when the leader sees the responses of a majority, instead of when it sent the heartbeats.
     #[variant(caught_by = LINEARIZABLE.name)]
@@ -162,13 +161,14 @@ pub enum Mistake {
 }
 
 impl Options {
-    pub fn makes(&self, mistake: Mistake) -> bool {
+    /// Whether the scenario enables this planted mistake.
+    pub fn has_mistake(&self, mistake: Mistake) -> bool {
         self.mistake == Some(mistake)
     }
 
     /// The duration of a lease in ns on the leader's clock, counted from the start of a round that a majority has acknowledged.
-    pub fn lease(&self) -> Nanos {
-        if self.makes(Mistake::LeaseWithoutBound) {
+    pub fn lease_duration(&self) -> Nanos {
+        if self.has_mistake(Mistake::LeaseWithoutBound) {
             return self.election_min;
         }
         // Allow for twice the drift: a voter's clock may run fast while the leader's runs slow.
@@ -185,7 +185,7 @@ impl Options {
             members => members,
         };
         if members > nodes {
-            let message = format!("{members} nodes vote, and there are {nodes}; let fewer vote, or raise nodes");
+            let message = format!("{members} voters exceed the node count of {nodes}; reduce members, or increase nodes");
             return option_error("members", message);
         }
         if members == 0 || learners > nodes - members {
@@ -196,12 +196,11 @@ impl Options {
         self.initial_members = Configuration::new(node_range(0, members), node_range(members, members + learners));
         job.options.range(&ELECTION_MIN, &ELECTION_MAX)?;
         if self.heartbeat_interval >= self.election_min {
-            let message = "must be shorter than election-min, or followers depose a healthy leader";
+            let message = "must be shorter than election-min, or followers start elections while the leader is healthy";
             return option_error(HEARTBEAT.name, message.into());
         }
         if self.read_mode == ReadMode::Lease && !self.check_quorum {
-            let message =
-                "lease reads require voters that stay with a live leader; set check-quorum to true, or reads to `read-index`";
+            let message = "lease reads are only safe with check-quorum; set check-quorum to true, or reads to `read-index`";
             return option_error("reads", message.into());
         }
         Ok(())

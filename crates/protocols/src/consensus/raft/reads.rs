@@ -1,4 +1,5 @@
-//! Reads (§8; thesis §6.4): through the log, after a round of heartbeats that confirms the leader, or under a lease.
+//! Linearizable reads (Raft paper, §8; Ongaro's thesis, §6.4), and the leader's periodic quorum check. A read goes through the
+//! log, waits for a round of heartbeats that confirms the leader, or relies on a lease.
 
 use super::log::Entries;
 use super::message::Timer;
@@ -17,10 +18,10 @@ impl Raft {
             return self.handle_admin_command(ctx, operation, change);
         }
         let options = ctx.options();
-        if request.may_change_state() || (options.read_mode == ReadMode::Log && !options.makes(Mistake::LocalRead)) {
+        if request.may_change_state() || (options.read_mode == ReadMode::Log && !options.has_mistake(Mistake::LocalRead)) {
             return self.handle_command(ctx, operation, request);
         }
-        if options.makes(Mistake::LocalRead) {
+        if options.has_mistake(Mistake::LocalRead) {
             return ctx.reply(operation, self.machine.read(&request));
         }
         let Role::Leader(leader) = &mut self.role else { return };
@@ -28,8 +29,8 @@ impl Raft {
         self.answer_reads(ctx);
     }
 
-    /// Answers the reads that are ready. If the remaining reads need a committed entry of this term or a new heartbeat round,
-    /// starts that. The numbered steps quote thesis §6.4.
+    /// Answers the reads that are ready. If the remaining reads need an entry of this term or a new heartbeat round, appends that
+    /// entry or starts that round. The numbered steps quote thesis §6.4.
     pub(super) fn answer_reads(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
         if leader.reads.is_empty() {
@@ -37,7 +38,7 @@ impl Raft {
         }
         // 1. "If the leader has not yet marked an entry from its current term committed, it waits until it has done so."
         let has_committed_own_term =
-            self.log.term(self.commit_index) == Some(self.term) || ctx.options().makes(Mistake::ReadBeforeOwnTerm);
+            self.log.term(self.commit_index) == Some(self.term) || ctx.options().has_mistake(Mistake::ReadBeforeOwnTerm);
         if !has_committed_own_term {
             return self.ensure_entry_of_own_term(ctx);
         }
@@ -58,7 +59,7 @@ impl Raft {
             for follower in followers {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
-            self.answer_ready_reads(ctx, false); // for a cluster of one
+            self.answer_ready_reads(ctx, false); // a single-server cluster confirms the round immediately
         }
     }
 
@@ -95,12 +96,12 @@ impl Raft {
     /// Whether the leader holds a lease. By acknowledging a round, a server promises not to vote for another candidate for the
     /// minimum election timeout. The lease counts from the start of the latest round that a quorum has acknowledged.
     fn has_lease(&mut self, ctx: Ctx<'_, '_>) -> bool {
-        let (confirmed_round, now, lease) = (self.confirmed_round(), ctx.elapsed(), ctx.options().lease());
+        let (confirmed_round, now, lease) = (self.confirmed_round(), ctx.elapsed(), ctx.options().lease_duration());
         let Role::Leader(leader) = &mut self.role else { return false };
         !leader.is_lease_void && leader.reads.has_lease(confirmed_round, now, lease)
     }
 
-    /// Implements [`Mistake::LeaseFromAnswer`]: starts the lease when a quorum has responded, instead of when the round began.
+    /// Implements the deliberate bug [`Mistake::LeaseFromAnswer`]: the lease starts at the response, not when the round began.
     pub(super) fn restart_lease(&mut self, ctx: Ctx<'_, '_>) {
         let confirmed_round = self.confirmed_round();
         if let Role::Leader(leader) = &mut self.role
@@ -115,7 +116,7 @@ impl Raft {
     /// own.
     pub(super) fn check_leadership(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        ctx.set_timer(Timer::Quorum, ctx.options().election_max);
+        ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
         let responders = std::mem::take(&mut leader.heard_from);
         if ctx.options().check_quorum && !self.configuration.is_quorum(|server| server == self.me || responders.contains(&server))
         {
@@ -125,11 +126,11 @@ impl Raft {
         if leader.disk.is_hung(1) && self.commit_index > leader.durable_index {
             return self.step_down_for_successor(ctx);
         }
-        // Only an entry of this term settles the entries of earlier terms (§8). Without the option `noop`, an idle cluster would
-        // otherwise never apply an acknowledged write, nor answer the clients of a deposed leader. Wait for the second
-        // check: a leader that was cut off right after its election passes the first one, and could not commit the entry.
-        let is_established = std::mem::replace(&mut leader.has_checked_quorum, true);
-        if is_established && leader.transfer.is_none() {
+        // Entries of earlier terms commit only through an entry of this term (§8). With the option `noop` off, an idle cluster
+        // would otherwise never apply an acknowledged write, or answer the clients of a deposed leader. Wait for the second
+        // check, because a leader that was cut off right after its election passes the first one, but cannot commit the entry.
+        let has_checked_before = std::mem::replace(&mut leader.has_checked_quorum, true);
+        if has_checked_before && leader.transfer.is_none() {
             self.ensure_entry_of_own_term(ctx);
         }
         self.refuse_stalled_change(ctx, &responders);

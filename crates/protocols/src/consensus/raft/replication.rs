@@ -1,9 +1,9 @@
-//! Log replication (§5.3, §5.4.2) for leaders and followers, and the application of committed entries. AppendEntries uses fast
-//! backtracking by term, batching and pipelining (thesis §10.2.2), and runs in parallel with the leader's own disk write (thesis
-//! §10.2.1).
+//! Log replication (Raft paper, §5.3, §5.4.2) for leaders and followers, and the application of committed entries. AppendEntries
+//! uses fast backtracking by term, batching and pipelining (Ongaro's thesis, §10.2.2), and runs in parallel with the leader's own
+//! disk write (thesis §10.2.1). A [`Mistake`] is a deliberate bug that a scenario can enable.
 
 use super::config::Server;
-use super::leading::Progress;
+use super::leader::Progress;
 use super::log::{Entries, Entry, Index, Payload, Position, Term};
 use super::message::{Append, AppendReason, AppendResult, Message, Record, Timer};
 use super::monitor::Fact;
@@ -20,7 +20,7 @@ impl Raft {
     pub(super) fn handle_append(&mut self, ctx: Ctx<'_, '_>, from: NodeId, reason: AppendReason, append: Append) {
         let Append { term, previous, entries, commit, round } = append;
         let (generation, is_heartbeat) = (self.me.generation, reason == AppendReason::Heartbeat);
-        let response = |term, result, round| Message::Appended { term, result, is_heartbeat, round, generation };
+        let response = |term, result, round| Message::AppendResponse { term, result, is_heartbeat, round, generation };
         // 1. "Reply false if term < currentTerm."
         if term < self.term {
             let result = AppendResult::Conflicts { missing: previous.index, hint: self.log.last_position() };
@@ -28,7 +28,7 @@ impl Raft {
         }
         self.observe_term(ctx, term);
         if self.leading_term().is_some() {
-            return; // only if the term has two leaders, which the monitor reports
+            return; // happens only if the term has two leaders, which the monitor reports
         }
         self.handle_leader_contact(ctx, from);
         // 2. "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm." Entries in the
@@ -52,11 +52,11 @@ impl Raft {
         }
     }
 
-    /// Step 3, "if an existing entry conflicts with a new one (same index but different terms), delete the existing entry and all
-    /// that follow it", and step 4, "append any new entries not already in the log".
+    /// Figure 2, step 3, "if an existing entry conflicts with a new one (same index but different terms), delete the existing
+    /// entry and all that follow it", and step 4, "append any new entries not already in the log".
     fn merge_entries(&mut self, ctx: Ctx<'_, '_>, previous: Index, entries: &[SharedContent<Entry>]) {
         let base = self.log.base().index;
-        if ctx.options().makes(Mistake::TruncateAlways) && previous >= base && previous < self.log.last_index() {
+        if ctx.options().has_mistake(Mistake::TruncateAlways) && previous >= base && previous < self.log.last_index() {
             self.truncate_log(ctx, previous + 1);
         }
         for (entry, index) in entries.iter().zip(previous + 1..) {
@@ -86,7 +86,7 @@ impl Raft {
         let Some(follower) = leader.followers.get_mut(from.node) else { return };
         match result {
             AppendResult::Matches(index) => {
-                let index = if ctx.options().makes(Mistake::MatchFromNext) { follower.next_index - 1 } else { index };
+                let index = if ctx.options().has_mistake(Mistake::MatchFromNext) { follower.next_index - 1 } else { index };
                 follower.record_match(index);
             }
             AppendResult::Conflicts { missing, hint } => {
@@ -120,19 +120,19 @@ impl Raft {
         }
         leader.heard_from.insert(from);
         follower.round = follower.round.max(round);
-        if ctx.options().makes(Mistake::LeaseFromAnswer) {
+        if ctx.options().has_mistake(Mistake::LeaseFromAnswer) {
             self.restart_lease(ctx);
         }
         true
     }
 
-    /// Called once the log that this server had as leader of `term` is durable up to `index`.
+    /// Called once the leader's own log is durable up to `index`. Does nothing if this server no longer leads `term`.
     pub(super) fn handle_log_durable(&mut self, ctx: Ctx<'_, '_>, term: Term, index: Index) {
         if let Role::Leader(leader) = &mut self.role
             && leader.term == term
         {
             leader.durable_index = leader.durable_index.max(index);
-            if ctx.options().makes(Mistake::StoreBeforeSend) {
+            if ctx.options().has_mistake(Mistake::StoreBeforeSend) {
                 self.send_to_followers(ctx);
             }
             self.advance_leader_commit(ctx);
@@ -148,7 +148,8 @@ impl Raft {
         }
         let majority_index =
             self.configuration.reached_by_quorum(|server| leader.match_index_of(self.me, server)).min(self.log.last_index());
-        let is_own_term = self.log.term(majority_index) == Some(self.term) || ctx.options().makes(Mistake::CommitEarlierTerm);
+        let is_own_term =
+            self.log.term(majority_index) == Some(self.term) || ctx.options().has_mistake(Mistake::CommitEarlierTerm);
         if majority_index > self.commit_index && is_own_term {
             self.advance_commit(ctx, majority_index);
             self.advance_membership(ctx);
@@ -166,7 +167,7 @@ impl Raft {
         for follower in followers {
             let Role::Leader(leader) = &mut self.role else { return };
             let must_resend = leader.followers.get_mut(follower).is_some_and(Progress::take_retransmission_due);
-            if !(must_resend && self.send_entries(ctx, follower, AppendReason::Again)) {
+            if !(must_resend && self.send_entries(ctx, follower, AppendReason::Retry)) {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
         }
@@ -195,7 +196,8 @@ impl Raft {
         let mut has_sent = false;
         loop {
             let Role::Leader(leader) = &mut self.role else { return has_sent };
-            let last_index = if options.makes(Mistake::StoreBeforeSend) { leader.durable_index } else { self.log.last_index() };
+            let last_index =
+                if options.has_mistake(Mistake::StoreBeforeSend) { leader.durable_index } else { self.log.last_index() };
             let Some(follower) = leader.followers.get_mut(to) else { return has_sent };
             if follower.next_index <= self.log.base().index {
                 return self.send_snapshot(ctx, to) || has_sent;
@@ -216,7 +218,7 @@ impl Raft {
                     entries
                 }
             };
-            let reason = if follower.is_probing() { AppendReason::Again } else { reason };
+            let reason = if follower.is_probing() { AppendReason::Retry } else { reason };
             follower.record_sent(entries.0.len() as u64);
             let append = Append { term: self.term, previous, entries, commit: self.commit_index, round: leader.reads.round() };
             ctx.send(to, Message::Append(reason, append));
@@ -344,7 +346,7 @@ impl Raft {
     /// Applies a command unless it duplicates an earlier entry (thesis §6.3), and answers its client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
         if self.machine.answer(command.operation).is_none() {
-            // An operation takes effect only once, whichever leader logged it, so all updates may name the same origin.
+            // The log applies each operation once, whichever leader appended it, so all updates can be attributed to node 0.
             self.machine.apply(ctx, command, NodeId(0));
         }
         if let Role::Leader(leader) = &mut self.role {
@@ -378,5 +380,5 @@ impl Raft {
 
 /// Caps the commit index for a follower at the last entry that is known to match the leader's log.
 fn commit_for_follower(options: &Options, commit: Index, match_index: Index) -> Index {
-    if options.makes(Mistake::CommitPastMatch) { commit } else { commit.min(match_index) }
+    if options.has_mistake(Mistake::CommitPastMatch) { commit } else { commit.min(match_index) }
 }

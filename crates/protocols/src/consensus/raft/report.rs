@@ -1,11 +1,11 @@
-//! Checks of histories, metrics, and the protocol's section of the report.
+//! Builds the report of a Raft run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
 
+use super::admin_check;
 use super::monitor::Fact;
-use super::orders;
 use super::server::Raft;
 use super::{
-    ABSENT_VOTERS, BYTES_PER_COMMIT, ELECTION_TIME, ELECTIONS, FIRST_ELECTION_TERMS, FORCED_PER_COMMIT, LOG_HELD, LOG_LENGTH,
-    MESSAGES_PER_COMMIT, SNAPSHOT_BYTES, SPLIT_VOTES, TERMS, UNANSWERED_ORDERS,
+    ABSENT_VOTERS, BYTES_PER_COMMIT, COMMITTED_ENTRIES, ELECTION_TIME, ELECTIONS, FIRST_ELECTION_TERMS, FSYNCS_PER_COMMIT,
+    MESSAGES_PER_COMMIT, RETAINED_LOG_LENGTH, SNAPSHOT_BYTES, SPLIT_VOTES, TERMS, UNANSWERED_ADMIN_COMMANDS,
 };
 use crate::consensus::liveness;
 use crate::harness::RunView;
@@ -17,32 +17,31 @@ use quorate_engine::{NodeId, Time, Wire};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-/// The report lists at most this number of terms.
+/// Maximum number of terms that the JSON summary lists.
 const TERMS_LISTED_MAX: usize = 100;
 
 /// The time of an election, the new leader, and its term.
 type Election = (Time, NodeId, u64);
 
-/// Adds the checks of histories, the metrics and the evidence to the report.
-pub(super) fn report(view: &RunView<'_, Raft>, report: &mut Report) {
-    let object = view.options.object;
-    let history = judge::history(object, view, report);
-    let holds = judge::lock_holds(view, report, Time::NEVER);
-    report.checks.extend(judge::order_and_written_checks(object, &history, &holds));
-    report.checks.push(orders::check(view, report));
-    let elections: Vec<Election> = view
+pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
+    let object = run.options.object;
+    let history = judge::history(object, run, report);
+    let lock_holds = judge::lock_holds(run, report, Time::NEVER);
+    report.checks.extend(judge::order_and_written_checks(object, &history, &lock_holds));
+    report.checks.push(admin_check::check(run, report));
+    let elections: Vec<Election> = run
         .facts
         .iter()
         .filter_map(|(time, node, fact)| if let Fact::Elected(term) = fact { Some((*time, *node, *term)) } else { None })
         .collect();
-    let committed = view.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
-    let longest_log = view.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
-    let largest_snapshot = view.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
+    let committed = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
+    let longest_log = run.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
+    let largest_snapshot = run.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
     report.metrics.extend([
         (ELECTIONS, elections.len() as f64),
-        (TERMS, view.facts.iter().filter_map(|(_, _, fact)| started_term(fact)).max().unwrap_or(0) as f64),
-        (LOG_LENGTH, committed as f64),
-        (LOG_HELD, longest_log.unwrap_or(0) as f64),
+        (TERMS, run.facts.iter().filter_map(|(_, _, fact)| started_term(fact)).max().unwrap_or(0) as f64),
+        (COMMITTED_ENTRIES, committed as f64),
+        (RETAINED_LOG_LENGTH, longest_log.unwrap_or(0) as f64),
         (SNAPSHOT_BYTES, largest_snapshot.unwrap_or(0) as f64),
     ]);
     if committed > 0 {
@@ -51,19 +50,19 @@ pub(super) fn report(view: &RunView<'_, Raft>, report: &mut Report) {
         report.metrics.extend([
             (MESSAGES_PER_COMMIT, per_commit(append_traffic.iter().map(|(sent, _)| sent).sum())),
             (BYTES_PER_COMMIT, per_commit(append_traffic.iter().map(|(_, bytes)| bytes).sum())),
-            (FORCED_PER_COMMIT, per_commit(report.outcome.ledger.forced_writes)),
+            (FSYNCS_PER_COMMIT, per_commit(report.outcome.ledger.forced_writes)),
         ]);
     }
     // A refusal counts as an answer, even if an earlier attempt of the same command timed out.
-    let is_admin_command =
+    let is_unrefused_admin_command =
         |request: &Request, operation: &OperationOutcome| matches!(request, Request::Change(_)) && !operation.ended_by_refusal();
     report.metrics.extend([
-        liveness::unserved_metric(view, report),
-        (UNANSWERED_ORDERS, liveness::count_unserved(view, report, is_admin_command)),
-        (ABSENT_VOTERS, absent_voters(view) as f64),
+        liveness::unserved_metric(run, report),
+        (UNANSWERED_ADMIN_COMMANDS, liveness::count_unserved(run, report, is_unrefused_admin_command)),
+        (ABSENT_VOTERS, absent_voters(run) as f64),
     ]);
-    report.metrics.extend(first_election_metrics(view, &elections));
-    report.evidence = view.with_evidence(|| evidence(view, report, &elections, committed));
+    report.metrics.extend(first_election_metrics(run, &elections));
+    report.evidence = run.with_evidence(|| evidence(run, report, &elections, committed));
 }
 
 /// The term of a [`Fact::Candidate`]; `None` for other facts.
@@ -78,16 +77,16 @@ fn messages_and_bytes(report: &Report, kind_name: &str) -> (u64, u64) {
 }
 
 /// Counts the voters in the last leader's configuration that are down or have lost their disks.
-fn absent_voters(view: &RunView<'_, Raft>) -> usize {
-    let leaders = view.live().filter_map(|(_, server)| Some((server.leading_term()?, server)));
+fn absent_voters(run: &RunView<'_, Raft>) -> usize {
+    let leaders = run.live().filter_map(|(_, server)| Some((server.leading_term()?, server)));
     let Some((_, leader)) = leaders.max_by_key(|(term, _)| *term) else { return 0 };
-    leader.configuration.voters.iter().filter(|voter| view.live().all(|(_, server)| server.me != **voter)).count()
+    leader.configuration.voters.iter().filter(|voter| run.live().all(|(_, server)| server.me != **voter)).count()
 }
 
-/// Returns the metrics of the first election, omitting those whose event never happened. Long runs drop later facts
-/// ([`quorate_engine::outcome`]) but keep those of the first election.
-fn first_election_metrics(view: &RunView<'_, Raft>, elections: &[Election]) -> Vec<(&'static str, f64)> {
-    let until_elected = view.facts.iter().map(|(_, _, fact)| fact).take_while(|fact| !matches!(fact, Fact::Elected(_)));
+/// Returns the metrics of the first election, omitting those whose event never happened. A long run stops recording facts at
+/// some point ([`quorate_engine::outcome`]), but the facts of the first election are always kept.
+fn first_election_metrics(run: &RunView<'_, Raft>, elections: &[Election]) -> Vec<(&'static str, f64)> {
+    let until_elected = run.facts.iter().map(|(_, _, fact)| fact).take_while(|fact| !matches!(fact, Fact::Elected(_)));
     let started_terms: BTreeSet<u64> = until_elected.filter_map(started_term).collect();
     let mut metrics = Vec::new();
     if let Some((time, ..)) = elections.first() {
@@ -100,27 +99,27 @@ fn first_election_metrics(view: &RunView<'_, Raft>, elections: &[Election]) -> V
     metrics
 }
 
-/// The protocol's section of the report.
-fn evidence(view: &RunView<'_, Raft>, report: &Report, elections: &[Election], committed: u64) -> Value {
-    let count = |is_counted: fn(&Fact) -> bool| view.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
-    let follower_count = view.job.setup.nodes - 1;
+/// Builds the JSON summary, which is Raft's own section of the report.
+fn evidence(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], committed: u64) -> Value {
+    let count = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
+    let follower_count = run.job.setup.nodes - 1;
     let sent = |kind_name| messages_and_bytes(report, kind_name).0;
     let describe_election =
         |(time, node, term): &Election| json!({ "term": term, "leader": node.to_string(), "elected_at": time.seconds() });
     json!({
-        "servers": view.job.setup.nodes,
+        "servers": run.job.setup.nodes,
         "terms": elections.iter().take(TERMS_LISTED_MAX).map(describe_election).collect::<Vec<Value>>(),
         "elections": elections.len(),
         "candidacies": count(|fact| matches!(fact, Fact::Candidate(_))),
         "depositions": count(|fact| matches!(fact, Fact::Deposed(_))),
         "reconfigurations": count(|fact| matches!(fact, Fact::Reconfigured(_))),
-        "transfers": count(|fact| matches!(fact, Fact::HandsOver(_))),
-        "replaced_disks": count(|fact| matches!(fact, Fact::Born)),
+        "transfers": count(|fact| matches!(fact, Fact::TimeoutNowSent(_))),
+        "replaced_disks": count(|fact| matches!(fact, Fact::NewGeneration)),
         "snapshots": count(|fact| matches!(fact, Fact::Snapshot { .. })),
         "snapshots_installed": count(|fact| matches!(fact, Fact::Installed { .. })),
         "committed_entries": committed,
-        "servers_at_end": view.live().map(|(number, server)| (format!("n{number}"), server.describe())).collect::<Map<_, _>>(),
-        // The cost of one command between servers, if it runs alone and nothing fails.
+        "servers_at_end": run.live().map(|(number, server)| (format!("n{number}"), server.describe())).collect::<Map<_, _>>(),
+        // The theoretical cost of one command without concurrency or failures, excluding client messages.
         "closed_form": { "messages_per_commit": 2 * follower_count, "delays_before_answer": if follower_count > 0 { 2 } else { 0 } },
         "measured": {
             "append": sent("append"),

@@ -32,12 +32,14 @@ fn apply_change(members: &mut MemberNodes, change: &AdminCommand, voters_min: us
         AdminCommand::RemoveMembers(nodes) => {
             if let Some(node) = nodes.iter().find(|node| !voters.contains(node) && !learners.contains(node)) {
                 let members = voters.iter().chain(learners).map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-                return Err(format!("{node} is to be removed but is not a member at that time; the members are {members}"));
+                return Err(format!("cannot remove {node}, which is not a member at that time; the members are {members}"));
             }
         }
         AdminCommand::TransferLeadership(target) if !voters.contains(target) => {
             let voters = voters.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-            return Err(format!("{target} is to lead but is not a voter at that time; the voters are {voters}"));
+            return Err(format!(
+                "cannot transfer leadership to {target}, which is not a voter at that time; the voters are {voters}"
+            ));
         }
         _ => {}
     }
@@ -45,7 +47,9 @@ fn apply_change(members: &mut MemberNodes, change: &AdminCommand, voters_min: us
     members.apply(change);
     let voters_after = members.voters.len();
     if voters_after < voters_min.min(voters_before) {
-        return Err(format!("that would leave {voters_after} voters, but voters-min is {voters_min}; remove fewer servers"));
+        return Err(format!(
+            "this change would reduce the voters to {voters_after}, but voters-min is {voters_min}; remove fewer servers"
+        ));
     }
     Ok(())
 }

@@ -1,8 +1,9 @@
-//! A server: the state of figure 2 and the behaviour that all roles share. The rest is in [`super::election`],
-//! [`super::replication`], [`super::snapshots`] and [`super::reads`].
+//! A Raft server: its state (Raft paper, figure 2), recovery, event dispatch, and the behaviour that all roles share. The rest is
+//! in [`super::election`], [`super::replication`], [`super::snapshots`] and [`super::reads`]. A [`Mistake`] is a deliberate bug
+//! that a scenario can enable.
 
 use super::config::{Configuration, Server};
-use super::leading::Leader;
+use super::leader::Leader;
 use super::log::{Entry, Index, Log, Payload, Position, Term};
 use super::message::{Message, Record, Snapshot, Timer};
 use super::monitor::Fact;
@@ -25,7 +26,7 @@ pub struct Raft {
     pub(super) voted_for: Option<NodeId>,
     /// `log[]`, without the entries that the snapshot includes.
     pub(super) log: Log,
-    /// Replaces the log up to `log.base()`.
+    /// The latest snapshot, which replaces the log up to `log.base()`.
     pub(super) snapshot: Option<SharedContent<Snapshot>>,
     pub(super) journal: Journal,
     /// Actions that are deferred until the records they depend on are durable.
@@ -39,7 +40,7 @@ pub struct Raft {
     pub(super) configuration: Configuration,
     /// The index of the entry that holds `configuration`; 0 for the initial one.
     pub(super) configuration_index: Index,
-    /// The sender's commit index in the latest `Removed` message that reported this server's removal as committed.
+    /// Set once a `Removed` message reports that this server's removal is committed. Holds the sender's commit index.
     pub(super) removed_as_of: Option<Index>,
     /// The voters named in `Removed` messages. They may know a newer configuration.
     pub(super) known_voters: BTreeSet<NodeId>,
@@ -56,11 +57,10 @@ pub struct Raft {
     waiting_requests: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied, each with the term in which this server accepted it as leader.
     pub(super) unanswered_operations: BTreeMap<OpId, Term>,
-    /// The operation and target of a leadership transfer whose outcome was still unknown when this server stepped down.
+    /// The (operation, target) of a leadership transfer whose outcome was still unknown when this server stepped down.
     pub(super) unconfirmed_transfer: Option<(OpId, NodeId)>,
 }
 
-/// The role of a server.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum Role {
     /// Answers leaders and candidates.
@@ -123,7 +123,7 @@ impl Actor for Raft {
             configuration_index: 0,
             removed_as_of: None,
             known_voters: BTreeSet::new(),
-            // Corrected when the server starts and knows its configuration.
+            // `recover` sets the real value once the configuration is known.
             is_member: true,
             role: Role::Follower,
             leader: None,
@@ -138,7 +138,7 @@ impl Actor for Raft {
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
         let is_damaged = ctx.damage().is_some_and(|damage| damage.readable_after > 0);
-        if is_damaged || (ctx.disk_is_new() && !ctx.options().makes(Mistake::WipedReturns)) {
+        if is_damaged || (ctx.disk_is_new() && !ctx.options().has_mistake(Mistake::WipedReturns)) {
             return self.start_as_new_server(ctx);
         }
         for record in records {
@@ -149,7 +149,7 @@ impl Actor for Raft {
                     self.log.push(entry.clone());
                 }
                 Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
-                Record::Born(generation) => {
+                Record::NewGeneration(generation) => {
                     (self.term, self.voted_for) = (0, None);
                     (self.log, self.snapshot) = (Log::default(), None);
                     self.me.generation = *generation;
@@ -177,7 +177,7 @@ impl Actor for Raft {
         // expired.
         if ctx.options().read_mode == ReadMode::Lease {
             self.has_recent_leader_contact = true;
-            ctx.set_timer(Timer::Silence, ctx.options().election_min);
+            ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         }
         self.restart_election_timer(ctx);
     }
@@ -189,24 +189,26 @@ impl Actor for Raft {
             Message::Vote(vote) if vote.is_granted => self.handle_vote_granted(ctx, from, &vote),
             Message::Vote(vote) => self.handle_vote_refused(ctx, &vote),
             Message::Append(reason, append) => self.handle_append(ctx, from, reason, append),
-            Message::Appended { term, result, round, generation, .. } => {
+            Message::AppendResponse { term, result, round, generation, .. } => {
                 self.handle_append_response(ctx, Server { node: from, generation }, term, result, round);
             }
             Message::InstallSnapshot(chunk) => self.handle_install_snapshot(ctx, from, chunk),
-            Message::Installed { term, last, bytes, round, generation } => {
+            Message::InstallSnapshotResponse { term, last, bytes, round, generation } => {
                 self.handle_install_response(ctx, Server { node: from, generation }, term, last, bytes, round);
             }
             Message::TimeoutNow { term } => self.handle_timeout_now(ctx, from, term),
-            Message::Removed { configured, commit, voters } => self.handle_removed(ctx, configured, commit, voters),
+            Message::Removed { configuration_index, commit, voters } => {
+                self.handle_removed(ctx, configuration_index, commit, voters)
+            }
         }
     }
 
     fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
         match timer {
             Timer::Election => self.handle_election_timeout(ctx),
-            Timer::Silence => self.has_recent_leader_contact = false,
+            Timer::LeaderSilence => self.has_recent_leader_contact = false,
             Timer::Heartbeat => self.send_heartbeats(ctx),
-            Timer::Quorum => self.check_leadership(ctx),
+            Timer::QuorumCheck => self.check_leadership(ctx),
             Timer::Transfer => self.abort_transfer(ctx),
         }
     }
@@ -250,8 +252,8 @@ impl Raft {
     /// votes and entries are then lost. The generation comes from the monotonic elapsed clock, so it always increases.
     fn start_as_new_server(&mut self, ctx: Ctx<'_, '_>) {
         self.me.generation = ctx.elapsed().max(1);
-        self.journal.append(ctx, Record::Born(self.me.generation));
-        ctx.fact(Fact::Born);
+        self.journal.append(ctx, Record::NewGeneration(self.me.generation));
+        ctx.fact(Fact::NewGeneration);
         ctx.fact(Fact::Started { generation: self.me.generation, term: 0, last_included: 0 });
         self.adopt_configuration(ctx);
         self.restart_election_timer(ctx);
@@ -259,7 +261,7 @@ impl Raft {
 
     /// Runs an action when everything appended so far is durable.
     pub(super) fn when_durable(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
-        if ctx.options().makes(Mistake::AckBeforeSync) || self.journal.is_durable() {
+        if ctx.options().has_mistake(Mistake::AckBeforeSync) || self.journal.is_durable() {
             return self.run_after_sync(ctx, action);
         }
         self.after_sync.push(&self.journal, action);
@@ -280,7 +282,7 @@ impl Raft {
     /// responds, so callers must respond through `when_durable`.
     pub(super) fn set_term_and_vote(&mut self, ctx: Ctx<'_, '_>, term: Term, voted_for: Option<NodeId>) {
         (self.term, self.voted_for) = (term, voted_for);
-        let recorded_vote = voted_for.filter(|_| !ctx.options().makes(Mistake::VoteAmnesia));
+        let recorded_vote = voted_for.filter(|_| !ctx.options().has_mistake(Mistake::VoteAmnesia));
         self.journal.append(ctx, Record::Term(term, recorded_vote));
     }
 
@@ -288,7 +290,9 @@ impl Raft {
     pub(super) fn observe_term(&mut self, ctx: Ctx<'_, '_>, term: Term) {
         if term > self.term {
             let queued = match &mut self.role {
-                Role::Leader(leader) if ctx.options().makes(Mistake::RelabelQueue) => std::mem::take(&mut leader.queued_commands),
+                Role::Leader(leader) if ctx.options().has_mistake(Mistake::RelabelQueue) => {
+                    std::mem::take(&mut leader.queued_commands)
+                }
                 _ => VecDeque::new(),
             };
             self.become_follower(ctx, None);
@@ -301,13 +305,13 @@ impl Raft {
 
     /// Steps down to follower. `leader` is the new leader, if known.
     pub(super) fn become_follower(&mut self, ctx: Ctx<'_, '_>, leader: Option<NodeId>) {
-        // Skip the replacement in the common case that the server is already a follower.
+        // Skip the `mem::replace` in the common case that the server is already a follower.
         if !matches!(self.role, Role::Follower)
             && let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower)
         {
             ctx.fact(Fact::Deposed(self.term));
             ctx.cancel_timer(Timer::Heartbeat);
-            ctx.cancel_timer(Timer::Quorum);
+            ctx.cancel_timer(Timer::QuorumCheck);
             ctx.cancel_timer(Timer::Transfer);
             self.has_recent_leader_contact = false;
             self.unconfirmed_transfer = leader.transfer.as_ref().and_then(|transfer| Some((transfer.operation?, transfer.to)));
@@ -353,7 +357,7 @@ impl Raft {
         self.answer_transfer_request(ctx, leader);
         self.become_follower(ctx, Some(leader));
         self.has_recent_leader_contact = true;
-        ctx.set_timer(Timer::Silence, ctx.options().election_min);
+        ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         self.restart_election_timer(ctx);
     }
 
@@ -373,7 +377,7 @@ impl Raft {
         if self.leading_term().is_some() { Some(self.me.node) } else { self.leader }
     }
 
-    /// The number of records appended, including those recovered at the last start.
+    /// The number of journal records, including those recovered at the last start.
     pub fn records(&self) -> u64 {
         self.journal.appended()
     }

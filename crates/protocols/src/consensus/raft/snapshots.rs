@@ -1,8 +1,8 @@
-//! Snapshots and log compaction (§7). Each server takes snapshots independently. The leader sends its snapshot in chunks to
-//! followers that need compacted entries.
+//! Snapshots and log compaction (Raft paper, §7). Each server takes snapshots independently. The leader sends its snapshot in
+//! chunks to followers that need compacted entries.
 
 use super::config::Server;
-use super::leading::SendState;
+use super::leader::SendState;
 use super::log::{Index, Log, Position, Term};
 use super::message::{AppendReason, Chunk, Message, Record, Snapshot};
 use super::monitor::Fact;
@@ -17,8 +17,8 @@ impl Raft {
         }
         let Some(term) = self.log.term(self.last_applied) else { return };
         let last = Position { term, index: self.last_applied };
-        let (configured, configuration) = self.configuration_at(ctx.options(), self.last_applied);
-        let snapshot = SharedContent::new(Snapshot { last, configuration, configured, machine: self.machine.clone() });
+        let (configuration_index, configuration) = self.configuration_at(ctx.options(), self.last_applied);
+        let snapshot = SharedContent::new(Snapshot { last, configuration, configuration_index, machine: self.machine.clone() });
         ctx.fact(Fact::Snapshot { last: last.index, digest: self.machine.digest() });
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
         self.replace_log_prefix(snapshot);
@@ -57,14 +57,14 @@ impl Raft {
         let Chunk { term, snapshot, offset, length, is_last, round } = chunk;
         let last = snapshot.last.index;
         let generation = self.me.generation;
-        let response = |term, bytes, round| Message::Installed { term, last, bytes, round, generation };
+        let response = |term, bytes, round| Message::InstallSnapshotResponse { term, last, bytes, round, generation };
         // 1. "Reply immediately if term < currentTerm."
         if term < self.term {
             return self.when_durable(ctx, AfterSync::Send(from, response(self.term, 0, 0)));
         }
         self.observe_term(ctx, term);
         if self.leading_term().is_some() {
-            return; // only if the term has two leaders, which the monitor reports
+            return; // happens only if the term has two leaders, which the monitor reports
         }
         self.handle_leader_contact(ctx, from);
         let total_bytes = snapshot.wire_len();

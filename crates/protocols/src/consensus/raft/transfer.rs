@@ -1,4 +1,4 @@
-//! Leadership transfer to a server with an up-to-date log (thesis §3.10).
+//! Leadership transfer to a server with an up-to-date log (Ongaro's thesis on Raft, §3.10).
 
 use super::config::Server;
 use super::log::{Entry, Term};
@@ -16,7 +16,7 @@ pub(super) struct Transfer {
     /// The operator's request. `None` if the leader hands over because it is no longer a voter (thesis §4.2.2).
     pub(super) operation: Option<OpId>,
     /// Whether TimeoutNow has been sent to the target.
-    is_timeout_sent: bool,
+    has_sent_timeout_now: bool,
 }
 
 impl Raft {
@@ -33,8 +33,8 @@ impl Raft {
 
     pub(super) fn start_transfer(&mut self, ctx: Ctx<'_, '_>, to: NodeId, operation: Option<OpId>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        leader.transfer = Some(Transfer { to, operation, is_timeout_sent: false });
-        if !ctx.options().makes(Mistake::EndlessTransfer) {
+        leader.transfer = Some(Transfer { to, operation, has_sent_timeout_now: false });
+        if !ctx.options().has_mistake(Mistake::EndlessTransfer) {
             ctx.set_timer(Timer::Transfer, ctx.options().election_max);
         }
         self.send_timeout_now_if_ready(ctx);
@@ -51,11 +51,11 @@ impl Raft {
         if !self.is_member && self.log.iter().any(|(index, entry)| index > self.commit_index && is_own_command(entry)) {
             return;
         }
-        if !transfer.is_timeout_sent && target.match_index == self.log.last_index() {
-            transfer.is_timeout_sent = true;
+        if !transfer.has_sent_timeout_now && target.match_index == self.log.last_index() {
+            transfer.has_sent_timeout_now = true;
             leader.is_lease_void = true;
             let (to, is_operator_request) = (transfer.to, transfer.operation.is_some());
-            ctx.fact(Fact::HandsOver(to));
+            ctx.fact(Fact::TimeoutNowSent(to));
             ctx.send(to, Message::TimeoutNow { term: self.term });
             if !is_operator_request {
                 // The next leader will not contact a non-member, so a removed server assumes that the target wins.
@@ -76,7 +76,7 @@ impl Raft {
         self.append_queued_commands(ctx);
     }
 
-    /// Handles `TimeoutNow`.
+    /// Starts an election immediately, if the request comes from the current leader.
     pub(super) fn handle_timeout_now(&mut self, ctx: Ctx<'_, '_>, from: NodeId, term: Term) {
         if term == self.term && self.leader == Some(from) && self.may_start_election(ctx) {
             self.start_election(ctx, true);
@@ -93,7 +93,7 @@ impl Raft {
         }
     }
 
-    /// The most up-to-date other voter.
+    /// Picks the voter, other than this leader, whose log is most up to date.
     pub(super) fn successor(&self) -> Option<NodeId> {
         let Role::Leader(leader) = &self.role else { return None };
         let match_index = |server: &&Server| leader.match_index_of(self.me, **server);
@@ -104,7 +104,7 @@ impl Raft {
     /// Steps down immediately because the leader's disk hangs, and tells the most up-to-date voter to start an election.
     pub(super) fn step_down_for_successor(&mut self, ctx: Ctx<'_, '_>) {
         if let Some(successor) = self.successor() {
-            ctx.fact(Fact::HandsOver(successor));
+            ctx.fact(Fact::TimeoutNowSent(successor));
             ctx.send(successor, Message::TimeoutNow { term: self.term });
         }
         self.become_follower(ctx, None);

@@ -1,5 +1,5 @@
-//! The backup role: replicates the primary's log and acknowledges entries once they are on disk. A *view* is a numbered
-//! configuration with one primary and its backups.
+//! The backup role: replicates the primary's log and acknowledges entries once they are *safe* (on disk). A *view* is a numbered
+//! configuration with one primary and its backups. A backup has *joined* a view once its log has caught up with the primary's.
 
 use super::actor::Ctx;
 use super::message::{Append, Message};
@@ -88,8 +88,8 @@ impl Replica {
         }
     }
 
-    /// Tells the primary how many matching entries are durable here. A backup that has not yet joined (caught up with) the view
-    /// must not acknowledge, because it would not be eligible to replace the primary.
+    /// Tells the primary how many matching entries are durable here. A backup that has not yet joined the view must not
+    /// acknowledge, because it would not be eligible to replace the primary.
     pub(super) fn acknowledge(&mut self, ctx: Ctx<'_, '_>) {
         let (safe_len, joined_view) = (self.safe_entry_count(ctx), self.joined_view());
         let Some((view, primary)) = self.view.as_ref().map(|view| (view.number, view.primary)) else { return };

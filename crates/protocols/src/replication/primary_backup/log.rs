@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn the_common_prefix_is_the_longest_equal_one() {
+    fn common_prefix_len_agrees_with_comparing_entries() {
         // Enumerate all logs of up to five entries with non-decreasing views from 1 to 3. Entries with the same view and index
         // are equal.
         let mut logs: Vec<Vec<u32>> = vec![Vec::new()];

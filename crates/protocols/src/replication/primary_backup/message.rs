@@ -1,4 +1,5 @@
-//! The messages of primary-backup replication, its log records and its timers.
+//! The messages, log records and timers of primary-backup replication. The *view server* is the node that picks the primary. A
+//! view becomes *active*, and may serve clients, once its backups have caught up and the view server has recorded that.
 
 use super::log::{Entry, Position, ViewEnds};
 use crate::replication::machine::{Access, Request};
@@ -13,8 +14,8 @@ pub struct View {
     pub primary: NodeId,
     /// The replicas that must have a command before it is acknowledged, in ascending order.
     pub backups: Vec<NodeId>,
-    /// The number of the last active view before this one. The primary must have joined (caught up with) that view. 0 if there is
-    /// no such requirement.
+    /// The number of the last active view before this one. The primary's log must have caught up in that view. 0 if there is no
+    /// such requirement.
     pub previous_active: u32,
     /// The end of the primary's log when it was chosen. The primary must not lead if its log has since become shorter.
     pub min_position: Position,
@@ -50,7 +51,7 @@ pub struct Append {
     pub view: u32,
     /// Length of the primary's log when the view began.
     pub view_start: u32,
-    /// The latest read-confirmation round, which the backup echoes in `Acked`.
+    /// The number of the primary's latest leadership check for reads. The backup echoes it in `Acked`.
     pub round: u32,
     /// The view of the entry that precedes `first`, for the log matching check.
     pub view_before: u32,
@@ -81,12 +82,12 @@ pub enum Message {
     #[kind("append-again", retry, 0: AppendReason::Retry)]
     #[kind("transfer", recovery, 0: AppendReason::CatchUp)]
     Append(#[wire(skip)] AppendReason, Append),
-    /// From a backup to the primary: its entries are safe.
+    /// From a backup to the primary: acknowledges entries that are on the backup's disk.
     Acked {
         view: u32,
-        /// The latest round of read confirmations that the backup has seen.
+        /// The highest [`Append::round`] that the backup has seen.
         round: u32,
-        /// Number of safe entries that the backup has in common with the primary.
+        /// Number of entries that are on the backup's disk and match the primary's log.
         safe_entries: u32,
     },
     /// From a backup to the primary: the entries sent do not continue the backup's log.
@@ -102,11 +103,11 @@ pub enum Message {
     /// From a replica to the view server, at regular intervals.
     #[kind(heartbeat)]
     Ping(ReplicaReport),
-    /// The current view, from the view server to the replicas, or from a replica to an outdated one.
+    /// The current view, from the view server to the replicas, or from a replica to a stale primary.
     View(View),
-    /// From the primary to the view server: this view can become active.
+    /// From the primary to the view server: requests the activation of the given view.
     Activate(u32),
-    /// From the view server to the primary: this view is active.
+    /// From the view server to the primary: confirms that the given view is active.
     Activated(u32),
     /// Without a view server: a primary whose log may be incomplete requests the logs of all other replicas.
     #[kind("fetch", recovery)]
@@ -121,8 +122,8 @@ pub enum Message {
 }
 
 impl Message {
-    /// The forged version of this message that a Byzantine node sends. Changes a written value, an entry count, a view's primary,
-    /// or a replica's claim that its log is complete.
+    /// Returns a tampered copy of this message, for a byzantine node to send. Changes a written value, an entry count, a view's
+    /// primary, or a replica's claim that its log is complete.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {
@@ -196,6 +197,6 @@ pub enum Record {
 pub enum Timer {
     /// Replicas send a heartbeat; the view server checks for silent replicas.
     Heartbeat,
-    /// Repeats messages that may have been lost.
+    /// Retransmits messages that may have been lost.
     Resend,
 }

@@ -29,11 +29,11 @@
 //! protocol thus tolerates one damaged disk at a time. Limitation: if a node crashes between detecting damage and recording it,
 //! its log afterwards looks intact although it is too short.
 //!
-//! | literature | here |
+//! | literature | implementation |
 //! |---|---|
 //! | primary host, backup hosts (Alsberg and Day, "A principle for resilient sharing of distributed resources", ICSE 1976) | `primary.rs`, `backup.rs` |
 //! | *Pb1*: at most one primary; *Pb2*, *Pb3*: clients send requests to the primary, and backups reject them (Budhiraja, Marzullo, Schneider and Toueg, "The primary-backup approach", 1993, §8.2) | [`monitor::ONE_PRIMARY_PER_VIEW`]; redirects |
-//! | failover time (Budhiraja et al. 1993, §8.2) | the failure timeout `patience`, plus five message delays: `view`, `confirm`, `acked`, `activate`, `activated` |
+//! | failover time (Budhiraja et al. 1993, §8.2) | the failure timeout (option `patience`), plus five message delays: `view`, `confirm`, `acked`, `activate`, `activated` |
 //! | view, view number, view change (Oki and Liskov, "Viewstamped replication", PODC 1988) | [`message::View`] |
 //! | viewstamp | the view of an [`log::Entry`] and its index |
 //! | view service, `Ping`, acknowledged view (MIT 6.824, lab 2, 2012 to 2015) | [`view_server::ViewServer`], [`message::Message::Ping`], [`message::Message::Activate`] |
@@ -82,10 +82,13 @@ impl Declaration for PrimaryBackupNode {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(ONE_PRIMARY_PER_VIEW, "each view has at most one primary, and the views of a primary increase"),
+        CheckInfo::new(
+            ONE_PRIMARY_PER_VIEW,
+            "each view has at most one primary, and a node becomes primary only of increasing views",
+        ),
         CheckInfo::new(
             VIEW_HAS_ACKED_WRITES,
-            "each view begins with all writes that were acknowledged in earlier views; judged in synchronous mode",
+            "each view begins with all writes that were acknowledged in earlier views; synchronous mode only",
         ),
         LINEARIZABLE,
         SESSIONS,
@@ -97,7 +100,7 @@ impl Declaration for PrimaryBackupNode {
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(LOST_WRITES_METRIC, "Acknowledged writes that are missing from the surviving log at the end"),
-        MetricInfo::count(FAILOVERS_METRIC, "Views whose primary differs from the one before"),
+        MetricInfo::count(FAILOVERS_METRIC, "Failovers: view changes that replaced the primary"),
     ];
     const SCENARIOS: &'static [&'static str] = &["replication/primary-backup.toml", "museum/pb-split-brain.toml"];
 

@@ -1,5 +1,5 @@
-//! The events (facts) that nodes report, and a monitor that checks three invariants: each view has at most one primary, a node
-//! becomes primary only of increasing views, and each view starts with all entries acknowledged in earlier views.
+//! The facts (events) that primary-backup nodes report, and a monitor that checks them during a run. A *view* is a numbered
+//! configuration with one primary and its backups.
 
 use super::actor::PrimaryBackupNode;
 use super::options::{Mode, Options};
@@ -26,9 +26,9 @@ pub enum Fact {
     Deposed(u32),
     /// The view server started a new view.
     ViewChanged(u32),
-    /// A node could not read its log to the end while it recovered.
+    /// A node found an unreadable record in its log during recovery.
     Damaged,
-    /// The view server found that it has forgotten views, and decides no more.
+    /// The view server found that it has lost view records, and permanently stopped changing views.
     ViewsLost,
     /// The primary of a view has acknowledged entries to clients.
     #[fact(unnamed, unkept)]
@@ -39,9 +39,9 @@ pub enum Fact {
     },
 }
 
-/// Property: each view has at most one primary, and the views of a primary increase.
+/// Property: each view has at most one primary, and a node becomes primary only of increasing views.
 pub const ONE_PRIMARY_PER_VIEW: &str = "one-primary";
-/// Property: a view begins with all entries that were acknowledged in earlier views. Only judged in synchronous mode.
+/// Property: a view begins with all entries that were acknowledged in earlier views. Only checked in synchronous mode.
 pub const VIEW_HAS_ACKED_WRITES: &str = "handed-over";
 
 /// Tracks the start of each view and the entries acknowledged in it.
@@ -57,10 +57,10 @@ impl ViewMonitor {
     /// Returns a violation message if `view` already had a primary, or if `node` was already the primary of a later view.
     fn find_wrong_primary(&self, node: NodeId, view: u32) -> Option<String> {
         if let Some((earlier_primary, _)) = self.view_starts.get(&view) {
-            return Some(format!("{node} becomes the primary of view {view}, but {earlier_primary} was its primary before"));
+            return Some(format!("{node} becomes the primary of view {view}, but {earlier_primary} was already its primary"));
         }
         let (later_view, _) = self.view_starts.range(view..).find(|(_, (primary, _))| *primary == node)?;
-        Some(format!("{node} becomes the primary of view {view} after that of view {later_view}"))
+        Some(format!("{node} becomes the primary of view {view} after being the primary of view {later_view}"))
     }
 
     /// Returns a violation message for the first view that began with fewer entries than an earlier view had acknowledged.
@@ -78,7 +78,7 @@ impl ViewMonitor {
                 longest_acknowledged.filter(|(_, acknowledged)| acknowledged > entry_count)
             {
                 return Some(format!(
-                    "view {view} began at {primary} with {entry_count} entries, but {acknowledged} were acknowledged in view {earlier_view}"
+                    "view {view} began on {primary} with log length {entry_count}, but view {earlier_view} acknowledged up to entry {acknowledged}"
                 ));
             }
         }

@@ -1,4 +1,4 @@
-//! Options of primary-backup replication, and its planted mistakes.
+//! Options of primary-backup replication, and its planted mistakes: deliberate bugs that the checks must catch.
 
 use crate::options::OptionError;
 use crate::registry::Job;
@@ -17,19 +17,19 @@ pub struct Options {
     /// How a failed primary is replaced.
     #[option(default = Failover::None)]
     pub failover: Failover,
-    /// Time between two heartbeats of a node. They also tell backups what is committed.
+    /// Interval between a node's heartbeats. The primary's heartbeats also carry its commit index to the backups.
     #[option(name = "heartbeat", default = "100ms")]
     pub heartbeat_interval: Nanos,
-    /// How long a node may be silent before the view server considers it down.
+    /// Failure timeout: how long a node may be silent before the view server considers it down.
     #[option(name = "patience", default = "500ms")]
     pub failure_timeout: Nanos,
     /// How long a primary waits for a backup's answer before it resends a message. The actual wait may be up to twice as long.
     #[option(name = "resend", default = "100ms")]
     pub resend_interval: Nanos,
-    /// The kind of object under each key.
+    /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub object: Object,
-    /// The node that chooses the primary. `None`: node 0 is always the primary.
+    /// The node that chooses the primary. If `None`, node 0 is always the primary.
     #[option(computed)]
     pub view_server: Option<NodeId>,
     #[option(mistake)]
@@ -38,30 +38,29 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Mode {
-    /// Synchronous: when the primary and all its backups have it on disk; backups confirm reads.
+    /// Acknowledge a write once the primary and all its backups have it on disk. Backups also confirm reads.
     Synchronous,
-    /// Asynchronous: when the primary has it on disk; a failover loses what the backups lack.
+    /// Acknowledge a write once the primary has it on disk. A failover loses writes that have not reached the backups.
     Asynchronous,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Failover {
-    /// Node 0 is the primary; nothing is served while it is down.
+    /// No failover: node 0 is always the primary, and no requests are served while it is down.
     None,
-    /// The last node stores no data and decides which node is primary, view by view.
+    /// The highest-numbered node acts as a view server: it stores no data, and picks a new primary when the old one fails.
     ViewServer,
 }
 
-/// The planted mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A node acknowledges a write before it is on disk, so the write is lost if both nodes crash.
+    /// A node acknowledges a write before it is on disk, so the write is lost if all replicas crash.
     #[variant(caught_by = NOTHING_LOST.name)]
     AnswerBeforeSync,
     /// A node recovers from a crash without replaying its log, but considers itself up to date.
     #[variant(caught_by = NOTHING_LOST.name)]
     RecoverWithoutReplay,
-    /// The old primary is not fenced: when it loses its backups, it goes on serving alone.
+    /// The old primary is not fenced: when it loses its backups, it keeps serving clients alone.
     #[variant(caught_by = LINEARIZABLE.name)]
     TwoPrimaries,
 }
@@ -72,20 +71,20 @@ impl Options {
         u32::try_from(self.failure_timeout.div_ceil(self.heartbeat_interval)).unwrap_or(u32::MAX)
     }
 
-    /// Fills in `view_server`, and rejects a cluster that is too small for one or a timeout that every node would exceed.
+    /// Fills in `view_server`. Rejects a cluster too small for a view server, and a timeout shorter than the heartbeat interval.
     fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let nodes = job.setup.nodes;
         if self.failover == Failover::ViewServer {
             if nodes < 3 {
                 let message = format!(
-                    "a view server with a primary and a backup needs three nodes, but there are {nodes}; set `nodes = 3`, or failover to `none`"
+                    "a view server, a primary and a backup need three nodes, but `nodes` is {nodes}; set `nodes = 3`, or failover to `none`"
                 );
                 return Err(OptionError { field: "failover", message });
             }
             self.view_server = Some(NodeId(nodes - 1));
         }
         if self.failure_timeout < self.heartbeat_interval {
-            let message = "it is shorter than the heartbeat, so every node would be considered down; make it longer";
+            let message = "must be at least as long as heartbeat, or every node would be considered down";
             return Err(OptionError { field: "patience", message: message.to_string() });
         }
         Ok(())

@@ -1,5 +1,6 @@
-//! The primary role. In a new view, the primary first brings its backups up to date and has the view server activate the view. It
-//! then orders client commands, replicates them, and replies once they are *safe*, which means that they would survive a crash.
+//! The primary role. A *view* is a numbered configuration with one primary and its backups. In a new view, the primary first
+//! brings its backups up to date and asks the view server (the coordinator) to activate the view. It then orders client
+//! commands, replicates them, and replies once they are *safe*, which means that they would survive a crash.
 
 use super::actor::Ctx;
 use super::log::{Entry, Log, Position};
@@ -327,7 +328,7 @@ impl Replica {
                 }
             }
         }
-        // The planted mistake drops unresponsive backups without a view change, so a deposed primary keeps serving clients.
+        // This deliberate bug drops unresponsive backups without a view change, so a deposed primary keeps serving clients.
         if options.mistake == Some(Mistake::TwoPrimaries) && primary.is_active {
             let ticks_max = options.failure_timeout.div_ceil(options.resend_interval);
             primary.backups.retain(|backup| u64::from(backup.unanswered_ticks) < ticks_max);

@@ -1,5 +1,5 @@
-//! Recovers a replica from its disk after a restart. Without a view server, node 0 is always the primary, so if its log may be
-//! incomplete it must first fetch the logs of all other replicas.
+//! Recovers a primary-backup replica from its disk after a restart. Without a view server (the coordinator that picks the
+//! primary), node 0 is always the primary, so if its log may be incomplete it must first fetch the logs of all other replicas.
 
 use super::actor::Ctx;
 use super::log::{Entry, Log};
@@ -31,7 +31,7 @@ impl Replica {
                 Record::Torn => self.log_status = LogStatus::Torn,
                 Record::Lost => self.log_status = LogStatus::Lost,
                 Record::View(_) | Record::Active(_) | Record::ViewsLost => {
-                    unreachable!("a record of the view server in the log of a replica")
+                    unreachable!("a replica's log contains a view server record")
                 }
             }
         }

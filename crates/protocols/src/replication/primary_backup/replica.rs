@@ -192,7 +192,7 @@ impl Replica {
         self.apply_committed(ctx)
     }
 
-    /// Number of entries that would survive a crash of this node. The planted mistake counts unsynced entries too.
+    /// Number of entries that would survive a crash of this node. The deliberate bug `AnswerBeforeSync` counts unsynced ones too.
     pub(super) fn safe_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
         if ctx.options().mistake == Some(Mistake::AnswerBeforeSync) { self.log.len() } else { self.durable_entry_count }
     }

@@ -13,7 +13,7 @@ use quorate_check::{Verdict, durable};
 use quorate_engine::{NodeId, OpId, Time};
 use serde_json::{Value, json};
 
-/// Maximum number of views listed in the evidence.
+/// Maximum number of views that the report's JSON summary (`evidence`) lists.
 const VIEWS_LISTED_MAX: usize = 100;
 
 /// A view whose primary started to serve clients.
@@ -44,7 +44,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
             (Check { name, verdict: Verdict::Ok }, Some(end)) => Check {
                 name,
                 verdict: Verdict::NotJudged(format!(
-                    "an asynchronous primary promises it only until the first failover, at {end}; it held until then"
+                    "asynchronous mode guarantees this only until the first failover, at {end}; it held until then"
                 )),
             },
             (check, _) => check,
@@ -62,7 +62,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
         Some(end) => Check {
             name: judge::NOTHING_LOST.name,
             verdict: Verdict::NotJudged(format!(
-                "an asynchronous primary may lose writes in a failover, and the first was at {end}"
+                "asynchronous mode may lose writes in a failover; the first failover was at {end}"
             )),
         },
         _ => judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone)),
@@ -72,8 +72,8 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     report.evidence = run.with_evidence(|| build_evidence(run, report, &active_views, lost_count));
 }
 
-/// The authoritative log at the end of the run: the log of the latest view's active primary or, if that is down, of a replica
-/// that joined the last active view.
+/// The authoritative log at the end of the run: the log of the latest view's active primary or, if that node is down, of a
+/// replica that had caught up in the last active view.
 fn surviving_log<'a>(run: &'a RunView<'_, PrimaryBackupNode>) -> Result<&'a Log, String> {
     let replicas = || {
         run.live().filter_map(|(_, node)| match node {
@@ -91,7 +91,7 @@ fn surviving_log<'a>(run: &'a RunView<'_, PrimaryBackupNode>) -> Result<&'a Log,
         .max_by_key(|replica| replica.active_primary_view());
     let joined_replica = || replicas().find(|replica| replica.joined_view() == latest_view);
     let surviving = primary.or_else(joined_replica).map(Replica::log);
-    surviving.ok_or_else(|| format!("no node that belonged to view {latest_view}, the last active one, is up at the end"))
+    surviving.ok_or_else(|| format!("no member of the last active view ({latest_view}) is up at the end of the run"))
 }
 
 fn build_evidence(
@@ -118,7 +118,7 @@ fn build_evidence(
         "acknowledged_writes": writes.len(),
         "acknowledged_reads": reads.len(),
         "lost_writes": lost_count,
-        // The cost between nodes of a single operation, with no concurrency and no failures.
+        // The theoretical cost of one operation without concurrency or failures, excluding client messages.
         "closed_form": {
             "messages_per_write": 2 * backup_count,
             "messages_per_read": if confirms_reads { 2 * backup_count } else { 0 },

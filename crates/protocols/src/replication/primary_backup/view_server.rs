@@ -69,7 +69,7 @@ impl ViewServer {
                 Record::Active(number) if *number == self.view.number => self.active_view = self.view.clone(),
                 Record::Active(_) => {}
                 Record::ViewsLost => self.has_lost_views = true,
-                _ => unreachable!("a record of a replica in the log of the view server"),
+                _ => unreachable!("the view server's log contains a replica record"),
             }
         }
         // It is unknown which replicas received the last view before the crash, so assume that all did.
@@ -133,7 +133,7 @@ impl ViewServer {
         replica.latest_view = replica.latest_view.max(report.view);
         self.start_view_if_needed(ctx);
         // A restarted primary must not resume the current view; it waits for a new one.
-        let must_wait = from == self.view.primary && self.has_restarted(from);
+        let must_wait = from == self.view.primary && self.has_lost_state(from);
         if report.view < self.view.number && self.pending_view.is_none() && !self.has_lost_views && !must_wait {
             ctx.send(from, Message::View(self.view.clone()));
         }
@@ -202,7 +202,7 @@ impl ViewServer {
             let are_all_known = self.all_replicas().all(|node| live_replicas.contains(&node) || is_down(&node));
             return if are_all_known { self.choose_successor(live_replicas) } else { None };
         }
-        if is_down(&view.primary) || self.has_restarted(view.primary) {
+        if is_down(&view.primary) || self.has_lost_state(view.primary) {
             return self.choose_successor(live_replicas);
         }
         let is_active = view.number == self.active_view.number;
@@ -213,7 +213,7 @@ impl ViewServer {
 
     /// Whether the primary has restarted, or has lost the log for which it was chosen. Such a primary must not continue in the
     /// same view, because it could assign different commands to the same log indices.
-    fn has_restarted(&self, primary: NodeId) -> bool {
+    fn has_lost_state(&self, primary: NodeId) -> bool {
         let replica = &self.replicas[primary.index()];
         replica.report.is_some_and(|report| {
             let has_forgotten_view = report.view == 0 && replica.latest_view.max(report.joined_view) == self.view.number;

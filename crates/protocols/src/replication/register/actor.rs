@@ -1,5 +1,5 @@
-//! The register node. Node 0 logs each command, forces the log to disk, applies the command, and then replies. All other nodes
-//! only redirect clients to node 0.
+//! The actor of the single-node register. Node 0 logs each command, forces the log to disk (fsync), applies the command, and then
+//! replies. All other nodes only redirect clients to node 0.
 
 use crate::replication::journal::Journal;
 use crate::replication::judge::NOTHING_LOST;
@@ -14,18 +14,18 @@ pub const STORAGE_NODE: NodeId = NodeId(0);
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// Whether one forced write covers all waiting records. If not, each record is forced separately.
+    /// Combine all waiting records into one forced write (fsync). If false, each record is forced separately.
     #[option(default = true)]
     pub group_commit: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
-/// The planted mistakes.
+/// Planted mistakes: deliberate bugs that the checks must catch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// The node answers as soon as a record is appended, before it is durable, so a crash loses acknowledged writes.
-    #[variant(caught_by = REMEMBERS)]
+    #[variant(caught_by = RECOVERS_ACKED_WRITES)]
     AnswerBeforeSync,
     /// The node recovers from a crash without reading its log, so every write is lost.
     #[variant(caught_by = NOTHING_LOST.name)]
@@ -58,10 +58,10 @@ pub enum Record {
 /// Events that a node reports for checks, triggers and traces.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// The node has read its log and serves clients.
+    /// The node has replayed its log and is serving clients.
     #[fact(leads)]
     Serving { writes: u32 },
-    /// A node found a durable record changed during recovery, and refuses clients.
+    /// The node found a corrupt record in its log during recovery, and refuses all requests.
     Damaged,
     /// Clients have received responses to this many writes.
     #[fact(unnamed, unkept)]
@@ -69,22 +69,22 @@ pub enum Fact {
 }
 
 /// Property: a restarted node has every command that it acknowledged.
-pub const REMEMBERS: &str = "remembers";
+pub const RECOVERS_ACKED_WRITES: &str = "remembers";
 
-/// Checks [`REMEMBERS`]. The field is the highest number of commands acknowledged so far.
+/// Checks [`RECOVERS_ACKED_WRITES`]. The field is the highest number of commands acknowledged so far.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct DurabilityMonitor(u32);
 
 impl Monitor<RegisterNode> for DurabilityMonitor {
-    const PROPERTIES: &'static [&'static str] = &[REMEMBERS];
+    const PROPERTIES: &'static [&'static str] = &[RECOVERS_ACKED_WRITES];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         let DurabilityMonitor(acknowledged) = self;
         match *fact {
             Fact::Acknowledged { writes } => *acknowledged = writes.max(*acknowledged),
             Fact::Serving { writes } if writes < *acknowledged => {
-                let evidence = format!("{node} restarts with {writes} writes, but {acknowledged} were acknowledged");
-                return Err(PropertyViolation { property: REMEMBERS, evidence });
+                let evidence = format!("{node} recovers only {writes} of {acknowledged} acknowledged writes");
+                return Err(PropertyViolation { property: RECOVERS_ACKED_WRITES, evidence });
             }
             Fact::Serving { .. } | Fact::Damaged => {}
         }

@@ -9,7 +9,7 @@
 //! stale (Alagappan et al., "Protocol-aware recovery for consensus-based storage", FAST 2018, §2 and §3). Repair needs a second
 //! copy; see `primary-backup`.
 //!
-//! | literature | here |
+//! | literature | implementation |
 //! |---|---|
 //! | log record, force (Gray 1978) | [`actor::Record`], [`super::journal::Journal::force`] |
 //! | group commit (DeWitt et al. 1984) | the option `group-commit` |
@@ -24,7 +24,7 @@ mod report;
 use super::judge::{LINEARIZABLE, NOTHING_LOST, WRITTEN};
 use crate::harness::RunView;
 use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
-use actor::{REMEMBERS, RegisterNode};
+use actor::{RECOVERS_ACKED_WRITES, RegisterNode};
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
@@ -38,13 +38,14 @@ impl Declaration for RegisterNode {
 
     const NAME: &'static str = "register";
     const FAMILY: &'static str = "replication";
-    const SUMMARY: &'static str = "durable registers on one node: a write-ahead log that is forced to disk before each answer";
+    const SUMMARY: &'static str =
+        "durable registers on one node, with a write-ahead log that is forced to disk before each reply";
     const SOURCE: &'static str = "Gray 1978, §5.8 (write-ahead log); DeWitt et al. 1984 (group commit)";
     /// Empty because `report` runs the linearizability check itself, on a history that it also needs for other checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(REMEMBERS, "a restarted node has every write that it ever acknowledged"),
+        CheckInfo::new(RECOVERS_ACKED_WRITES, "a restarted node has every write that it ever acknowledged"),
         LINEARIZABLE,
         WRITTEN,
         NOTHING_LOST,

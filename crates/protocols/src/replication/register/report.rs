@@ -1,7 +1,7 @@
 //! Builds the report of a single-node register run: checks the client history, and measures the effect of group commit.
 
 use super::RECORDS_PER_FSYNC_METRIC;
-use super::actor::{REMEMBERS, RegisterNode};
+use super::actor::{RECOVERS_ACKED_WRITES, RegisterNode};
 use crate::harness::{RunView, is_refuted};
 use crate::registry::Report;
 use crate::replication::judge;
@@ -15,7 +15,7 @@ pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
     let applied_operations = storage_node.ok_or("n0 is down at the end, so its log cannot be read").and_then(|storage_node| {
         storage_node
             .applied_operations()
-            .ok_or("n0 found its log damaged, reported it, and refuses to serve: a single copy cannot restore it")
+            .ok_or("n0 reported a damaged log and refuses requests; there is no second copy to restore it from")
     });
     report.checks.push(judge::check_linearizable(&history));
     report.checks.push(judge::check_written(Object::Kv, &history));
@@ -35,7 +35,7 @@ pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
                 "messages_between_replicas": ledger.between_replicas().sent,
                 "forced_writes": ledger.forced_writes,
             },
-            "survives": (!is_refuted(report, &[REMEMBERS, judge::NOTHING_LOST.name])).then_some("a crash, but not the loss of its disk"),
+            "survives": (!is_refuted(report, &[RECOVERS_ACKED_WRITES, judge::NOTHING_LOST.name])).then_some("a crash, but not the loss of its disk"),
         })
     });
 }

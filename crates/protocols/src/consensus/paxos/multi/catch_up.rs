@@ -1,5 +1,5 @@
-//! Catch-up from peers. A deposed leader cannot answer its clients until it learns whether their commands were chosen. If it
-//! cannot hear its successor, it fetches the chosen values from a server that can.
+//! Catch-up from peers. A deposed leader cannot answer its clients until it learns whether their commands were chosen. If the
+//! new leader is unreachable, the deposed leader fetches the chosen values from another server.
 
 use super::message::{Message, Slot, Snapshot, Value};
 use super::server::{Candidate, Ctx, MultiPaxos, Role};
@@ -7,7 +7,7 @@ use crate::consensus::paxos::ballot::Proposal;
 use quorate_engine::{NodeId, SharedContent};
 
 impl MultiPaxos {
-    /// Asks `peer` for the values after the chosen prefix, if a client is waiting for the outcome of a command.
+    /// Asks `peer` for the chosen values that this server lacks, if a client is waiting for the outcome of a command.
     pub(super) fn request_catch_up(&self, ctx: Ctx<'_, '_>, peer: NodeId) {
         if !self.unanswered_operations.is_empty() {
             ctx.send(peer, Message::CatchUp(self.chosen_upto + 1));
@@ -32,8 +32,8 @@ impl MultiPaxos {
         snapshot: Option<SharedContent<Snapshot>>,
         chosen: Vec<(Slot, Proposal<Value>)>,
     ) {
-        // Followers apply a leader's own proposals up to its commit index. A server that has won an election therefore must not
-        // adopt values that a higher ballot may have chosen instead.
+        // Followers apply the leader's own proposals up to the leader's commit index. An election winner must therefore not
+        // advance its commit index over slots in which a higher ballot may have chosen different values.
         if matches!(self.role, Role::Leader(_) | Role::Candidate(Candidate { has_majority: true, .. })) {
             return;
         }

@@ -31,7 +31,7 @@ impl MultiPaxos {
         self.when_durable(ctx, AfterSync::SendPrepare(ballot));
     }
 
-    /// Phase 1a: requests promises for all slots after the chosen prefix (§3).
+    /// Phase 1a: requests promises for all slots that are not yet known to be chosen (§3).
     pub(super) fn send_prepare(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot) {
         if self.candidate_in(ballot).is_some() {
             ctx.fact(Fact::Candidate(ballot));
@@ -46,7 +46,7 @@ impl MultiPaxos {
         // While the leader is alive, withhold the promise and tell the candidate who leads.
         if ctx.options().check_quorum && self.has_recent_leader_contact && self.leader != Some(from) {
             if let Some(leader) = self.leader {
-                ctx.send(from, Message::Keeps(leader));
+                ctx.send(from, Message::LeaderHint(leader));
             }
             return;
         }
@@ -110,8 +110,8 @@ impl MultiPaxos {
         self.leader = Some(self.me);
         self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
-        ctx.cancel_timer(Timer::Silence);
-        ctx.set_timer(Timer::Quorum, ctx.options().election_max);
+        ctx.cancel_timer(Timer::LeaderSilence);
+        ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
         let value_to_propose =
             |slot| recovered.get(&slot).map_or(Value::Noop, |proposal: &Proposal<Value>| proposal.value.clone());
         let values: Vec<Value> = (self.chosen_upto + 1..=last_slot).map(value_to_propose).collect();
@@ -136,8 +136,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Handles `Keeps`: another server still hears from a leader that this server cannot hear. Redirects waiting clients to that
-    /// leader, but keeps campaigning, because a majority may be unable to hear the leader too.
+    /// Handles a rejection from a server that still hears from a leader which this candidate cannot reach. Redirects waiting
+    /// clients to that leader, but keeps campaigning, because a majority may be unable to reach the leader too.
     pub(super) fn handle_leader_hint(&mut self, ctx: Ctx<'_, '_>, from: NodeId, leader: NodeId) {
         self.request_catch_up(ctx, from);
         if self.leader.is_none() && leader != self.me {

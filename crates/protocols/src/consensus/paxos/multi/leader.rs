@@ -1,4 +1,4 @@
-//! The leader's state: proposals in flight, the progress of each follower, and pending client requests.
+//! The state of a Multi-Paxos leader: proposals in flight, the progress of each follower, and pending client requests.
 
 use super::message::{Slot, Value};
 use crate::consensus::paxos::ballot::Ballot;
@@ -13,17 +13,19 @@ pub(super) struct Leader {
     pub(super) ballot: Ballot,
     /// The slot for the next proposal.
     pub(super) next_slot: Slot,
-    /// Every value chosen before this leader's election is in a slot up to and including this one.
+    /// The last slot in which an earlier leader may have had a value chosen.
     pub(super) inherited_upto: Slot,
     /// Proposals in flight: (value, acceptors that have accepted it) by slot.
     pub(super) in_flight_proposals: BTreeMap<Slot, (Value, BTreeSet<NodeId>)>,
     /// The leader's own acceptances are durable up to this slot. A majority of the followers can choose later slots without the
     /// leader.
     pub(super) durable_upto: Slot,
+    /// Detects that the leader's own disk has stopped completing writes.
     pub(super) disk: DiskWatch,
-    /// The last slot of each batch in flight. The length is limited by the `pipeline` option.
+    /// The last slot of each batch in flight. The `pipeline` option limits the number of such batches.
     pub(super) in_flight_batches: VecDeque<Slot>,
-    /// The last slot proposed before the previous heartbeat. The next heartbeat retransmits in-flight proposals up to this slot.
+    /// The last slot proposed before the previous heartbeat. In-flight proposals up to this slot are overdue, and the next
+    /// heartbeat retransmits them.
     pub(super) resend_upto: Slot,
     pub(super) followers: BTreeMap<NodeId, Progress>,
     /// Servers heard from since the last quorum check.
@@ -60,7 +62,7 @@ impl Leader {
         }
     }
 
-    /// The queued commands and pending reads, which must be requeued when the leader steps down.
+    /// Returns the queued commands and pending reads, which must be requeued when the leader steps down.
     pub(super) fn into_pending_requests(self) -> impl Iterator<Item = (OpId, Request)> {
         self.queued_commands.into_iter().chain(self.reads.into_pending())
     }
@@ -111,10 +113,10 @@ mod tests {
     }
 
     #[test]
-    fn overdue_proposals_are_sent_again_in_ranges() {
+    fn overdue_proposals_are_retransmitted_in_ranges() {
         let mut leader = leader();
         for slot in [11, 13] {
-            leader.in_flight_proposals.get_mut(&slot).expect("it is open").1.insert(NodeId(3));
+            leader.in_flight_proposals.get_mut(&slot).expect("the proposal is in flight").1.insert(NodeId(3));
         }
         assert_eq!(leader.unaccepted_ranges(NodeId(3)), [(12, 12), (14, 15)]);
         assert_eq!(leader.unaccepted_ranges(NodeId(1)), [(11, 15)]);
@@ -131,7 +133,7 @@ mod tests {
         (1..=4).for_each(|_| _ = leader.reads.begin_round(None));
         assert_eq!(leader.confirmed_round(), 0);
         for (follower, round) in [(1, 2), (2, 3)] {
-            leader.followers.get_mut(&NodeId(follower)).expect("it is a follower").round = round;
+            leader.followers.get_mut(&NodeId(follower)).expect("the node is a follower").round = round;
         }
         assert_eq!(leader.confirmed_round(), 2);
     }

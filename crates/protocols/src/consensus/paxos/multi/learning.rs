@@ -1,6 +1,6 @@
-//! The learner role. Every message from the leader carries its commit index, the slot up to which values are chosen (a "decision"
-//! in "Paxos made moderately complex"). A lagging server is sent the missing values, or a snapshot if they have been compacted
-//! away.
+//! The learner role of Multi-Paxos. Every message from the leader carries its commit index, the slot up to which all values are
+//! chosen (a "decision" in "Paxos made moderately complex"). A lagging server receives the missing values, or a snapshot if they
+//! have been compacted away.
 
 use super::message::{Batch, Message, Record, Slot, Snapshot, Value};
 use super::monitor::Fact;
@@ -18,7 +18,8 @@ impl MultiPaxos {
             return;
         }
         self.learn_upto(ctx, ballot, commit);
-        let response = Message::Heard { ballot, round, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit };
+        let response =
+            Message::HeartbeatResponse { ballot, round, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit };
         if ctx.options().reads != ReadMode::Lease {
             return ctx.send(from, response);
         }
@@ -31,8 +32,8 @@ impl MultiPaxos {
         self.when_durable(ctx, AfterSync::GrantLease(from, ballot, response));
     }
 
-    /// Applies values up to `upto`, the commit index of `ballot`'s leader. Stops at a value accepted in another ballot, which may
-    /// not be the chosen value.
+    /// Applies values up to slot `upto`, the commit index of the leader of `ballot`. Stops at a value that was accepted in
+    /// another ballot, because that value may not be the chosen one.
     pub(super) fn learn_upto(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot, upto: Slot) {
         let previously_chosen = self.chosen_upto;
         self.apply_while(ctx, |slot, accepted_ballot| slot <= upto && accepted_ballot == ballot);
@@ -58,8 +59,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Logs the new commit index, and takes a snapshot if one is due. The record is not forced, because the values can be learned
-    /// again.
+    /// Logs the new commit index, and takes a snapshot if one is due. The record needs no fsync, because the values can be
+    /// learned again.
     pub(super) fn record_chosen_upto(&mut self, ctx: Ctx<'_, '_>) {
         self.journal.append(ctx, Record::ChosenUpto(self.chosen_upto));
         ctx.publish(self.machine.digest());
@@ -75,7 +76,7 @@ impl MultiPaxos {
     /// Applies a command, unless it is a duplicate from an earlier slot, and replies to its client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
         if self.machine.answer(command.operation).is_none() {
-            // An operation takes effect only once, whichever leader proposed it, so all updates can share node 0 as their origin.
+            // The log applies each operation once, whichever leader proposed it, so all updates can be attributed to node 0.
             self.machine.apply(ctx, command, NodeId(0));
         }
         if let Role::Leader(leader) = &mut self.role {
@@ -138,10 +139,13 @@ impl MultiPaxos {
             return;
         }
         self.learn_chosen(ctx, (first..).zip(values.iter().map(|value| Proposal { ballot, value: value.clone() })));
-        ctx.send(from, Message::Heard { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit });
+        ctx.send(
+            from,
+            Message::HeartbeatResponse { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit },
+        );
     }
 
-    /// Stores and applies those of the `chosen` proposals that extend the chosen prefix. They must be in slot order.
+    /// Stores and applies each proposal in `chosen` that directly follows the commit index. `chosen` must be in slot order.
     pub(super) fn learn_chosen(&mut self, ctx: Ctx<'_, '_>, chosen: impl IntoIterator<Item = (Slot, Proposal<Value>)>) {
         let mut last_stored = self.chosen_upto;
         for (slot, proposal) in chosen {
@@ -176,7 +180,7 @@ impl MultiPaxos {
             self.restore_snapshot(ctx, snapshot);
             self.handle_commit_advanced(ctx);
         }
-        ctx.send(from, Message::Heard { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: true });
+        ctx.send(from, Message::HeartbeatResponse { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: true });
     }
 
     /// Replaces the state machine with a snapshot that is ahead of it.

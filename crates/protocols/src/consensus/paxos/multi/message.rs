@@ -1,4 +1,4 @@
-//! Messages ("Paxos made simple", §3) and log records.
+//! The messages, log records and timers of Multi-Paxos (Lamport, "Paxos made simple", §3).
 
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use crate::replication::machine::{Command, Machine};
@@ -29,7 +29,7 @@ impl Value {
         self.command().map(|command| command.operation)
     }
 
-    /// The digest for the monitor; `None` for a no-op.
+    /// The hash by which the safety monitor compares values; `None` for a no-op.
     pub(super) fn digest(&self) -> Option<u64> {
         self.command().map(Command::wire_digest)
     }
@@ -57,20 +57,20 @@ pub struct Batch {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    /// Phase 1a, for all slots from this one on.
+    /// Phase 1a: requests a promise for the given slot and all later slots.
     Prepare(Ballot, Slot),
-    /// Phase 1b: a promise, with the proposals accepted in these slots.
+    /// Phase 1b: a promise, with the proposals accepted in the requested slots.
     Promise(Ballot, Vec<(Slot, Proposal<Value>)>),
-    /// Phase 2a.
+    /// Phase 2a: asks the acceptor to accept a batch of values.
     #[kind("accept")]
-    #[kind("accept-again", retry, again: true)]
+    #[kind("accept-again", retry, is_retry: true)]
     Accept {
         batch: Batch,
-        /// Whether this is a retry.
+        /// Set on retransmissions, which reports count separately.
         #[wire(skip)]
-        again: bool,
+        is_retry: bool,
     },
-    /// Phase 2b: the values of `count` slots from `first` on are accepted.
+    /// Phase 2b: the sender has accepted the values of `count` slots, starting at `first`.
     Accepted { ballot: Ballot, first: Slot, count: u32 },
     /// Rejects a ballot, because a higher one was promised.
     Refuse { ballot: Ballot, promised: Ballot },
@@ -78,19 +78,18 @@ pub enum Message {
     #[kind(heartbeat)]
     Heartbeat {
         ballot: Ballot,
-        /// Numbers the leader's rounds of heartbeats. A server that answers a round still accepted the leader after the round
-        /// began.
+        /// The number of this heartbeat round. A reply proves that its sender still followed this leader after the round began.
         round: u64,
-        /// The leader knows the chosen values of all slots up to here.
+        /// The leader's commit index.
         commit: Slot,
     },
     /// The response to a heartbeat, to chosen values or to a snapshot.
-    #[kind(heartbeat)]
-    Heard {
+    #[kind("heard", heartbeat)]
+    HeartbeatResponse {
         ballot: Ballot,
-        /// The round that this answers; 0 for none.
+        /// The heartbeat round that is acknowledged; 0 in a response to chosen values or to a snapshot.
         round: u64,
-        /// The sender knows the chosen values of all slots up to here.
+        /// The sender's commit index.
         chosen_upto: Slot,
         /// Whether the sender may lack values that the leader knows.
         is_behind: bool,
@@ -98,12 +97,13 @@ pub enum Message {
     /// Chosen values for a server that lacks them.
     #[kind(recovery)]
     Chosen(Batch),
-    /// A snapshot for a server that lacks values which the log no longer has.
+    /// A snapshot for a server that lacks values which have been compacted away.
     #[kind(recovery)]
     InstallSnapshot(Ballot, SharedContent<Snapshot>),
-    /// Rejects a request for a promise, because the sender hears from this leader.
-    Keeps(NodeId),
-    /// Asks a peer for the chosen values from this slot on. The sender cannot hear the leader, and has clients to answer.
+    /// Rejects a `Prepare`, because the sender still hears from the given leader.
+    #[kind("keeps")]
+    LeaderHint(NodeId),
+    /// Asks a peer for the chosen values from the given slot on. The sender cannot reach the leader, and has clients to answer.
     #[kind(recovery)]
     CatchUp(Slot),
     /// The response to `CatchUp`.
@@ -137,12 +137,12 @@ pub enum Record {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// No leader was heard for an election timeout.
+    /// Fires when no leader has been heard for a randomized election timeout.
     Election,
-    /// No leader was heard for the shortest election timeout, so the acceptor may promise others.
-    Silence,
-    /// The leader sends heartbeats.
+    /// Fires when no leader has been heard for the minimum election timeout. The acceptor may then promise to other candidates.
+    LeaderSilence,
+    /// Makes the leader send heartbeats.
     Heartbeat,
-    /// The leader checks whether it has heard from a majority.
-    Quorum,
+    /// Makes the leader check that it has heard from a majority.
+    QuorumCheck,
 }

@@ -2,13 +2,13 @@
 //! live: an engineering perspective", PODC 2007; van Renesse and Altinbuken, "Paxos made moderately complex", ACM Computing
 //! Surveys 2015).
 //!
-//! | papers | here |
+//! | papers | implementation |
 //! |---|---|
-//! | phase 1 for all instances at once (§3) | `election`; an acceptor has one promise for all slots |
+//! | phase 1 for all instances at once (§3) | module `election`; an acceptor has one promise for all slots |
 //! | "no-op" command for a gap (§3) | [`message::Value::Noop`] |
-//! | phase 2 for each command (§3) | `proposing` |
-//! | master lease ("Paxos made live", §5.2) | `has_recent_leader_contact`, the options `reads` and `check-quorum` |
-//! | snapshots, catch-up ("Paxos made live", §5.5) | `learning` |
+//! | phase 2 for each command (§3) | module `proposing` |
+//! | master lease ("Paxos made live", §5.2) | the field `has_recent_leader_contact`, and the options `reads` and `check-quorum` |
+//! | snapshots, catch-up ("Paxos made live", §5.5) | module `learning` |
 //! | decision ("Paxos made moderately complex") | the leader's `commit` index, part of each of its messages |
 //!
 //! Requests, responses and the state machine are those of [`crate::replication::machine`], as in Raft.
@@ -49,21 +49,21 @@ impl Declaration for MultiPaxos {
 
     const NAME: &'static str = "multi-paxos";
     const FAMILY: &'static str = "consensus";
-    const SUMMARY: &'static str = "a log of Paxos instances under one stable leader, whose promises cover all instances at once";
+    const SUMMARY: &'static str = "a log of Paxos instances with a stable leader that runs phase 1 once for all instances";
     const SOURCE: &'static str = "Lamport 2001, §3; Chandra, Griesemer and Redstone, PODC 2007; van Renesse and Altinbuken 2015";
-    /// Empty because the applicable checks depend on the `object` option; `report` runs them.
+    /// Empty because the applicable consistency checks depend on the `object` option; `report` runs them.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(AGREEMENT, "one value is chosen per slot, and no node learns another"),
+        CheckInfo::new(AGREEMENT, "one value is chosen per slot, and no node learns a different one"),
         CheckInfo::new(VALIDITY, "every chosen value is a client's command or a no-op, and was proposed"),
         CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
         CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per slot and ballot"),
         CheckInfo::new(
             STATE_MACHINE_SAFETY,
-            "all state machines agree after each slot, and snapshots equal the state after their slots",
+            "all state machines agree after each slot, and every snapshot matches the state at its last slot",
         ),
-        CheckInfo::new(BALLOT_MONOTONE, "a server asks for promises in a higher ballot each time, also after a restart"),
+        CheckInfo::new(BALLOT_MONOTONE, "each election of a server uses a higher ballot, even after a restart"),
         LINEARIZABLE,
         SESSIONS,
         STRICT,
@@ -72,9 +72,9 @@ impl Declaration for MultiPaxos {
         WRITTEN,
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(ELECTIONS, "Leaders that were elected"),
-        MetricInfo::count(CHOSEN_SLOTS, "Slots whose chosen value some node knows"),
-        MetricInfo::count(RETAINED_LOG_LENGTH, "Slots in the longest log at the end, not counting its snapshot"),
+        MetricInfo::count(ELECTIONS, "Elections won"),
+        MetricInfo::count(CHOSEN_SLOTS, "Slots whose chosen value is known to a live server"),
+        MetricInfo::count(RETAINED_LOG_LENGTH, "Length of the longest log at the end of the run, excluding compacted slots"),
         UNSERVED,
     ];
     const SCENARIOS: &'static [&'static str] = &[

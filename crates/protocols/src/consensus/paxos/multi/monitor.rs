@@ -1,5 +1,5 @@
-//! The facts that servers emit, and a monitor that checks at every step that each slot satisfies Paxos's safety properties, that
-//! all servers apply the same commands, and that no candidate reuses a ballot.
+//! The facts (events) that Multi-Paxos servers report, and the monitor that checks them during a run: each slot must satisfy the
+//! safety properties of Paxos, all servers must apply the same commands, and no candidate may reuse a ballot.
 
 use super::message::Slot;
 use super::options::Options;
@@ -12,33 +12,34 @@ use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
 use std::collections::BTreeMap;
 
-/// Events that a server reports for checks, triggers and traces. `digest` is that of the state machine after `slot`.
+/// Events that a server reports for checks, triggers and traces. `digest` is the hash of the state machine after `slot`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     #[fact(unnamed, unkept)]
     Step(Step),
-    /// A server asks for promises in a new ballot.
+    /// A server started an election: it requested promises for a new ballot.
     Candidate(Ballot),
-    /// A majority promised a ballot to a server: it leads now.
+    /// A server became leader: a majority promised its ballot.
     #[fact(leads = 0)]
     Elected(Ballot),
-    /// A leader stepped down: it learned of a higher ballot, lost contact with a majority, or could not write.
+    /// A leader stepped down: it learned of a higher ballot, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
     Deposed(Ballot),
     #[fact(unnamed, unkept)]
     Applied { slot: Slot, digest: u64 },
-    /// A server replaced its log by a snapshot.
+    /// A server compacted its log into a snapshot.
     Snapshot { slot: Slot, digest: u64 },
     /// A server installed another server's snapshot.
     Installed { slot: Slot, digest: u64 },
-    /// A server that has lost its disk, or a part of it, starts and takes no part.
-    Damaged,
+    /// A server restarted after losing all or part of its disk, and no longer participates.
+    #[fact("damaged")]
+    DiskLost,
 }
 
-/// All servers have the same state after each slot, and snapshots equal the state after their slots.
+/// All servers have the same state after each slot, and every snapshot matches the state at its last slot.
 pub const STATE_MACHINE_SAFETY: &str = "state-machine-safety";
 
-/// A server asks for promises in a higher ballot each time, also after a restart ("Paxos made simple", §2.5).
+/// Each election of a server uses a higher ballot, even after a restart ("Paxos made simple", §2.5).
 pub const BALLOT_MONOTONE: &str = "ballot-monotone";
 
 /// The Multi-Paxos monitor, which adds the two properties above to those of [`ConsensusMonitor`].
@@ -68,7 +69,7 @@ impl Monitor<MultiPaxos> for Invariants {
                 )
             }
             Fact::Candidate(ballot) => self.check_candidate(node, ballot),
-            Fact::Elected(_) | Fact::Deposed(_) | Fact::Damaged => Ok(()),
+            Fact::Elected(_) | Fact::Deposed(_) | Fact::DiskLost => Ok(()),
         }
     }
 }
@@ -76,10 +77,9 @@ impl Monitor<MultiPaxos> for Invariants {
 impl Invariants {
     fn check_candidate(&mut self, node: NodeId, ballot: Ballot) -> Result<(), PropertyViolation> {
         match self.last_candidacy.insert(node, ballot) {
-            Some(previous) if previous >= ballot => violation(
-                BALLOT_MONOTONE,
-                format!("{node} asks for promises in ballot {ballot}, although it has asked in ballot {previous}"),
-            ),
+            Some(previous) if previous >= ballot => {
+                violation(BALLOT_MONOTONE, format!("{node} campaigns in ballot {ballot} after campaigning in ballot {previous}"))
+            }
             _ => Ok(()),
         }
     }

@@ -16,11 +16,11 @@ pub struct Options {
     /// Longest election timeout.
     #[option(default = "300ms")]
     pub election_max: Nanos,
-    /// Time between two heartbeats of a leader. Lost messages are sent again with them.
+    /// Interval between a leader's heartbeats. Each heartbeat also retransmits unacknowledged proposals.
     #[option(default = "50ms")]
     pub heartbeat: Nanos,
     /// Acceptors ignore other candidates while they hear from a leader, and a leader steps down if no majority answers for
-    /// election-max. Leases always turn this on.
+    /// election-max. Always enabled with lease reads.
     #[option(default = false)]
     pub check_quorum: bool,
     /// How a leader answers reads.
@@ -32,16 +32,16 @@ pub struct Options {
     /// Maximum number of commands in one message.
     #[option(name = "batch", default = 64, range = 1..=1_000_000)]
     pub batch_max: usize,
-    /// Maximum number of batches of commands that a leader has proposed and that are not yet chosen.
+    /// Maximum number of batches in flight: proposed by the leader but not yet chosen.
     #[option(name = "pipeline", default = 8, range = 1..=10_000)]
     pub pipeline_max: usize,
-    /// Records that are appended during a forced write are batched into the next forced write.
+    /// Combine all records that are appended during one forced write (fsync) into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     /// Number of chosen slots after which a server compacts its log into a snapshot; 0 means never.
     #[option(default = 1_000, range = 0..=1_000_000_000)]
     pub snapshot_every: u64,
-    /// The kind of object under each key.
+    /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub object: Object,
     /// The number of acceptors.
@@ -53,18 +53,18 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum ReadMode {
-    /// Through the log, like commands.
+    /// Reads go through the log, like writes.
     Log,
-    /// After a round of heartbeats that shows that no majority has promised another.
+    /// The leader answers after a majority has confirmed its leadership in a round of heartbeats.
     ReadIndex,
-    /// At once, while a majority has lately heard the leader; needs a bound on drift.
+    /// The leader answers immediately while it holds a lease from a majority. Requires bounded clock drift.
     // "Paxos made live", §5.2.
     Lease,
 }
 
 impl Options {
     /// The lease duration in ns on the leader's clock, counted from the start of the heartbeat round that a majority answered.
-    pub(super) fn lease(&self) -> Nanos {
+    pub(super) fn lease_duration(&self) -> Nanos {
         // In the worst case an acceptor's clock runs fast and the leader's runs slow, each by the maximum drift.
         let total_drift_ppm = 2 * u128::from(self.drift_ppm);
         (u128::from(self.election_min) * 1_000_000u128.saturating_sub(total_drift_ppm) / 1_000_000) as Nanos

@@ -1,5 +1,5 @@
-//! Phase 2 ("Paxos made simple", §3). The leader proposes commands in pipelined batches, and retransmits unanswered proposals
-//! with its heartbeats. This module also serves reads.
+//! Phase 2 of Multi-Paxos (Lamport, "Paxos made simple", §3). The leader proposes commands in pipelined batches, and retransmits
+//! unacknowledged proposals with its heartbeats. This module also serves reads.
 
 use super::leader::Leader;
 use super::message::{Batch, Message, Slot, Timer, Value};
@@ -65,7 +65,7 @@ impl MultiPaxos {
         }
         leader.in_flight_batches.push_back(leader.next_slot - 1);
         let batch = Batch { ballot, first, values: SharedContent::new(values), commit: self.chosen_upto };
-        ctx.broadcast(Message::Accept { batch: batch.clone(), again: false });
+        ctx.broadcast(Message::Accept { batch: batch.clone(), is_retry: false });
         self.handle_accept(ctx, self.me, batch);
     }
 
@@ -115,7 +115,7 @@ impl MultiPaxos {
                 let last = last.min(first + ctx.options().batch_max as Slot - 1);
                 let values = leader.in_flight_proposals.range(first..=last).map(|(_, (value, _))| value.clone()).collect();
                 let batch = Batch { ballot: leader.ballot, first, values: SharedContent::new(values), commit: self.chosen_upto };
-                ctx.send(follower, Message::Accept { batch, again: true });
+                ctx.send(follower, Message::Accept { batch, is_retry: true });
             }
         }
         leader.resend_upto = leader.next_slot - 1;
@@ -152,18 +152,19 @@ impl MultiPaxos {
         let now = (ctx.options().reads == ReadMode::Lease).then(|| ctx.elapsed());
         let Role::Leader(leader) = &mut self.role else { return };
         let confirmed_round = leader.confirmed_round();
-        let has_lease = now.is_some_and(|now| leader.reads.has_lease(confirmed_round, now, ctx.options().lease()));
+        let has_lease = now.is_some_and(|now| leader.reads.has_lease(confirmed_round, now, ctx.options().lease_duration()));
         while let Some((operation, request)) = leader.reads.pop_ready(self.chosen_upto, confirmed_round, has_lease) {
             ctx.reply(operation, self.machine.read(&request));
         }
     }
 
-    /// Steps down in two cases. With `check_quorum`, the leader has not heard from a majority for an election timeout, and the
-    /// followers that still hear it would block other candidates. Or the leader's disk is hung while values are being chosen
-    /// without it, which shows that the others can elect a new leader.
+    /// Steps down if either of these holds:
+    /// - With `check_quorum`, no majority has responded for an election timeout. The remaining followers would otherwise keep
+    ///   rejecting other candidates.
+    /// - The leader's disk is hung, and the followers are choosing values on their own, so they can also elect a new leader.
     pub(super) fn check_leadership(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        ctx.set_timer(Timer::Quorum, ctx.options().election_max);
+        ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
         let heard_count = std::mem::take(&mut leader.heard_from).into_iter().filter(|server| *server != self.me).count();
         let has_lost_quorum = ctx.options().check_quorum && !is_majority(heard_count + 1, ctx.nodes());
         leader.disk.check(&self.journal);

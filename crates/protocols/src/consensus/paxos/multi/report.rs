@@ -1,4 +1,4 @@
-//! Runs the history checks, and reports elections, log length and messages per command.
+//! Builds the report of a Multi-Paxos run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
 
 use super::monitor::Fact;
 use super::server::MultiPaxos;
@@ -10,14 +10,14 @@ use crate::replication::judge;
 use quorate_engine::Time;
 use serde_json::{Map, Value, json};
 
-/// Maximum number of ballots listed in the evidence.
+/// Maximum number of ballots that the JSON summary lists.
 const BALLOTS_LISTED_MAX: usize = 100;
 
 pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     let object = run.options.object;
     let history = judge::history(object, run, report);
-    let holds = judge::lock_holds(run, report, Time::NEVER);
-    report.checks.extend(judge::order_and_written_checks(object, &history, &holds));
+    let lock_holds = judge::lock_holds(run, report, Time::NEVER);
+    report.checks.extend(judge::order_and_written_checks(object, &history, &lock_holds));
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let elections = count_facts(|fact| matches!(fact, Fact::Elected(_)));
     let chosen_slots = run.live().map(|(_, server)| server.chosen_upto).max().unwrap_or(0);
@@ -49,8 +49,8 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
             "snapshots_installed": count_facts(|fact| matches!(fact, Fact::Installed { .. })),
             "chosen_slots": chosen_slots,
             "servers_at_end": run.live().map(|(number, server)| (format!("n{number}"), server.describe())).collect::<Map<_, _>>(),
-            // The cost between servers of one command, with no concurrency and no failures. The commit index is piggybacked on
-            // the next message.
+            // The theoretical cost of one command without concurrency or failures, excluding client messages. The commit index is
+            // piggybacked on the next message.
             "closed_form": {
                 "messages_per_command": 2 * follower_count,
                 "delays_before_answer": if follower_count > 0 { 2 } else { 0 },

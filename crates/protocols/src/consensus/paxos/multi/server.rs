@@ -1,5 +1,5 @@
-//! The actor: an acceptor and learner, and a proposer while it leads. Owns the disk and dispatches events to [`super::election`],
-//! [`super::proposing`] and [`super::learning`].
+//! A Multi-Paxos server: an acceptor and learner, and also the proposer while it leads. This module handles persistence and
+//! dispatches events to [`super::election`], [`super::proposing`] and [`super::learning`].
 
 use super::leader::Leader;
 use super::message::{Batch, Message, Record, Slot, Snapshot, Timer, Value};
@@ -25,7 +25,7 @@ pub struct MultiPaxos {
     pub(super) acceptor: Acceptor<Slot, Value>,
     /// The highest ballot round that this server has used or seen.
     pub(super) highest_round: u64,
-    /// Replaces the log up to its last slot.
+    /// The latest snapshot, which replaces the compacted prefix of the log.
     pub(super) snapshot: Option<SharedContent<Snapshot>>,
     /// The commit index: all slots up to this one are chosen and applied. `acceptor` holds their values until they are compacted.
     pub(super) chosen_upto: Slot,
@@ -34,7 +34,7 @@ pub struct MultiPaxos {
     /// Actions deferred until their records are durable.
     after_sync: SyncQueue<AfterSync>,
     pub(super) role: Role,
-    /// The presumed leader, known either directly or from another server's `Keeps`.
+    /// The presumed leader, known either directly or from another server's `LeaderHint`.
     pub(super) leader: Option<NodeId>,
     /// Whether a leader has been heard within the minimum election timeout. With `check_quorum`, the acceptor then refuses other
     /// candidates.
@@ -43,7 +43,7 @@ pub struct MultiPaxos {
     waiting_requests: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied.
     pub(super) unanswered_operations: BTreeSet<OpId>,
-    /// Set if the disk has ever lost durable records. The server then withdraws, because it may have forgotten promises.
+    /// Set if the disk has ever lost durable records. The server may have forgotten promises, so it stops participating.
     has_lost_disk: bool,
 }
 
@@ -77,7 +77,7 @@ pub(super) enum AfterSync {
     SendPromise(NodeId, Ballot, Vec<(Slot, Proposal<Value>)>),
     /// Reply to a heartbeat, once the promise to its leader is durable.
     GrantLease(NodeId, Ballot, Message),
-    /// Send the leader `Accepted` for the slots starting at this one. The digests of the values are for the monitor.
+    /// Send the leader `Accepted` for consecutive slots, starting at the given slot. The digests go to the safety monitor.
     SendAccepted(NodeId, Ballot, Slot, Vec<Digest>),
 }
 
@@ -127,7 +127,7 @@ impl Actor for MultiPaxos {
         self.journal = Journal::recovered(records.len());
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
-            ctx.fact(Fact::Damaged);
+            ctx.fact(Fact::DiskLost);
             return ctx.withdraw();
         }
         let mut chosen_upto = 0;
@@ -143,7 +143,7 @@ impl Actor for MultiPaxos {
                 Record::Chosen(slot, proposal) => self.acceptor.force_accept(*slot, proposal.clone()),
                 Record::ChosenUpto(slot) => chosen_upto = chosen_upto.max(*slot),
                 Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
-                Record::DiskLost => unreachable!("this server takes no part"),
+                Record::DiskLost => unreachable!("a server that lost its disk does not replay its log"),
             }
         }
         self.highest_round = self.highest_round.max(self.acceptor.promised_ballot().round);
@@ -156,7 +156,7 @@ impl Actor for MultiPaxos {
         // Before the crash, this server may have granted a lease. Refuse other candidates until any such lease has expired.
         if ctx.options().reads == ReadMode::Lease {
             self.has_recent_leader_contact = true;
-            ctx.set_timer(Timer::Silence, ctx.options().election_min);
+            ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         }
         self.restart_election_timer(ctx);
     }
@@ -172,12 +172,12 @@ impl Actor for MultiPaxos {
             Message::Accepted { ballot, first, count } => self.handle_accepted(ctx, from, ballot, first, count),
             Message::Refuse { ballot, promised } => self.handle_ballot_refused(ctx, ballot, promised),
             Message::Heartbeat { ballot, round, commit } => self.handle_heartbeat(ctx, from, ballot, round, commit),
-            Message::Heard { ballot, round, chosen_upto, is_behind } => {
+            Message::HeartbeatResponse { ballot, round, chosen_upto, is_behind } => {
                 self.handle_follower_progress(ctx, from, ballot, round, chosen_upto, is_behind)
             }
             Message::Chosen(batch) => self.handle_chosen(ctx, from, batch),
             Message::InstallSnapshot(ballot, snapshot) => self.handle_install_snapshot(ctx, from, ballot, snapshot),
-            Message::Keeps(leader) => self.handle_leader_hint(ctx, from, leader),
+            Message::LeaderHint(leader) => self.handle_leader_hint(ctx, from, leader),
             Message::CatchUp(first) => self.handle_catch_up(ctx, from, first),
             Message::CaughtUp { snapshot, chosen } => self.handle_caught_up(ctx, from, snapshot, chosen),
         }
@@ -186,9 +186,9 @@ impl Actor for MultiPaxos {
     fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
         match timer {
             Timer::Election => self.start_election(ctx),
-            Timer::Silence => self.has_recent_leader_contact = false,
+            Timer::LeaderSilence => self.has_recent_leader_contact = false,
             Timer::Heartbeat => self.send_heartbeats(ctx),
-            Timer::Quorum => self.check_leadership(ctx),
+            Timer::QuorumCheck => self.check_leadership(ctx),
         }
     }
 
@@ -267,7 +267,7 @@ impl MultiPaxos {
         if from != self.me {
             self.become_follower(ctx, Some(from));
             self.has_recent_leader_contact = true;
-            ctx.set_timer(Timer::Silence, ctx.options().election_min);
+            ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
             self.restart_election_timer(ctx);
         }
         true
@@ -280,7 +280,7 @@ impl MultiPaxos {
         }
     }
 
-    /// The wall-clock time with the planted mistake [`Mistake::StateTtl`], and otherwise `None`.
+    /// Returns the wall-clock time if the scenario enables the deliberate bug [`Mistake::StateTtl`].
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall())
     }
@@ -302,9 +302,9 @@ impl MultiPaxos {
                 ctx.fact(Fact::Step(Step::Promised { scope: 0, ballot }));
                 ctx.send(to, Message::Promise(ballot, accepted));
             }
-            AfterSync::GrantLease(to, ballot, answer) => {
+            AfterSync::GrantLease(to, ballot, response) => {
                 ctx.fact(Fact::Step(Step::Promised { scope: 0, ballot }));
-                ctx.send(to, answer);
+                ctx.send(to, response);
             }
             AfterSync::SendAccepted(to, ballot, first, digests) => {
                 for (value, instance) in digests.iter().zip(first..) {
@@ -325,7 +325,7 @@ impl MultiPaxos {
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower) {
             ctx.fact(Fact::Deposed(leader.ballot));
             ctx.cancel_timer(Timer::Heartbeat);
-            ctx.cancel_timer(Timer::Quorum);
+            ctx.cancel_timer(Timer::QuorumCheck);
             self.has_recent_leader_contact = false;
             self.waiting_requests.extend(leader.into_pending_requests());
             self.restart_election_timer(ctx);

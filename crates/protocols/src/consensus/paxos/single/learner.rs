@@ -1,5 +1,5 @@
-//! The learner ("Paxos made simple", §2.3). A successful proposer announces the chosen value to all nodes. A node that misses the
-//! announcement catches up from another learner, or starts a proposal of its own.
+//! The learner (Lamport, "Paxos made simple", §2.3). A successful proposer announces the chosen value to all nodes. A node that
+//! misses the announcement catches up from another learner, or starts a proposal of its own.
 
 use super::message::{Message, Record, Timer};
 use super::node::{Ctx, Fact, Paxos};
@@ -7,11 +7,11 @@ use crate::consensus::paxos::monitor::Step;
 use crate::replication::machine::{Command, Request, Response};
 use quorate_engine::{NodeId, OpId, Wire};
 
-/// Maximum number of chosen values in one `Learned` message.
+/// Maximum number of chosen values in one `CatchUpResponse` message.
 const VALUES_PER_MESSAGE_MAX: usize = 64;
 
 impl Paxos {
-    /// Stores a chosen value and answers the clients waiting for it. The record is not forced, because the value can be learned
+    /// Stores a chosen value and answers the clients waiting for it. The record needs no fsync, because the value can be learned
     /// again.
     pub(super) fn store_chosen(&mut self, ctx: Ctx<'_, '_>, key: u32, command: Command) {
         if self.chosen_values.contains_key(&key) {
@@ -53,13 +53,13 @@ impl Paxos {
     /// "if a learner needs to know whether a value has been chosen, it can have a proposer issue a proposal".
     pub(super) fn catch_up(&mut self, ctx: Ctx<'_, '_>) {
         self.schedule_catch_up(ctx);
-        // Only durable values are shared with other learners, so force the log.
+        // Only durable values are shared with other learners, so sync the log.
         self.journal.force(ctx);
         let other_nodes = ctx.others();
         if !other_nodes.is_empty() {
             let choice = ctx.choose(u64::from(other_nodes.len())) as u32;
             let learner = other_nodes.get(choice);
-            ctx.send(learner, Message::Ask(self.catch_up_cursors.get(&learner).copied().unwrap_or(0)));
+            ctx.send(learner, Message::CatchUpRequest(self.catch_up_cursors.get(&learner).copied().unwrap_or(0)));
         }
         let undecided_acceptors = self
             .acceptors
@@ -79,11 +79,18 @@ impl Paxos {
         let start = durable_count.min(first as usize);
         let keys = self.learned_keys[start..durable_count.min(start + VALUES_PER_MESSAGE_MAX)].iter().map(|(_, key)| *key);
         let chosen = keys.filter_map(|key| self.chosen_values.get(&key).map(|command| (key, command.clone()))).collect();
-        ctx.send(to, Message::Learned { first: start as u64, chosen, total: durable_count as u64 });
+        ctx.send(to, Message::CatchUpResponse { first: start as u64, chosen, total: durable_count as u64 });
     }
 
-    /// Stores a page of another learner's list, and requests the next page.
-    pub(super) fn handle_learned(&mut self, ctx: Ctx<'_, '_>, from: NodeId, first: u64, chosen: Vec<(u32, Command)>, total: u64) {
+    /// Stores a page of another learner's list of learned values, and requests the next page.
+    pub(super) fn handle_catch_up_response(
+        &mut self,
+        ctx: Ctx<'_, '_>,
+        from: NodeId,
+        first: u64,
+        chosen: Vec<(u32, Command)>,
+        total: u64,
+    ) {
         let position = self.catch_up_cursors.entry(from).or_insert(0);
         if first > *position {
             return;
@@ -95,7 +102,7 @@ impl Paxos {
             self.store_chosen(ctx, key, command);
         }
         if is_new && next_position < total {
-            ctx.send(from, Message::Ask(next_position));
+            ctx.send(from, Message::CatchUpRequest(next_position));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Messages ("Paxos made simple", §2.2, §2.3) and log records (§2.5).
+//! The messages (Lamport, "Paxos made simple", §2.2, §2.3), log records (§2.5) and timers of single-decree Paxos.
 
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use crate::replication::machine::Command;
@@ -8,30 +8,30 @@ use quorate_engine::TimerSlot;
 /// A message of single-decree Paxos. A leading `u32` field is the key, which identifies the instance.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    /// Phase 1a: asks for the promise to accept nothing below the ballot.
+    /// Phase 1a: asks the acceptor to promise not to accept any lower ballot.
     Prepare(u32, Ballot),
     /// Phase 1b: a promise, with the highest proposal accepted so far.
     Promise(u32, Ballot, Option<Proposal<Command>>),
     /// Phase 2a: asks the acceptor to accept a proposal.
     Accept(u32, Proposal<Command>),
-    /// Phase 2b: the proposal of this ballot is accepted.
+    /// Phase 2b: the sender has accepted the proposal of the given ballot.
     Accepted(u32, Ballot),
-    /// Rejects a request of phase 1 or 2, because a higher ballot was promised.
+    /// Rejects a `Prepare` or an `Accept`, because a higher ballot was promised.
     Refuse {
         key: u32,
         /// The rejected ballot.
         ballot: Ballot,
         promised: Ballot,
     },
-    /// This value was chosen.
+    /// Announces the chosen value.
     Chosen(u32, Command),
-    /// Asks for the receiver's list of learned values, from this position on.
-    #[kind(recovery)]
-    Ask(u64),
-    /// A part of the sender's list of learned values.
-    #[kind(recovery)]
-    Learned {
-        /// The position of the first value in the list.
+    /// Requests the receiver's list of learned values, starting at the given position.
+    #[kind("ask", recovery)]
+    CatchUpRequest(u64),
+    /// One page of the sender's list of learned values.
+    #[kind("learned", recovery)]
+    CatchUpResponse {
+        /// The position of the page's first value in the list.
         first: u64,
         /// Keys and their chosen values.
         chosen: Vec<(u32, Command)>,
@@ -54,9 +54,9 @@ pub enum Record {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Timer {
-    /// The retry or backoff timeout of the proposer round that owns this timer slot.
-    Round(u8),
-    /// The learner looks for chosen values that it has missed.
+    /// The retry or backoff timeout of the proposer that occupies the given timer slot.
+    Proposer(u8),
+    /// Makes the learner look for chosen values that it has missed.
     CatchUp,
 }
 
@@ -68,12 +68,12 @@ impl quorate_engine::Timer for Timer {
 
     fn index(self) -> usize {
         match self {
-            Timer::Round(round) => round as usize,
+            Timer::Proposer(slot) => slot as usize,
             Timer::CatchUp => PROPOSERS_MAX as usize,
         }
     }
 
     fn from_index(index: usize) -> Timer {
-        if index == PROPOSERS_MAX as usize { Timer::CatchUp } else { Timer::Round(index as u8) }
+        if index == PROPOSERS_MAX as usize { Timer::CatchUp } else { Timer::Proposer(index as u8) }
     }
 }

@@ -1,8 +1,8 @@
-//! Single-decree Paxos ("Paxos made simple", §2). Each key is an independent instance, and every node is proposer, acceptor and
-//! learner. Clients see write-once registers: an update proposes its value and returns the chosen value, and a read returns the
-//! chosen value, if any.
+//! Single-decree Paxos (Lamport, "Paxos made simple", §2). Each key is an independent instance; every node is proposer, acceptor
+//! and learner. Clients see write-once registers: an update proposes its value and returns the chosen value, and a read returns
+//! the chosen value, if any.
 //!
-//! | paper | here |
+//! | paper | implementation |
 //! |---|---|
 //! | prepare request, promise (§2.2, phase 1) | [`message::Message::Prepare`], [`message::Message::Promise`] |
 //! | accept request (§2.2, phase 2) | [`message::Message::Accept`], [`message::Message::Accepted`] |
@@ -44,12 +44,12 @@ impl Declaration for Paxos {
     const FAMILY: &'static str = "consensus";
     const SUMMARY: &'static str = "for each key a majority of acceptors chooses one value, whichever node proposes it";
     const SOURCE: &'static str = "Lamport, \"Paxos Made Simple\", 2001";
-    /// Empty because `report` builds the history and runs the checks itself; `written` needs the history too.
+    /// Empty because `report` builds the history and runs the checks itself, so that both checks can share one history.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
-        CheckInfo::new(AGREEMENT, "one value is chosen per key, and no node learns another"),
-        CheckInfo::new(VALIDITY, "every chosen value was asked for by a client and proposed"),
+        CheckInfo::new(AGREEMENT, "one value is chosen per key, and no node learns a different one"),
+        CheckInfo::new(VALIDITY, "every chosen value was submitted by a client and proposed"),
         CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
         CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per key and ballot"),
         LINEARIZABLE,
@@ -57,8 +57,8 @@ impl Declaration for Paxos {
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ROUNDS, "Ballots that proposers started"),
-        MetricInfo::count(PREEMPTED, "Ballots that were abandoned because of a higher one"),
-        MetricInfo::count(DECIDED, "Keys whose chosen value some live node knows"),
+        MetricInfo::count(PREEMPTED, "Ballots that were abandoned because of a higher ballot"),
+        MetricInfo::count(DECIDED, "Keys whose chosen value is known to a live node"),
         UNSERVED,
     ];
     const SCENARIOS: &'static [&'static str] = &[

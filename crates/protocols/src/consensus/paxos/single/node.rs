@@ -1,4 +1,4 @@
-//! The actor's state, the acceptor role, and event dispatch to [`super::proposer`] and [`super::learner`].
+//! A node of single-decree Paxos: its state, the acceptor role, and event dispatch to [`super::proposer`] and [`super::learner`].
 
 use super::message::{Message, Record, Timer};
 use super::options::Options;
@@ -27,7 +27,7 @@ pub struct Paxos {
     pub(super) proposers: BTreeMap<u32, Proposer>,
     /// Clients that wait for a chosen value, by key.
     pub(super) waiting_clients: BTreeMap<u32, Vec<(OpId, Request)>>,
-    /// Keys queued until a timer slot is free for their proposer.
+    /// Keys that wait for a proposer. Each proposer needs one of a limited number of timer slots.
     pub(super) waiting_keys: VecDeque<u32>,
     /// The chosen values that this node has learned, by key.
     pub(super) chosen_values: BTreeMap<u32, Command>,
@@ -42,7 +42,7 @@ pub struct Paxos {
     pub(super) journal: Journal,
     /// Actions deferred until their records are durable.
     after_sync: SyncQueue<AfterSync>,
-    /// Set if the disk has ever lost durable records. The node then withdraws, because it may have forgotten promises.
+    /// Set if the disk has ever lost durable records. The node then stops participating, because it may have forgotten promises.
     has_lost_disk: bool,
 }
 
@@ -50,11 +50,11 @@ pub struct Paxos {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
     /// Send `Prepare` to the other acceptors, once the local acceptor's promise is durable.
-    Prepare(u32, Ballot),
+    SendPrepare(u32, Ballot),
     /// Send the proposer a promise, with the highest accepted proposal.
-    Promise(NodeId, u32, Ballot, Option<Proposal<Command>>),
+    SendPromise(NodeId, u32, Ballot, Option<Proposal<Command>>),
     /// Send the proposer an acceptance. The `u64` is the value's digest, for the monitor.
-    Accepted(NodeId, u32, Ballot, u64),
+    SendAccepted(NodeId, u32, Ballot, u64),
 }
 
 /// Events that a node reports for checks, triggers and traces.
@@ -63,13 +63,15 @@ pub enum Fact {
     #[fact(unnamed, unkept)]
     Step(Step),
     /// A proposer started a ballot.
-    Began(Ballot),
-    /// A proposer abandoned its ballot because of a higher one.
+    #[fact("began")]
+    BallotStarted(Ballot),
+    /// A proposer abandoned its ballot because of a higher ballot.
     Preempted(Ballot),
     /// A proposer learned that its value was chosen.
     Decided { key: u32 },
-    /// A server that has lost its disk, or a part of it, starts and takes no part.
-    Damaged,
+    /// A node restarted after losing all or part of its disk, and no longer participates.
+    #[fact("damaged")]
+    DiskLost,
 }
 
 impl Monitor<Paxos> for ConsensusMonitor {
@@ -124,7 +126,7 @@ impl Actor for Paxos {
         self.journal = Journal::recovered(records.len());
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
-            ctx.fact(Fact::Damaged);
+            ctx.fact(Fact::DiskLost);
             return ctx.withdraw();
         }
         let mistake = ctx.options().mistake;
@@ -136,7 +138,7 @@ impl Actor for Paxos {
                 Record::Accepted(key, proposal) => {
                     self.acceptors.entry(*key).or_default().accept((), proposal.clone(), 0, mistake);
                 }
-                Record::DiskLost => unreachable!("this node takes no part"),
+                Record::DiskLost => unreachable!("a node that lost its disk does not replay its log"),
                 Record::Chosen(key, command) => {
                     self.chosen_values.insert(*key, command.clone());
                     self.learned_keys.push((record_number, *key));
@@ -159,14 +161,14 @@ impl Actor for Paxos {
             Message::Accepted(key, ballot) => self.handle_accepted(ctx, from, key, ballot),
             Message::Refuse { key, ballot, promised } => self.handle_refuse(ctx, key, ballot, promised),
             Message::Chosen(key, command) => self.store_chosen(ctx, key, command),
-            Message::Ask(first) => self.handle_catch_up_request(ctx, from, first),
-            Message::Learned { first, chosen, total } => self.handle_learned(ctx, from, first, chosen, total),
+            Message::CatchUpRequest(first) => self.handle_catch_up_request(ctx, from, first),
+            Message::CatchUpResponse { first, chosen, total } => self.handle_catch_up_response(ctx, from, first, chosen, total),
         }
     }
 
     fn timer(&mut self, ctx: Ctx<'_, '_>, timer: Timer) {
         match timer {
-            Timer::Round(timer_slot) => self.handle_proposer_timeout(ctx, timer_slot),
+            Timer::Proposer(timer_slot) => self.handle_proposer_timeout(ctx, timer_slot),
             Timer::CatchUp => self.catch_up(ctx),
         }
     }
@@ -227,7 +229,7 @@ impl Paxos {
         if ballot > previous_promise {
             self.log_acceptor_state(ctx, Record::Promised(key, ballot));
         }
-        self.when_durable(ctx, AfterSync::Promise(from, key, ballot, accepted));
+        self.when_durable(ctx, AfterSync::SendPromise(from, key, ballot, accepted));
     }
 
     /// Phase 2b: accepts the proposal or refuses it.
@@ -243,7 +245,7 @@ impl Paxos {
         if is_new {
             self.log_acceptor_state(ctx, Record::Accepted(key, proposal));
         }
-        self.when_durable(ctx, AfterSync::Accepted(from, key, ballot, digest));
+        self.when_durable(ctx, AfterSync::SendAccepted(from, key, ballot, digest));
     }
 
     /// Logs a change of acceptor state, which must be durable before the acceptor replies.
@@ -253,7 +255,7 @@ impl Paxos {
         }
     }
 
-    /// The wall-clock time with the planted mistake [`Mistake::StateTtl`], and otherwise `None`.
+    /// Returns the wall-clock time if the scenario enables the deliberate bug [`Mistake::StateTtl`].
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall())
     }
@@ -269,12 +271,12 @@ impl Paxos {
 
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
         match action {
-            AfterSync::Prepare(key, ballot) => self.send_prepare(ctx, key, ballot),
-            AfterSync::Promise(to, key, ballot, accepted) => {
+            AfterSync::SendPrepare(key, ballot) => self.send_prepare(ctx, key, ballot),
+            AfterSync::SendPromise(to, key, ballot, accepted) => {
                 ctx.fact(Fact::Step(Step::Promised { scope: key.into(), ballot }));
                 ctx.send(to, Message::Promise(key, ballot, accepted));
             }
-            AfterSync::Accepted(to, key, ballot, value) => {
+            AfterSync::SendAccepted(to, key, ballot, value) => {
                 let (scope, instance) = (key.into(), key.into());
                 ctx.fact(Fact::Step(Step::Accepted { scope, instance, ballot, value: Some(value) }));
                 self.send_or_handle(ctx, to, Message::Accepted(key, ballot));

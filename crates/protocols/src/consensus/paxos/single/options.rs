@@ -23,11 +23,11 @@ pub struct Options {
     /// Longest time that a proposer waits after a higher ballot has preempted it.
     #[option(default = "100ms")]
     pub backoff_max: Nanos,
-    /// Longest time between two requests for values that other nodes have learned. Each wait is drawn between half this time and
-    /// the full time.
+    /// Maximum interval at which a node asks another node for missed values. Each interval is drawn between half of this value
+    /// and the full value.
     #[option(default = "500ms")]
     pub catch_up: Nanos,
-    /// Records that are appended during a forced write are batched into the next forced write.
+    /// Combine all records that are appended during one forced write (fsync) into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     /// The number of acceptors.

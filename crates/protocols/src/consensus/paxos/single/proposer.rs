@@ -1,5 +1,5 @@
-//! The proposer ("Paxos made simple", §2.2). It retransmits a phase's request while replies are missing. When preempted by a
-//! higher ballot it backs off for a random time, so that duelling proposers do not livelock (§2.4).
+//! The proposer (Lamport, "Paxos made simple", §2.2). It retransmits each phase's request while replies are missing. When a
+//! higher ballot preempts it, it backs off for a random time, so that duelling proposers do not livelock (§2.4).
 
 use super::message::{Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
@@ -13,13 +13,13 @@ use std::collections::BTreeSet;
 /// The proposer for one key. It starts ballots until a value is chosen.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Proposer {
-    /// The timer slot that this proposer occupies.
-    pub(super) timer: u8,
+    /// The index of this proposer's timer. A node has `PROPOSERS_MAX` such timer slots.
+    pub(super) timer_slot: u8,
     ballot: Ballot,
     /// The highest `Ballot::round` that the proposer has seen for this key.
     highest_round: u64,
     phase: Phase,
-    /// Reads that arrived before the current ballot started. If phase 1 finds no accepted value, they can safely return "unset".
+    /// Reads that arrived before the current ballot started. If phase 1 finds no accepted value, they can return "no value".
     reads: Vec<OpId>,
 }
 
@@ -41,12 +41,12 @@ impl Paxos {
         if self.proposers.contains_key(&key) || self.waiting_keys.contains(&key) {
             return;
         }
-        let used_timers: BTreeSet<u8> = self.proposers.values().map(|proposer| proposer.timer).collect();
-        let Some(timer) = (0..PROPOSERS_MAX).find(|timer| !used_timers.contains(timer)) else {
+        let used_timers: BTreeSet<u8> = self.proposers.values().map(|proposer| proposer.timer_slot).collect();
+        let Some(timer_slot) = (0..PROPOSERS_MAX).find(|timer_slot| !used_timers.contains(timer_slot)) else {
             return self.waiting_keys.push_back(key);
         };
         let proposer =
-            Proposer { timer, ballot: Ballot::default(), highest_round: 0, phase: Phase::Preempted, reads: Vec::new() };
+            Proposer { timer_slot, ballot: Ballot::default(), highest_round: 0, phase: Phase::Preempted, reads: Vec::new() };
         self.proposers.insert(key, proposer);
         self.start_ballot(ctx, key);
     }
@@ -62,10 +62,10 @@ impl Paxos {
         (proposer.ballot, proposer.phase) = (ballot, Phase::PersistingPromise);
         let waiting = self.waiting_clients.get(&key).into_iter().flatten();
         proposer.reads = waiting.filter(|(_, request)| !request.may_change_state()).map(|(operation, _)| *operation).collect();
-        ctx.set_timer_within(Timer::Round(proposer.timer), options.retry_min, options.retry_max);
-        ctx.fact(Fact::Began(ballot));
+        ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.retry_min, options.retry_max);
+        ctx.fact(Fact::BallotStarted(ballot));
         self.log_acceptor_state(ctx, Record::Promised(key, ballot));
-        self.when_durable(ctx, AfterSync::Prepare(key, ballot));
+        self.when_durable(ctx, AfterSync::SendPrepare(key, ballot));
     }
 
     /// Phase 1a: asks the other acceptors for promises.
@@ -116,19 +116,19 @@ impl Paxos {
             let (operation, request) = waiting.find(|(_, request)| request.may_change_state())?;
             Some(Command { operation: *operation, request: request.clone() })
         };
-        let Some(value) = accepted.or_else(first_update) else { return self.answer_unset_reads(ctx, key) };
+        let Some(value) = accepted.or_else(first_update) else { return self.answer_reads_with_no_value(ctx, key) };
         let (ballot, digest) = (proposer.ballot, value.wire_digest());
         proposer.phase = Phase::Accepting(value.clone(), BTreeSet::new());
-        ctx.set_timer_within(Timer::Round(proposer.timer), options.retry_min, options.retry_max);
+        ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.retry_min, options.retry_max);
         ctx.fact(Fact::Step(Step::Proposed { instance: key.into(), ballot, value: Some(digest) }));
         let proposal = Proposal { ballot, value };
         ctx.broadcast(Message::Accept(key, proposal.clone()));
         self.handle_accept(ctx, self.me, key, proposal);
     }
 
-    /// Answers "unset" to the reads that arrived before the ballot started. This is safe because a majority had accepted nothing
-    /// and has promised to reject lower ballots, so no value was chosen at that time.
-    fn answer_unset_reads(&mut self, ctx: Ctx<'_, '_>, key: u32) {
+    /// Returns "no value" to the reads that arrived before the ballot started. This is safe because a majority had accepted
+    /// nothing and has promised to reject lower ballots, so no value was chosen at that time.
+    fn answer_reads_with_no_value(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         let Some(proposer) = self.proposers.get(&key) else { return };
         let waiting = self.waiting_clients.entry(key).or_default();
         for (operation, _) in waiting.extract_if(.., |(operation, _)| proposer.reads.contains(operation)) {
@@ -163,14 +163,16 @@ impl Paxos {
         if proposer.phase != Phase::Preempted {
             proposer.phase = Phase::Preempted;
             let options = ctx.options();
-            ctx.set_timer_within(Timer::Round(proposer.timer), options.backoff_min, options.backoff_max);
+            ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.backoff_min, options.backoff_max);
             ctx.fact(Fact::Preempted(ballot));
         }
     }
 
     /// Handles a proposer's timeout: retransmits to the acceptors that have not replied, or starts a new ballot after a backoff.
-    pub(super) fn handle_proposer_timeout(&mut self, ctx: Ctx<'_, '_>, timer: u8) {
-        let Some((&key, proposer)) = self.proposers.iter().find(|(_, proposer)| proposer.timer == timer) else { return };
+    pub(super) fn handle_proposer_timeout(&mut self, ctx: Ctx<'_, '_>, timer_slot: u8) {
+        let Some((&key, proposer)) = self.proposers.iter().find(|(_, proposer)| proposer.timer_slot == timer_slot) else {
+            return;
+        };
         let others = ctx.others();
         let silent_nodes = |responders| others.iter().filter(move |node| !BTreeSet::contains(responders, node));
         match &proposer.phase {
@@ -183,14 +185,14 @@ impl Paxos {
             }
         }
         let options = ctx.options();
-        ctx.set_timer_within(Timer::Round(timer), options.retry_min, options.retry_max);
+        ctx.set_timer_within(Timer::Proposer(timer_slot), options.retry_min, options.retry_max);
     }
 
     /// Removes the proposer for `key`, and gives its timer slot to the next queued key.
     pub(super) fn stop_proposing(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         self.waiting_keys.retain(|waiting_key| *waiting_key != key);
         let Some(proposer) = self.proposers.remove(&key) else { return };
-        ctx.cancel_timer(Timer::Round(proposer.timer));
+        ctx.cancel_timer(Timer::Proposer(proposer.timer_slot));
         if let Some(next_key) = self.waiting_keys.pop_front() {
             self.propose(ctx, next_key);
         }

@@ -1,4 +1,4 @@
-//! Runs the history checks, and reports ballots and messages per decision.
+//! Builds the report of a single-decree Paxos run: checks on the client history, metrics, and a JSON summary (`evidence`).
 
 use super::node::{Fact, Paxos};
 use super::{DECIDED, PREEMPTED, ROUNDS};
@@ -14,7 +14,7 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
     report.checks.push(judge::check_linearizable(&history));
     report.checks.push(judge::check_written(Object::Kv, &history));
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
-    let ballot_count = count_facts(|fact| matches!(fact, Fact::Began(_)));
+    let ballot_count = count_facts(|fact| matches!(fact, Fact::BallotStarted(_)));
     let preempted_count = count_facts(|fact| matches!(fact, Fact::Preempted(_)));
     let decisions = run.live().map(|(_, node)| node.chosen_values.len()).max().unwrap_or(0);
     report.metrics.extend([(ROUNDS, ballot_count as f64), (PREEMPTED, preempted_count as f64), (DECIDED, decisions as f64)]);
@@ -32,8 +32,8 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
             "ballots": ballot_count,
             "preempted": preempted_count,
             "learned_at_end": Value::Object(learned.collect()),
-            // The cost of one decision without contention or failures: two round trips, plus the announcement of the chosen
-            // value.
+            // The theoretical cost of one decision without contention or failures: two round trips, plus the announcement of the
+            // chosen value.
             "closed_form": { "messages_per_decision": 5 * peer_count, "delays_before_answer": if peer_count > 0 { 4 } else { 0 } },
             "measured": {
                 "messages_per_decision": if decisions > 0 { json!(message_count as f64 / decisions as f64) } else { Value::Null },

@@ -1,9 +1,9 @@
-//! A cluster that a test drives step by step: the test starts elections, sends commands, delivers or drops messages, and crashes
-//! servers. Servers are numbered from 1, as in the case files.
+//! A Raft cluster that a test drives step by step: the test starts elections, sends commands, delivers or drops messages, and
+//! crashes servers. Servers are numbered from 1, as in the JSON case files.
 
 use super::fields::CaseResult;
 use crate::consensus::raft::config::{Configuration, Server};
-use crate::consensus::raft::leading::SendState;
+use crate::consensus::raft::leader::SendState;
 use crate::consensus::raft::log::{Entries, Entry, Index, Payload, Position, Term};
 use crate::consensus::raft::message::{Append, AppendReason, AppendResult, Message, Record, Timer, Vote};
 use crate::consensus::raft::monitor::{Fact, MAJORITY_ON_DISK};
@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 const MESSAGES_MAX: usize = 100_000;
 
 thread_local! {
-    /// The planted mistake that every server on this thread runs with, if any.
+    /// The planted mistake (deliberate bug) that is enabled for every server on this thread, if any.
     pub(super) static MISTAKE: Cell<Option<Mistake>> = const { Cell::new(None) };
 }
 
@@ -34,7 +34,7 @@ pub(super) type Id = u64;
 
 /// A server's persistent state at the start of a test.
 #[derive(Clone, Default)]
-pub(super) struct State {
+pub(super) struct PersistentState {
     pub(super) term: Term,
     pub(super) voted_for: Option<Id>,
     pub(super) log: Vec<Term>,
@@ -65,7 +65,7 @@ pub(super) fn id_of(node: NodeId) -> Id {
     u64::from(node.0) + 1
 }
 
-/// The options that the published tests assume. They differ from the defaults: no pre-vote, no check-quorum, no snapshots, and
+/// The options that etcd's tests assume. They differ from the defaults: no pre-vote, no check-quorum, no snapshots, and
 /// membership changes by one server at a time.
 pub(super) fn test_options(voters: impl IntoIterator<Item = Id>, learners: impl IntoIterator<Item = Id>) -> Options {
     let setup = Setup::plain(1, 1, SECOND, Distribution::Constant { ns: 0 });
@@ -85,13 +85,13 @@ pub(super) fn test_options(voters: impl IntoIterator<Item = Id>, learners: impl 
         initial_members: Configuration::new(voters.into_iter().map(node_of), learners.into_iter().map(node_of)),
         membership: Membership::SingleServer,
         mistake: MISTAKE.get(),
-        ..defaults.expect("the defaults are options")
+        ..defaults.expect("the default options are valid")
     }
 }
 
 impl Cluster {
-    pub(super) fn new(options: &Options, states: Vec<State>) -> Cluster {
-        let disk = |state: &State| {
+    pub(super) fn new(options: &Options, states: Vec<PersistentState>) -> Cluster {
+        let disk = |state: &PersistentState| {
             let entry = |(index, term): (Index, &Term)| {
                 Record::Entry(index, SharedContent::new(Entry { term: *term, payload: Payload::Noop }))
             };
@@ -119,7 +119,7 @@ impl Cluster {
     pub(super) fn check_servers_exist(&self, ids: &[Id]) -> CaseResult<()> {
         match ids.iter().find(|id| !(1..=self.nodes).contains(*id)) {
             None => Ok(()),
-            Some(id) => Err(format!("there is no server {id}")),
+            Some(id) => Err(format!("server {id} does not exist")),
         }
     }
 
@@ -133,12 +133,12 @@ impl Cluster {
     }
 
     /// Completes all pending writes except on hung disks, and runs all pending client events.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn complete_local_work(&mut self) {
         let mut steps_left = MESSAGES_MAX;
         while self.ids().any(|id| !self.hung_disks.contains(&id) && self.bench.complete_write(node_of(id)))
             || self.bench.run_client_event()
         {
-            steps_left = steps_left.checked_sub(1).expect("writes and clients come to an end");
+            steps_left = steps_left.checked_sub(1).expect("livelock: writes and client events never stop");
         }
     }
 
@@ -166,7 +166,7 @@ impl Cluster {
 
     /// Delivers the matching messages that are in flight now. Returns whether there were any.
     pub(super) fn deliver_round(&mut self, matches: impl Fn(Id, Id, &Message) -> bool) -> bool {
-        self.settle();
+        self.complete_local_work();
         let isolated_servers = self.isolated_servers.clone();
         self.drop_messages(|from, to, _| isolated_servers.contains(&from) || isolated_servers.contains(&to));
         let mut has_delivered = false;
@@ -178,7 +178,7 @@ impl Cluster {
             has_delivered = true;
             self.record_delivery(from, to, &sent.message);
             self.bench.deliver(sent.from, sent.number);
-            self.settle();
+            self.complete_local_work();
         }
         has_delivered
     }
@@ -190,7 +190,7 @@ impl Cluster {
 
     /// Records a message that is about to be delivered.
     fn record_delivery(&mut self, from: Id, to: Id, message: &Message) {
-        assert!(self.delivered_messages.len() < MESSAGES_MAX, "servers stop sending messages");
+        assert!(self.delivered_messages.len() < MESSAGES_MAX, "livelock: the servers never stop sending messages");
         if let Message::Vote(Vote { term, is_granted: false, is_pre_vote: false, .. }) = message {
             self.refused_votes.insert((to, *term, from));
         }
@@ -201,7 +201,7 @@ impl Cluster {
     pub(super) fn inject(&mut self, from: Id, to: Id, message: Message) {
         self.record_delivery(from, to, &message);
         self.bench.inject(node_of(from), node_of(to), message);
-        self.settle();
+        self.complete_local_work();
     }
 
     /// Injects a vote response for the receiver's current term.
@@ -220,20 +220,20 @@ impl Cluster {
 
     /// Injects a response to AppendEntries.
     pub(super) fn send_append_response(&mut self, from: Id, to: Id, term: Term, result: AppendResult) {
-        self.inject(from, to, Message::Appended { term, result, round: 0, generation: 0, is_heartbeat: false });
+        self.inject(from, to, Message::AppendResponse { term, result, round: 0, generation: 0, is_heartbeat: false });
     }
 
     /// Fires a timer. Returns `false` if it is not armed.
     pub(super) fn fire_timer(&mut self, id: Id, timer: Timer) -> bool {
         let fired = self.bench.fire_timer(node_of(id), timer);
-        self.settle();
+        self.complete_local_work();
         fired
     }
 
     /// Simulates an election timeout without contact from a leader, so that all servers are free to vote.
     pub(super) fn forget_leaders(&mut self) {
         for id in self.ids() {
-            self.fire_timer(id, Timer::Silence);
+            self.fire_timer(id, Timer::LeaderSilence);
         }
     }
 
@@ -258,19 +258,19 @@ impl Cluster {
 
     pub(super) fn restart(&mut self, id: Id) {
         self.bench.restart(node_of(id));
-        self.settle();
+        self.complete_local_work();
     }
 
     /// Sends a client's write to a server.
     pub(super) fn propose(&mut self, id: Id) {
         self.bench.send_request(node_of(id), Request::Write(0, 1));
-        self.settle();
+        self.complete_local_work();
     }
 
     /// Sends an operator's command to a server.
     pub(super) fn send_admin_command(&mut self, id: Id, change: AdminCommand) {
         self.bench.send_request(node_of(id), Request::Change(change));
-        self.settle();
+        self.complete_local_work();
     }
 
     /// The leader of the highest term that has a live leader.
@@ -278,7 +278,7 @@ impl Cluster {
         self.live().filter(|id| self.server(*id).leading_term().is_some()).max_by_key(|id| self.server(*id).term)
     }
 
-    /// A server's role as the published tests define it. They expect a candidate to step down once a majority has rejected it,
+    /// A server's role as etcd's tests define it. They expect a candidate to step down once a majority has rejected it,
     /// whereas this implementation waits for the election timeout.
     pub(super) fn role(&self, id: Id) -> &'static str {
         match &self.server(id).role {
@@ -324,16 +324,16 @@ impl Cluster {
         servers.iter().map(|server| id_of(server.node)).collect()
     }
 
-    /// Counts the facts that servers have stated.
+    /// Counts the facts (events reported by servers) that satisfy `matches`.
     pub(super) fn count_facts(&self, matches: impl Fn(Id, &Fact) -> bool) -> usize {
         self.bench.facts().filter(|(node, fact)| matches(id_of(*node), fact)).count()
     }
 
-    /// Checks the invariants of figure 3. Ignores `MAJORITY_ON_DISK`, because injected votes are on no disk.
+    /// Checks the safety properties (Raft paper, figure 3). Ignores `MAJORITY_ON_DISK`, as injected votes are never persisted.
     pub(super) fn check_invariants(&self) -> CaseResult<()> {
         match self.bench.violations().iter().find(|violation| violation.broken.property != MAJORITY_ON_DISK.name) {
             None => Ok(()),
-            Some(violation) => Err(format!("an invariant is broken: {violation:?}")),
+            Some(violation) => Err(format!("invariant violated: {violation:?}")),
         }
     }
 }

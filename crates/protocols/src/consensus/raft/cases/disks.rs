@@ -1,11 +1,11 @@
-//! Tests with hung disks: the leader's, a follower's, or both.
+//! Tests Raft with hung disks, which never complete a write: on the leader, on a follower, or on both.
 
-use super::cluster::{Cluster, Id, State, id_of, test_options};
+use super::cluster::{Cluster, Id, PersistentState, id_of, test_options};
 use crate::consensus::raft::message::{Message, Timer};
 
 /// Elects server 1 in a cluster of three, then hangs the disks of the servers in `hung`.
 fn cluster_led_by_1(hung: impl IntoIterator<Item = Id>) -> Cluster {
-    let mut cluster = Cluster::new(&test_options(1..=3, []), vec![State::default(); 3]);
+    let mut cluster = Cluster::new(&test_options(1..=3, []), vec![PersistentState::default(); 3]);
     cluster.campaign(1);
     cluster.stabilize();
     assert_eq!(cluster.leader(), Some(1));
@@ -13,8 +13,8 @@ fn cluster_led_by_1(hung: impl IntoIterator<Item = Id>) -> Cluster {
     cluster
 }
 
-/// Sends a client's write. Returns whether the leader commits it.
-fn commits_write(cluster: &mut Cluster) -> bool {
+/// Sends a client's write to server 1 and delivers all messages. Returns whether the write was committed.
+fn try_commit_write(cluster: &mut Cluster) -> bool {
     cluster.propose(1);
     cluster.stabilize();
     cluster.server(1).commit_index == cluster.server(1).log.last_index()
@@ -23,14 +23,14 @@ fn commits_write(cluster: &mut Cluster) -> bool {
 /// Lets `timeouts` election timeouts pass on server 1, by firing its quorum check once for each.
 fn pass_election_timeouts(cluster: &mut Cluster, timeouts: usize) {
     for _ in 0..timeouts {
-        cluster.fire_timer(1, Timer::Quorum);
+        cluster.fire_timer(1, Timer::QuorumCheck);
     }
 }
 
 #[test]
-fn followers_commit_without_the_disk_of_the_leader() {
+fn followers_commit_without_the_leaders_disk() {
     let mut cluster = cluster_led_by_1([1]);
-    assert!(commits_write(&mut cluster) && commits_write(&mut cluster), "the two followers have both entries on disk");
+    assert!(try_commit_write(&mut cluster) && try_commit_write(&mut cluster), "the two followers have both entries on disk");
     cluster.crash(1);
     cluster.restart(1);
     assert_eq!(
@@ -45,9 +45,9 @@ fn followers_commit_without_the_disk_of_the_leader() {
 }
 
 #[test]
-fn the_log_of_the_leader_counts_only_once_it_is_on_disk() {
+fn the_leaders_log_counts_only_once_it_is_on_disk() {
     let mut cluster = cluster_led_by_1([1, 2]);
-    assert!(!commits_write(&mut cluster), "only one of three servers has the entry on disk");
+    assert!(!try_commit_write(&mut cluster), "only one of three servers has the entry on disk");
     cluster.hung_disks.remove(&1);
     cluster.stabilize();
     assert_eq!(cluster.server(1).commit_index, cluster.server(1).log.last_index());
@@ -56,9 +56,9 @@ fn the_log_of_the_leader_counts_only_once_it_is_on_disk() {
 #[test]
 fn a_leader_with_a_hung_disk_steps_down() {
     let mut cluster = cluster_led_by_1([1]);
-    assert!(commits_write(&mut cluster));
+    assert!(try_commit_write(&mut cluster));
     pass_election_timeouts(&mut cluster, 10);
-    assert_eq!(cluster.leader(), Some(1), "its disk may only be slow");
+    assert_eq!(cluster.leader(), Some(1), "the disk may just be slow, so the leader must not step down yet");
     pass_election_timeouts(&mut cluster, 1);
     cluster.stabilize();
     let leader = cluster.leader().expect("another server is elected at once");
@@ -71,17 +71,21 @@ fn a_leader_with_a_hung_disk_steps_down() {
 fn a_leader_stays_when_its_disk_is_slow_or_nobody_else_can_lead() {
     let mut slow_disk = cluster_led_by_1([1]);
     for _ in 0..5 {
-        assert!(commits_write(&mut slow_disk));
+        assert!(try_commit_write(&mut slow_disk));
         pass_election_timeouts(&mut slow_disk, 10);
         slow_disk.hung_disks.clear();
-        slow_disk.settle();
+        slow_disk.complete_local_work();
         slow_disk.hung_disks.insert(1);
     }
     assert_eq!(slow_disk.leader(), Some(1));
     let mut no_successor = cluster_led_by_1([1, 2]);
-    assert!(!commits_write(&mut no_successor));
+    assert!(!try_commit_write(&mut no_successor));
     pass_election_timeouts(&mut no_successor, 30);
-    assert_eq!(no_successor.leader(), Some(1), "no other server can win without its vote, and it can still answer reads");
+    assert_eq!(
+        no_successor.leader(),
+        Some(1),
+        "no other server can win without the leader's vote, and the leader can still answer reads"
+    );
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Reads the JSON objects of a case file. An unread field is an error, so that no expectation is silently ignored.
+//! Reads the JSON objects in a file of test cases. An unread field is an error, so that no expectation is silently ignored.
 
 use serde_json::{Map, Value};
 use std::cell::RefCell;
@@ -17,7 +17,7 @@ pub(super) struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     pub(super) fn from_value(name: &str, value: &'a Value) -> CaseResult<Fields<'a>> {
-        let map = value.as_object().ok_or_else(|| format!("{name} is {value}, and not an object"))?;
+        let map = value.as_object().ok_or_else(|| format!("{name} must be an object, but is {value}"))?;
         Ok(Fields { name: name.into(), map, keys_read: RefCell::default() })
     }
 
@@ -28,14 +28,14 @@ impl<'a> Fields<'a> {
         Some(value).filter(|value| !value.is_null())
     }
 
-    /// Looks up a value under several alternative keys, and marks all of them as read.
-    pub(super) fn any_of(&self, keys: &[&str]) -> Option<&'a Value> {
+    /// Looks up a value under several alternative keys (aliases), and marks all of them as read. The last key present wins.
+    pub(super) fn get_aliased(&self, keys: &[&str]) -> Option<&'a Value> {
         keys.iter().filter_map(|key| self.get(key)).next_back()
     }
 
     /// Looks up a required key.
     pub(super) fn require(&self, key: &str) -> CaseResult<&'a Value> {
-        self.get(key).ok_or_else(|| format!("{} has no {key:?}", self.name))
+        self.get(key).ok_or_else(|| format!("{} lacks the required field {key:?}", self.name))
     }
 
     pub(super) fn object(&self, key: &str) -> CaseResult<Fields<'a>> {
@@ -43,35 +43,36 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn number(&self, key: &str) -> CaseResult<Option<u64>> {
-        self.any_number_of(&[key])
+        self.number_aliased(&[key])
     }
 
-    pub(super) fn any_number_of(&self, keys: &[&str]) -> CaseResult<Option<u64>> {
-        self.any_of(keys).map(|value| parse_number(&format!("{}.{}", self.name, keys[0]), value)).transpose()
+    pub(super) fn number_aliased(&self, keys: &[&str]) -> CaseResult<Option<u64>> {
+        self.get_aliased(keys).map(|value| parse_number(&format!("{}.{}", self.name, keys[0]), value)).transpose()
     }
 
     pub(super) fn flag(&self, key: &str) -> CaseResult<Option<bool>> {
-        self.any_flag_of(&[key])
+        self.flag_aliased(&[key])
     }
 
-    pub(super) fn any_flag_of(&self, keys: &[&str]) -> CaseResult<Option<bool>> {
-        let parse_flag =
-            |value: &Value| value.as_bool().ok_or_else(|| format!("{}.{} is {value}, and not true or false", self.name, keys[0]));
-        self.any_of(keys).map(parse_flag).transpose()
+    pub(super) fn flag_aliased(&self, keys: &[&str]) -> CaseResult<Option<bool>> {
+        let parse_flag = |value: &Value| {
+            value.as_bool().ok_or_else(|| format!("{}.{} must be true or false, but is {value}", self.name, keys[0]))
+        };
+        self.get_aliased(keys).map(parse_flag).transpose()
     }
 
     pub(super) fn text(&self, key: &str) -> CaseResult<Option<&'a str>> {
         let parse_text =
-            |value: &'a Value| value.as_str().ok_or_else(|| format!("{}.{key} is {value}, and not a text", self.name));
+            |value: &'a Value| value.as_str().ok_or_else(|| format!("{}.{key} must be a string, but is {value}", self.name));
         self.get(key).map(parse_text).transpose()
     }
 
     pub(super) fn numbers(&self, key: &str) -> CaseResult<Option<Vec<u64>>> {
-        self.any_numbers_of(&[key])
+        self.numbers_aliased(&[key])
     }
 
-    pub(super) fn any_numbers_of(&self, keys: &[&str]) -> CaseResult<Option<Vec<u64>>> {
-        self.any_of(keys).map(|value| parse_numbers(&format!("{}.{}", self.name, keys[0]), value)).transpose()
+    pub(super) fn numbers_aliased(&self, keys: &[&str]) -> CaseResult<Option<Vec<u64>>> {
+        self.get_aliased(keys).map(|value| parse_numbers(&format!("{}.{}", self.name, keys[0]), value)).transpose()
     }
 
     /// All keys with their values. This does not mark them as read.
@@ -88,15 +89,15 @@ impl<'a> Fields<'a> {
     pub(super) fn check_all_read(&self) -> CaseResult<()> {
         let keys_read = self.keys_read.borrow();
         let unread: BTreeMap<&str, &Value> = self.entries().filter(|(key, _)| !keys_read.contains(key)).collect();
-        if unread.is_empty() { Ok(()) } else { Err(format!("{}: not understood: {unread:?}", self.name)) }
+        if unread.is_empty() { Ok(()) } else { Err(format!("{}: unknown fields: {unread:?}", self.name)) }
     }
 }
 
 pub(super) fn parse_number(name: &str, value: &Value) -> CaseResult<u64> {
-    value.as_u64().ok_or_else(|| format!("{name} is {value}, and not a whole number"))
+    value.as_u64().ok_or_else(|| format!("{name} must be a non-negative integer, but is {value}"))
 }
 
-/// Parses a list of numbers. Also accepts a single number, and reads an entry object as its `term`.
+/// Parses a list of numbers, or a single number. A log entry such as `{"term": 2, "index": 5}` counts as its term.
 pub(super) fn parse_numbers(name: &str, value: &Value) -> CaseResult<Vec<u64>> {
     let Some(list) = value.as_array() else { return Ok(vec![parse_number(name, value)?]) };
     let parse_element = |value: &Value| match value.as_object() {
@@ -109,5 +110,5 @@ pub(super) fn parse_numbers(name: &str, value: &Value) -> CaseResult<Vec<u64>> {
 }
 
 pub(super) fn check_equal<T: PartialEq<U> + Debug, U: Debug>(subject: &str, actual: T, expected: U) -> CaseResult<()> {
-    if actual == expected { Ok(()) } else { Err(format!("{subject} is {actual:?}, and is expected to be {expected:?}")) }
+    if actual == expected { Ok(()) } else { Err(format!("{subject}: expected {expected:?}, got {actual:?}")) }
 }

@@ -1,6 +1,6 @@
-//! Tests leader hints: a server that is cut off from the leader learns its identity from peers, and forgets it after a timeout.
+//! Tests leader hints: a server that is cut off from the leader learns from its peers who leads, until its next timeout.
 
-use super::cluster::{Cluster, Id, State, id_of, node_of, node_set, test_options};
+use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, node_set, test_options};
 use crate::consensus::raft::message::{Message, Vote};
 use crate::consensus::raft::options::Options;
 use quorate_engine::workload::AdminCommand;
@@ -9,14 +9,14 @@ use quorate_engine::workload::AdminCommand;
 /// clients. `others_hear_leader` is whether the other servers are still in contact with server 1.
 fn leader_known_to_3(pre_vote: bool, others_hear_leader: bool) -> Option<Id> {
     let options = Options { pre_vote, check_quorum: true, ..test_options(1..=3, []) };
-    let mut cluster = Cluster::new(&options, vec![State::default(); 3]);
+    let mut cluster = Cluster::new(&options, vec![PersistentState::default(); 3]);
     cluster.campaign(1);
     cluster.stabilize();
     if !others_hear_leader {
         cluster.forget_leaders();
     }
     cluster.campaign(3);
-    assert_eq!(cluster.server(3).leader(), None, "it does not hear the leader any more");
+    assert_eq!(cluster.server(3).leader(), None, "the election timeout clears the known leader");
     let is_between_1_and_3 = |from: Id, to: Id, _: &Message| (from, to) == (1, 3) || (from, to) == (3, 1);
     cluster.drop_messages(is_between_1_and_3);
     cluster.deliver(|from, to, _| from != 1 && to != 1);
@@ -38,9 +38,9 @@ fn a_refused_vote_names_the_leader() {
 }
 
 #[test]
-fn a_removed_server_forgets_a_leader_that_late_messages_name() {
+fn a_removed_server_forgets_a_leader_learned_from_delayed_messages() {
     let options = Options { pre_vote: true, check_quorum: true, ..test_options(1..=3, []) };
-    let mut cluster = Cluster::new(&options, vec![State::default(); 3]);
+    let mut cluster = Cluster::new(&options, vec![PersistentState::default(); 3]);
     cluster.campaign(1);
     cluster.stabilize();
     cluster.send_admin_command(1, AdminCommand::RemoveMembers(node_set(&[3])));

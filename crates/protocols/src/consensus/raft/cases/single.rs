@@ -1,13 +1,13 @@
-//! Runs cases that apply one stimulus, such as a vote request, and check the resulting state.
+//! Runs the JSON test cases that apply one stimulus, such as a vote request, to a Raft server and check the resulting state.
 
-use super::cluster::{Cluster, Id, State, id_of, node_of, test_options};
+use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, test_options};
 use super::fields::{CaseResult, Fields, check_equal, parse_numbers};
 use crate::consensus::raft::log::{Entries, Entry, Index, Payload, Position, Term};
 use crate::consensus::raft::message::{Append, AppendReason, AppendResult, Message, Timer};
 use quorate_engine::SharedContent;
 use serde_json::Value;
 
-/// A server under test. The others send only the messages that the case specifies.
+/// A server under test. The other servers send only the messages that the case specifies.
 struct ServerUnderTest {
     cluster: Cluster,
     me: Id,
@@ -21,50 +21,53 @@ impl ServerUnderTest {
         let voters = match (setup.number("nodes")?, setup.numbers("voters")?) {
             (Some(nodes), None) => (1..=nodes).collect(),
             (None, Some(voters)) => voters,
-            counts => return Err(format!("setup must have nodes or voters, and has {counts:?}")),
+            counts => return Err(format!("setup needs exactly one of `nodes` and `voters`, but has {counts:?}")),
         };
         let learners = setup.numbers("learners")?.unwrap_or_default();
         let nodes = voters.iter().chain(&learners).copied().max().unwrap_or(0).max(me);
         if me == 0 {
-            return Err("setup.self is 0, and servers are numbered from 1".into());
+            return Err("setup.self is 0, but servers are numbered from 1".into());
         }
         let role = setup.text("role")?.unwrap_or("follower");
-        let log = setup.any_numbers_of(&["log_terms", "log"])?.unwrap_or_default();
+        let log = setup.numbers_aliased(&["log_terms", "log"])?.unwrap_or_default();
         let term = setup.number("term")?;
-        let term_of_role = term.unwrap_or(log.last().copied().unwrap_or(0) + u64::from(role != "follower"));
+        let target_term = term.unwrap_or(log.last().copied().unwrap_or(0) + u64::from(role != "follower"));
         let appended = setup.numbers("appended_on_election")?;
         let mut options = test_options(voters.iter().copied(), learners);
         options.check_quorum = setup.flag("check_quorum")?.unwrap_or(false);
         options.pre_vote = setup.flag("pre_vote")?.unwrap_or(false);
         options.leader_noop = setup.flag("noop")?.unwrap_or(appended.as_ref().is_none_or(|appended| !appended.is_empty()));
-        let voted_for = setup.any_number_of(&["voted_for", "vote"])?.filter(|candidate| *candidate > 0);
-        let (commit, leader) = (setup.number("commit")?, setup.any_number_of(&["leader", "lead"])?);
+        let voted_for = setup.number_aliased(&["voted_for", "vote"])?.filter(|candidate| *candidate > 0);
+        let (commit, leader) = (setup.number("commit")?, setup.number_aliased(&["leader", "lead"])?);
         setup.text("note")?;
         setup.check_all_read()?;
         // A candidate or leader starts in the previous term and reaches its own through an election. A leader appends the entries
         // of its own term after that election.
         let own_term_entries: Vec<Term> = match role {
-            "leader" => log.iter().copied().filter(|term| *term == term_of_role).collect(),
+            "leader" => log.iter().copied().filter(|term| *term == target_term).collect(),
             _ => Vec::new(),
         };
         let needs_election = role == "candidate" || role == "leader";
-        if needs_election && term_of_role == 0 {
-            return Err(format!("a {role} has a term, and setup.term is 0"));
+        if needs_election && target_term == 0 {
+            return Err(format!("setup.term must be at least 1 for a {role}"));
         }
-        let initial_term = if needs_election { term_of_role - 1 } else { term_of_role };
+        let initial_term = if needs_election { target_term - 1 } else { target_term };
         let initial_log = log[..log.len() - own_term_entries.len()].to_vec();
         if initial_log.last().is_some_and(|last| *last > initial_term) {
-            return Err(format!("a log that ends in term {:?} does not fit a {role} of term {term_of_role}", initial_log.last()));
+            return Err(format!(
+                "a log that ends in term {:?} is impossible for a {role} of term {target_term}",
+                initial_log.last()
+            ));
         }
-        let mut states = vec![State::default(); nodes as usize];
+        let mut states = vec![PersistentState::default(); nodes as usize];
         states[me as usize - 1] =
-            State { term: initial_term, voted_for: if needs_election { None } else { voted_for }, log: initial_log };
+            PersistentState { term: initial_term, voted_for: if needs_election { None } else { voted_for }, log: initial_log };
         let mut test = ServerUnderTest { cluster: Cluster::new(&options, states), me };
         test.take_role(role, &own_term_entries, &voters)?;
         if let Some(leader) = leader.filter(|leader| *leader > 0 && *leader != me) {
-            test.cluster.heartbeat_from(leader, me, term_of_role, commit.unwrap_or(0));
+            test.cluster.heartbeat_from(leader, me, target_term, commit.unwrap_or(0));
         }
-        test.reach_commit_index(commit, term_of_role)?;
+        test.reach_commit_index(commit, target_term)?;
         if let Some(appended) = appended {
             let log = test.cluster.log_terms(me);
             check_equal("appended on election", &log[log.len() - appended.len()..], &appended[..])?;
@@ -92,9 +95,9 @@ impl ServerUnderTest {
                     }
                 }
             }
-            _ => return Err(format!("setup.role {role:?} is unknown")),
+            _ => return Err(format!("unknown setup.role {role:?}")),
         }
-        check_equal("the role set up", cluster.role(me), if role == "precandidate" { "pre-candidate" } else { role })
+        check_equal("the role after setup", cluster.role(me), if role == "precandidate" { "pre-candidate" } else { role })
     }
 
     /// Advances the server's commit index. The index is volatile, so a leader must learn it from append responses, and a follower
@@ -110,14 +113,14 @@ impl ServerUnderTest {
         } else if let Some(leader) = other_servers.first() {
             cluster.heartbeat_from(*leader, me, term, commit);
         }
-        check_equal("the commit index set up", cluster.server(me).commit_index, commit)
+        check_equal("the commit index after setup", cluster.server(me).commit_index, commit)
     }
 
     /// Checks the expectations that all kinds of cases share.
     fn check_expectations(&self, expected: &Fields<'_>) -> CaseResult<()> {
         let (cluster, me) = (&self.cluster, self.me);
         let server = cluster.server(me);
-        if let Some(role) = expected.any_of(&["role", "state"]) {
+        if let Some(role) = expected.get_aliased(&["role", "state"]) {
             check_equal("role", &Value::from(cluster.role(me)), role)?;
         }
         let numbers: [(&[&str], u64); 5] = [
@@ -128,14 +131,14 @@ impl ServerUnderTest {
             (&["voted_for", "vote"], server.voted_for.map_or(0, id_of)),
         ];
         for (keys, actual) in numbers {
-            if let Some(expected) = expected.any_number_of(keys)? {
+            if let Some(expected) = expected.number_aliased(keys)? {
                 check_equal(keys[0], actual, expected)?;
             }
         }
         let logs: [(&[&str], Vec<Term>); 2] =
             [(&["log_terms", "log"], cluster.log_terms(me)), (&["committed_log_terms"], cluster.committed_terms(me))];
         for (keys, actual) in logs {
-            if let Some(expected) = expected.any_numbers_of(keys)? {
+            if let Some(expected) = expected.numbers_aliased(keys)? {
                 check_equal(keys[0], actual, expected)?;
             }
         }
@@ -149,7 +152,7 @@ pub(super) fn run_election_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
     if let Some(server) = stimulus.number("campaign")? {
-        check_equal("who campaigns", server, test.me)?;
+        check_equal("stimulus.campaign", server, test.me)?;
         test.cluster.campaign(server);
         test.cluster.drop_all_messages();
     }
@@ -157,9 +160,10 @@ pub(super) fn run_election_case(case: &Fields<'_>) -> CaseResult<()> {
         let votes = stimulus.object("votes")?;
         for (voter, granted) in votes.entries() {
             votes.mark_read(voter);
-            let from = voter.parse::<Id>().map_err(|_| format!("stimulus.votes names {voter:?}, which is no server"))?;
+            let from =
+                voter.parse::<Id>().map_err(|_| format!("stimulus.votes has the key {voter:?}, which is not a server id"))?;
             test.cluster.check_servers_exist(&[from])?;
-            let granted = granted.as_bool().ok_or_else(|| format!("the vote of {voter} is {granted}"))?;
+            let granted = granted.as_bool().ok_or_else(|| format!("the vote of {voter} must be a boolean, but is {granted}"))?;
             test.cluster.send_vote(from, test.me, granted);
         }
     }
@@ -167,23 +171,23 @@ pub(super) fn run_election_case(case: &Fields<'_>) -> CaseResult<()> {
     test.check_expectations(&case.object("expect")?)
 }
 
-const UNANSWERED: &str = "the request for a vote was not answered";
+const NO_VOTE_RESPONSE: &str = "the vote request got no response";
 
 /// A server receives a request for its vote.
 pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
     let request = stimulus.object("request_vote")?;
-    let from = request.number("from")?.ok_or("request_vote has no from")?;
+    let from = request.number("from")?.ok_or("request_vote has no `from`")?;
     test.cluster.check_servers_exist(&[from])?;
-    let field = |keys: &[&str]| request.any_number_of(keys).map(Option::unwrap_or_default);
+    let field = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
     let last = Position {
         index: field(&["last_index", "last_log_index", "index"])?,
         term: field(&["last_term", "last_log_term", "log_term"])?,
     };
     let term = field(&["term"])?;
-    let is_pre_vote = request.any_flag_of(&["pre", "pre_vote"])?.unwrap_or(false);
-    let is_transfer = request.any_flag_of(&["transfer", "leader_transfer"])?.unwrap_or(false);
+    let is_pre_vote = request.flag_aliased(&["pre", "pre_vote"])?.unwrap_or(false);
+    let is_transfer = request.flag_aliased(&["transfer", "leader_transfer"])?.unwrap_or(false);
     request.check_all_read()?;
     stimulus.check_all_read()?;
     test.cluster.inject(from, test.me, Message::RequestVote { term, last, is_pre_vote, is_transfer });
@@ -196,11 +200,11 @@ pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
     if let Some(answered) = expect.flag("answered")? {
         check_equal("answered", granted_vote.is_some(), answered)?;
     }
-    if let Some(rejected) = expect.any_flag_of(&["rejected", "reject"])? {
-        check_equal("rejected", !granted_vote.ok_or(UNANSWERED)?, rejected)?;
+    if let Some(rejected) = expect.flag_aliased(&["rejected", "reject"])? {
+        check_equal("rejected", !granted_vote.ok_or(NO_VOTE_RESPONSE)?, rejected)?;
     }
     if let Some(granted) = expect.flag("granted")? {
-        check_equal("granted", granted_vote.ok_or(UNANSWERED)?, granted)?;
+        check_equal("granted", granted_vote.ok_or(NO_VOTE_RESPONSE)?, granted)?;
     }
     test.check_expectations(&expect)
 }
@@ -210,16 +214,16 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
     let request = stimulus.object("append_entries")?;
-    let from = request.number("from")?.ok_or("append_entries has no from")?;
+    let from = request.number("from")?.ok_or("append_entries has no `from`")?;
     test.cluster.check_servers_exist(&[from])?;
-    let field = |keys: &[&str]| request.any_number_of(keys).map(Option::unwrap_or_default);
+    let field = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
     let previous = Position {
         index: field(&["prev_index", "prev_log_index", "index"])?,
         term: field(&["prev_term", "prev_log_term", "log_term"])?,
     };
     let (term, commit) = (field(&["term"])?, field(&["commit", "leader_commit", "commit_index"])?);
     let entries: Vec<SharedContent<Entry>> = request
-        .any_numbers_of(&["entries", "entry_terms", "entries_terms"])?
+        .numbers_aliased(&["entries", "entry_terms", "entries_terms"])?
         .into_iter()
         .flatten()
         .map(|term| SharedContent::new(Entry { term, payload: Payload::Noop }))
@@ -232,31 +236,31 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     let route = (node_of(test.me), node_of(from));
     // Take the last response: a heartbeat that causes a write gets two, and the first is incomplete.
     let response = test.cluster.in_flight().into_iter().rev().find_map(|sent| match sent.message {
-        Message::Appended { result, term, .. } if (sent.from, sent.to) == route => Some((result, term)),
+        Message::AppendResponse { result, term, .. } if (sent.from, sent.to) == route => Some((result, term)),
         _ => None,
     });
     let expect = case.object("expect")?;
-    let response_or_error = || response.ok_or("the append was not answered".to_string());
+    let response_or_error = || response.ok_or("the append got no response".to_string());
     // A response from a different term is a rejection, even if the logs match.
     let success =
         || response_or_error().map(|(result, response_term)| response_term == term && matches!(result, AppendResult::Matches(_)));
     if let Some(expected) = expect.flag("success")? {
         check_equal("success", success()?, expected)?;
     }
-    if let Some(rejected) = expect.any_flag_of(&["rejected", "reject"])? {
+    if let Some(rejected) = expect.flag_aliased(&["rejected", "reject"])? {
         check_equal("rejected", !success()?, rejected)?;
     }
-    if let Some(expected) = expect.any_number_of(&["match_index", "matched"])? {
+    if let Some(expected) = expect.number_aliased(&["match_index", "matched"])? {
         check_equal("the result", response_or_error()?.0, AppendResult::Matches(expected))?;
     }
     let hint = || match response_or_error()?.0 {
         AppendResult::Conflicts { hint, .. } => Ok(hint),
         AppendResult::Matches(_) => Err("the append was not rejected".to_string()),
     };
-    if let Some(index) = expect.any_number_of(&["reject_hint", "hint_index"])? {
+    if let Some(index) = expect.number_aliased(&["reject_hint", "hint_index"])? {
         check_equal("reject_hint", hint()?.index, index)?;
     }
-    if let Some(term) = expect.any_number_of(&["hint_term", "reject_term"])? {
+    if let Some(term) = expect.number_aliased(&["hint_term", "reject_term"])? {
         check_equal("hint_term", hint()?.term, term)?;
     }
     test.check_expectations(&expect)
@@ -265,44 +269,44 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
 /// A new leader makes a follower's log equal to its own.
 pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     let setup = case.object("setup")?;
-    let nodes = setup.number("nodes")?.ok_or("setup has no nodes")?;
+    let nodes = setup.number("nodes")?.ok_or("setup has no `nodes`")?;
     let server_or_default = |key: &str, default: Id| setup.number(key).map(|id| id.unwrap_or(default));
     let (leader, follower) = (server_or_default("leader", 1)?, server_or_default("follower", 2)?);
     let mut options = test_options(1..=nodes, []);
     options.leader_noop = setup.flag("noop")?.unwrap_or(true);
-    let mut states = vec![State::default(); nodes as usize];
+    let mut states = vec![PersistentState::default(); nodes as usize];
     for (id, name) in [(leader, "leader"), (follower, "follower")] {
         let log = setup.numbers(&format!("{name}_log_terms"))?.ok_or_else(|| format!("setup has no {name}_log_terms"))?;
         let term = setup.number(&format!("{name}_term"))?.unwrap_or(log.last().copied().unwrap_or(0));
-        let state = states.get_mut((id as usize).wrapping_sub(1)).ok_or_else(|| format!("there is no server {id}"))?;
-        *state = State { term, voted_for: None, log };
+        let state = states.get_mut((id as usize).wrapping_sub(1)).ok_or_else(|| format!("server {id} does not exist"))?;
+        *state = PersistentState { term, voted_for: None, log };
     }
     let mut votes = Vec::new();
     for (key, value) in setup.entries() {
         let Some(voter) = key.strip_prefix("node").and_then(|rest| rest.strip_suffix("_votes_for_leader")) else { continue };
         setup.mark_read(key);
-        let voter = voter.parse::<Id>().map_err(|_| format!("setup.{key} names no server"))?;
-        let granted = value.as_bool().ok_or_else(|| format!("setup.{key} is {value}"))?;
+        let voter = voter.parse::<Id>().map_err(|_| format!("setup.{key} contains no valid server id"))?;
+        let granted = value.as_bool().ok_or_else(|| format!("setup.{key} must be a boolean, but is {value}"))?;
         votes.push((voter, granted));
     }
     setup.check_all_read()?;
     let mut cluster = Cluster::new(&options, states);
-    // The others only vote, and receive no entries.
+    // The other servers only vote, and receive no entries.
     cluster.isolated_servers = cluster.ids().filter(|id| *id != leader && *id != follower).collect();
     let stimulus = case.object("stimulus")?;
-    check_equal("who campaigns", stimulus.number("campaign")?.ok_or("stimulus has no campaign")?, leader)?;
+    check_equal("stimulus.campaign", stimulus.number("campaign")?.ok_or("stimulus has no `campaign`")?, leader)?;
     let proposal_count = stimulus.get("propose").map_or(0, |entries| entries.as_array().map_or(1, Vec::len));
-    let delivers = stimulus.flag("deliver_all")?.unwrap_or(true);
+    let should_deliver_all = stimulus.flag("deliver_all")?.unwrap_or(true);
     stimulus.check_all_read()?;
-    if !delivers {
-        return Err("deliver_all: false is not understood".into());
+    if !should_deliver_all {
+        return Err("deliver_all: false is not supported".into());
     }
     cluster.campaign(leader);
     for (voter, granted) in votes {
         cluster.send_vote(voter, leader, granted);
     }
     cluster.stabilize();
-    check_equal("who leads", cluster.leader(), Some(leader))?;
+    check_equal("the leader", cluster.leader(), Some(leader))?;
     for _ in 0..proposal_count {
         cluster.propose(leader);
     }
@@ -325,7 +329,7 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
     let me = test.me;
-    let proposal_count = stimulus.get("propose").map_or(0, |what| what.as_array().map_or(1, Vec::len));
+    let proposal_count = stimulus.get("propose").map_or(0, |entries| entries.as_array().map_or(1, Vec::len));
     for _ in 0..proposal_count {
         test.cluster.propose(me);
     }
@@ -346,7 +350,7 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
             Some(Value::Object(acknowledgements)) => {
                 let accepts = acknowledgements.iter().filter(|(_, accepts)| accepts.as_bool() == Some(true));
                 accepts
-                    .map(|(id, _)| id.parse::<Id>().map_err(|_| format!("{key} names {id:?}")))
+                    .map(|(id, _)| id.parse::<Id>().map_err(|_| format!("{key} has the invalid server id {id:?}")))
                     .collect::<CaseResult<Vec<Id>>>()?
             }
             Some(list) => parse_numbers(key, list)?,
@@ -364,13 +368,13 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
 
 /// Delivers the response to an append that a case describes.
 fn inject_append_response(test: &mut ServerUnderTest, response: &Fields<'_>) -> CaseResult<()> {
-    let from = response.number("from")?.ok_or("append_response has no from")?;
+    let from = response.number("from")?.ok_or("append_response has no `from`")?;
     test.cluster.check_servers_exist(&[from])?;
     let term = response.number("term")?.unwrap_or(test.cluster.server(test.me).term);
-    let index = response.any_number_of(&["match_index", "index", "matched"])?;
+    let index = response.number_aliased(&["match_index", "index", "matched"])?;
     let success = response.flag("success")?.unwrap_or(!response.flag("reject")?.unwrap_or(false));
     let hint = Position {
-        index: response.any_number_of(&["reject_hint", "hint_index"])?.unwrap_or(0),
+        index: response.number_aliased(&["reject_hint", "hint_index"])?.unwrap_or(0),
         term: response.number("hint_term")?.unwrap_or(0),
     };
     response.check_all_read()?;
@@ -386,7 +390,7 @@ fn inject_append_response(test: &mut ServerUnderTest, response: &Fields<'_>) -> 
 /// Lets a leader send entries until `acceptors` have acknowledged all of them.
 fn acknowledge(cluster: &mut Cluster, leader: Id, acceptors: &[Id]) {
     let term = cluster.server(leader).term;
-    // Unanswered entries are sent again at the second heartbeat at the latest.
+    // The leader retransmits unacknowledged entries within two heartbeats.
     for _ in 0..2 {
         cluster.fire_timer(leader, Timer::Heartbeat);
         loop {
@@ -395,7 +399,7 @@ fn acknowledge(cluster: &mut Cluster, leader: Id, acceptors: &[Id]) {
             let mut has_new_entries = false;
             for sent in messages {
                 let to = id_of(sent.to);
-                if let Message::Append(AppendReason::New | AppendReason::Again, append) = &sent.message
+                if let Message::Append(AppendReason::New | AppendReason::Retry, append) = &sent.message
                     && acceptors.contains(&to)
                 {
                     has_new_entries = true;

@@ -1,10 +1,10 @@
-//! Interaction tests: scripts whose steps are written in prose. Each step is split at ";" into [`clauses`], which run one by one.
-//! A step ends when no messages are left, unless a clause limits which servers receive them.
+//! Runs Raft interaction tests: scripts whose steps are written in prose. Each step is split at ";" into [`clauses`], which run
+//! one by one. After each clause all messages are delivered, unless a clause restricts delivery.
 
 mod clauses;
 mod expectations;
 
-use super::cluster::{Cluster, Id, State, id_of, node_of, node_set, test_options};
+use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, node_set, test_options};
 use super::fields::{CaseResult, Fields, check_equal, parse_number, parse_numbers};
 use crate::consensus::raft::log::{Index, Term};
 use crate::consensus::raft::message::{AppendReason, Message, Timer};
@@ -63,8 +63,8 @@ impl ScriptRun {
     fn from_setup(setup: &Fields<'_>, clauses: &[Clause], text: &str) -> CaseResult<ScriptRun> {
         let nodes = setup.number("nodes")?;
         let voters = setup.numbers("voters")?;
-        let learners = setup.any_numbers_of(&["learner", "learners"])?.unwrap_or_default();
-        let targets = setup.any_numbers_of(&["to", "target"])?.unwrap_or_default();
+        let learners = setup.numbers_aliased(&["learner", "learners"])?.unwrap_or_default();
+        let targets = setup.numbers_aliased(&["to", "target"])?.unwrap_or_default();
         let voters = match (nodes, voters) {
             (Some(nodes), None) => (1..=nodes).filter(|id| !learners.contains(id)).collect(),
             (_, Some(voters)) => voters,
@@ -75,12 +75,12 @@ impl ScriptRun {
             _ => Vec::new(),
         });
         let all_ids = voters.iter().chain(&learners).chain(&targets).copied().chain(added).chain(nodes);
-        let highest = all_ids.max().unwrap_or(0);
+        let highest_id = all_ids.max().unwrap_or(0);
         let mut options = test_options(voters.iter().copied(), learners.iter().copied());
-        options.check_quorum = setup.any_flag_of(&["check_quorum", "checkquorum"])?.unwrap_or(false);
-        options.pre_vote = setup.any_flag_of(&["pre_vote", "prevote"])?.unwrap_or(false);
+        options.check_quorum = setup.flag_aliased(&["check_quorum", "checkquorum"])?.unwrap_or(false);
+        options.pre_vote = setup.flag_aliased(&["pre_vote", "prevote"])?.unwrap_or(false);
         options.leader_noop = setup.flag("noop")?.unwrap_or(true);
-        let in_flight_max = setup.any_number_of(&["inflight", "max_inflight", "inflights"])?;
+        let in_flight_max = setup.number_aliased(&["inflight", "max_inflight", "inflights"])?;
         options.pipeline_max = in_flight_max.map_or(options.pipeline_max, |count| count as usize);
         // Storage is always asynchronous here.
         for key in ["async_storage", "async_storage_writes"] {
@@ -97,10 +97,10 @@ impl ScriptRun {
         if text.to_lowercase().contains("compact") || text.to_lowercase().contains("snapshot") {
             (options.snapshots, options.snapshot_every) = (true, 4);
         }
-        let mut states = vec![State::default(); highest as usize];
+        let mut states = vec![PersistentState::default(); highest_id as usize];
         let state_index = |key: &str, id: &str| {
-            let number = id.parse::<Id>().ok().filter(|id| (1..=highest).contains(id));
-            number.map(|id| id as usize - 1).ok_or_else(|| format!("setup.{key} names {id:?}, which is no server"))
+            let number = id.parse::<Id>().ok().filter(|id| (1..=highest_id).contains(id));
+            number.map(|id| id as usize - 1).ok_or_else(|| format!("setup.{key} has the key {id:?}, which is not a server id"))
         };
         for key in ["logs", "log_terms"] {
             if setup.get(key).is_none() {
@@ -110,7 +110,8 @@ impl ScriptRun {
             for (id, terms) in logs.entries() {
                 logs.mark_read(id);
                 let terms = parse_numbers(&format!("setup.{key}.{id}"), terms)?;
-                states[state_index(key, id)?] = State { term: terms.last().copied().unwrap_or(0), voted_for: None, log: terms };
+                states[state_index(key, id)?] =
+                    PersistentState { term: terms.last().copied().unwrap_or(0), voted_for: None, log: terms };
             }
         }
         if setup.get("terms").is_some() {
@@ -161,7 +162,11 @@ impl ScriptRun {
             let limits_delivery = |clause: &Clause| {
                 matches!(
                     clause,
-                    Clause::OnlyKnows(_) | Clause::Transfer(_) | Clause::Miss(_) | Clause::DeliverAmong(_) | Clause::LoseAll
+                    Clause::InformOnly(_)
+                        | Clause::Transfer(_)
+                        | Clause::DropMessagesOf(_)
+                        | Clause::DeliverAmong(_)
+                        | Clause::DropAllMessages
                 )
             };
             let delivers_all = !next.is_some_and(limits_delivery) && !matches!(clause, Clause::DeliverAmong(_));
@@ -173,7 +178,7 @@ impl ScriptRun {
         Ok(())
     }
 
-    /// Lets a server start an election, which it must win.
+    /// Makes a server start an election, which it must win.
     fn elect(&mut self, id: Id) -> CaseResult<()> {
         self.cluster.forget_leaders();
         self.cluster.campaign(id);
@@ -182,7 +187,7 @@ impl ScriptRun {
     }
 
     /// Returns the leader. If there is none, elects the first live voter other than `except`.
-    fn leader(&mut self, except: Option<Id>) -> CaseResult<Id> {
+    fn ensure_leader(&mut self, except: Option<Id>) -> CaseResult<Id> {
         if let Some(leader) = self.cluster.leader() {
             return Ok(leader);
         }
@@ -215,40 +220,40 @@ impl ScriptRun {
                 }
             }
             Clause::QuorumTimeout(id) => {
-                let leader = id.map_or_else(|| self.leader(None), Ok)?;
+                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
                 // Run two quorum checks, because the first still counts earlier responses.
                 for _ in 0..2 {
                     self.cluster.drop_all_messages();
                     self.cluster.fire_timer(leader, Timer::Heartbeat);
                     self.cluster.drop_all_messages();
-                    self.cluster.fire_timer(leader, Timer::Quorum);
+                    self.cluster.fire_timer(leader, Timer::QuorumCheck);
                 }
                 self.cluster.drop_all_messages();
             }
             Clause::QuorumResponds(id) => {
-                let leader = id.map_or_else(|| self.leader(None), Ok)?;
+                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
                 for _ in 0..2 {
                     self.send_heartbeats(leader)?;
                     self.cluster.stabilize();
-                    self.cluster.fire_timer(leader, Timer::Quorum);
+                    self.cluster.fire_timer(leader, Timer::QuorumCheck);
                 }
             }
-            Clause::Silence => self.cluster.forget_leaders(),
+            Clause::ForgetAllLeaders => self.cluster.forget_leaders(),
             Clause::Heartbeat(id) => {
-                let leader = id.map_or_else(|| self.leader(None), Ok)?;
+                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
                 self.send_heartbeats(leader)?;
             }
             Clause::Propose(id, count) => {
-                let leader = id.map_or_else(|| self.leader(None), Ok)?;
+                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
                 self.cluster.check_servers_exist(&[leader])?;
                 (0..*count).for_each(|_| self.cluster.propose(leader));
             }
             Clause::Stabilize => self.cluster.stabilize(),
-            Clause::LoseAll => self.cluster.drop_all_messages(),
-            Clause::Miss(ids) => self.deliver_except(ids)?,
+            Clause::DropAllMessages => self.cluster.drop_all_messages(),
+            Clause::DropMessagesOf(ids) => self.deliver_except(ids)?,
             // The number is ambiguous: it names a server if it is the leader's id, and is a count otherwise.
             Clause::ProposeAtServerOrCount(number) => {
-                let leader = self.leader(None)?;
+                let leader = self.ensure_leader(None)?;
                 let count = if leader == *number { 1 } else { *number };
                 self.run_clause(&Clause::Propose(Some(leader), count))?;
             }
@@ -264,19 +269,19 @@ impl ScriptRun {
                 self.cluster.check_servers_exist(ids)?;
                 self.cluster.deliver(|from, to, _| ids.contains(&from) && ids.contains(&to));
             }
-            Clause::Forget(ids) => self.for_each_server(ids, |cluster, id| {
-                cluster.fire_timer(id, Timer::Silence);
+            Clause::ForgetLeader(ids) => self.for_each_server(ids, |cluster, id| {
+                cluster.fire_timer(id, Timer::LeaderSilence);
             })?,
             Clause::Unreachable(ids) => {
                 self.cluster.check_servers_exist(ids)?;
                 self.cluster.drop_messages(|_, to, _| ids.contains(&to));
             }
-            Clause::Down(ids) => self.for_each_server(ids, Cluster::crash)?,
-            Clause::DownLeader => {
-                let leader = self.leader(None)?;
+            Clause::Crash(ids) => self.for_each_server(ids, Cluster::crash)?,
+            Clause::CrashLeader => {
+                let leader = self.ensure_leader(None)?;
                 self.cluster.crash(leader);
             }
-            Clause::Up(ids) => self.for_each_server(ids, Cluster::restart)?,
+            Clause::Restart(ids) => self.for_each_server(ids, Cluster::restart)?,
             Clause::Isolate(ids) => self.for_each_server(ids, |cluster, id| {
                 cluster.isolated_servers.insert(id);
             })?,
@@ -293,13 +298,13 @@ impl ScriptRun {
             Clause::AddLearners(ids) => self.send_admin_command(AdminCommand::AddLearners(node_set(ids)))?,
             Clause::Remove(ids) => self.send_admin_command(AdminCommand::RemoveMembers(node_set(ids)))?,
             Clause::RemoveLeader => {
-                let leader = self.leader(None)?;
+                let leader = self.ensure_leader(None)?;
                 self.send_admin_command(AdminCommand::RemoveMembers(node_set(&[leader])))?;
             }
             Clause::Replace(leaving, joining) => self.start_joint_configuration(leaving, joining)?,
-            Clause::OnlyKnows(ids) => {
+            Clause::InformOnly(ids) => {
                 self.cluster.check_servers_exist(ids)?;
-                let leader = self.leader(None)?;
+                let leader = self.ensure_leader(None)?;
                 let informed: BTreeSet<Id> = ids.iter().copied().chain([leader]).collect();
                 self.cluster.deliver(|from, to, _| informed.contains(&from) && informed.contains(&to));
                 self.cluster.drop_all_messages();
@@ -316,7 +321,7 @@ impl ScriptRun {
             }
             Clause::Transfer(target) => {
                 self.cluster.check_servers_exist(&[*target])?;
-                let leader = self.leader(None)?;
+                let leader = self.ensure_leader(None)?;
                 self.send_admin_command(AdminCommand::TransferLeadership(node_of(*target)))?;
                 // Complete the transfer before the joint configuration commits, because the leader would then leave it
                 // automatically.
@@ -334,7 +339,7 @@ impl ScriptRun {
             }
             Clause::LeaveJoint => {
                 self.cluster.stabilize();
-                let leader = self.leader(None)?;
+                let leader = self.ensure_leader(None)?;
                 check_equal("whether the configuration is joint", self.cluster.server(leader).configuration.is_joint(), false)?;
             }
             Clause::CompactPast(id) => self.compact_past(*id)?,
@@ -360,7 +365,7 @@ impl ScriptRun {
 
     /// Sends an operator's command to the leader.
     fn send_admin_command(&mut self, change: AdminCommand) -> CaseResult<()> {
-        let leader = self.leader(None)?;
+        let leader = self.ensure_leader(None)?;
         self.cluster.send_admin_command(leader, change);
         Ok(())
     }
@@ -369,13 +374,13 @@ impl ScriptRun {
     fn start_joint_configuration(&mut self, leaving: &[Id], joining: &[Id]) -> CaseResult<()> {
         self.cluster.check_servers_exist(leaving)?;
         self.cluster.check_servers_exist(joining)?;
-        let leader = self.leader(None)?;
+        let leader = self.ensure_leader(None)?;
         let voters = Cluster::server_ids(&self.cluster.server(leader).configuration.voters);
         let new_voters: Vec<Id> = voters.into_iter().filter(|id| !leaving.contains(id)).chain(joining.iter().copied()).collect();
         self.cluster.send_admin_command(leader, AdminCommand::SetMembers(node_set(&new_voters)));
         while !self.cluster.server(leader).configuration.is_joint() {
             if !self.cluster.deliver_round(|_, _, _| true) {
-                return Err(format!("{leader} does not begin a joint configuration"));
+                return Err(format!("leader {leader} never entered a joint configuration"));
             }
         }
         Ok(())
@@ -402,7 +407,7 @@ impl ScriptRun {
 
     /// Proposes commands until the leader's snapshot includes entries that a slow follower still needs.
     fn compact_past(&mut self, follower: Option<Id>) -> CaseResult<()> {
-        let leader = self.leader(None)?;
+        let leader = self.ensure_leader(None)?;
         let named = follower.or(self.cluster.slow_servers.iter().chain(&self.cluster.isolated_servers).next().copied());
         let slow_follower = named
             .or_else(|| self.cluster.live().filter(|id| *id != leader).last())
@@ -425,7 +430,7 @@ impl ScriptRun {
         if base <= last {
             return Err(format!("the leader compacted only up to index {base}, and server {slow_follower} has {last} entries"));
         }
-        // Half of the messages arrive late, and the rest is lost.
+        // Half of the messages arrive late, and the rest are lost.
         self.cluster.slow_servers.remove(&slow_follower);
         let mut remaining = self.in_flight_max / 2;
         for sent in self.cluster.in_flight().into_iter().filter(|sent| sent.to == node_of(slow_follower)) {
@@ -444,10 +449,10 @@ impl ScriptRun {
         Ok(())
     }
 
-    /// Commits an entry that a follower stores without learning that it is committed.
+    /// Commits an entry such that `follower` stores the entry but does not learn that it is committed.
     fn miss_commit(&mut self, follower: Id) -> CaseResult<()> {
         self.cluster.check_servers_exist(&[follower])?;
-        let leader = self.leader(Some(follower))?;
+        let leader = self.ensure_leader(Some(follower))?;
         // First, the follower learns everything that is committed so far.
         self.send_heartbeats(leader)?;
         self.cluster.stabilize();

@@ -1,4 +1,4 @@
-//! Parses the prose steps of the interaction tests. A table maps several wordings to each action.
+//! Parses the steps of Raft interaction tests, such as "isolate 3; elect 2", into clauses. Each clause has several wordings.
 
 use crate::consensus::raft::cases::cluster::Id;
 use crate::consensus::raft::cases::fields::CaseResult;
@@ -7,16 +7,16 @@ use crate::consensus::raft::log::Term;
 /// An action of a script. Numbers name servers, unless the variant says otherwise.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Clause {
-    /// The server starts an election, in this term if one is given, and must win.
+    /// The server starts an election, in the given term, if any, and must win.
     Elect(Id, Option<Term>),
-    /// The server starts an election, in this term if one is given. The flag tells whether voters still hear from a leader.
+    /// The server starts an election, in the given term, if any. The flag is true if the voters still hear from a leader.
     Campaign(Id, Option<Term>, bool),
     /// The leader's election timeout passes without any response.
     QuorumTimeout(Option<Id>),
     /// The leader's election timeout passes, and all followers respond.
     QuorumResponds(Option<Id>),
     /// An election timeout passes without a leader.
-    Silence,
+    ForgetAllLeaders,
     /// The leader sends heartbeats.
     Heartbeat(Option<Id>),
     /// A client sends this many commands to the given server, or to the leader if none is given.
@@ -24,15 +24,15 @@ pub(super) enum Clause {
     /// All messages are delivered until none are left.
     Stabilize,
     /// These servers crash.
-    Down(Vec<Id>),
-    DownLeader,
+    Crash(Vec<Id>),
+    CrashLeader,
     /// These servers restart.
-    Up(Vec<Id>),
+    Restart(Vec<Id>),
     /// Messages to and from these servers are lost from now on.
     Isolate(Vec<Id>),
     /// These servers, or all if none are named, are reachable again.
     Heal(Vec<Id>),
-    /// Messages to and from these servers wait from now on.
+    /// Messages to and from these servers are held back from now on.
     Slow(Vec<Id>),
     /// These servers become voters.
     Add(Vec<Id>),
@@ -42,8 +42,8 @@ pub(super) enum Clause {
     RemoveLeader,
     /// The servers of the first list leave and those of the second join, through joint consensus.
     Replace(Vec<Id>, Vec<Id>),
-    /// Messages in flight reach only these servers and the leader.
-    OnlyKnows(Vec<Id>),
+    /// Only these servers learn the leader's new configuration; all other messages in flight are lost.
+    InformOnly(Vec<Id>),
     /// The leadership is transferred to this server.
     Transfer(Id),
     /// The leader leaves the joint configuration, which it does automatically.
@@ -53,13 +53,13 @@ pub(super) enum Clause {
     /// The server gets the entries, but does not learn that they are committed.
     MissedCommit(Id),
     /// All messages in flight are lost.
-    LoseAll,
+    DropAllMessages,
     /// Messages in flight to or from these servers are lost, and the others are delivered.
-    Miss(Vec<Id>),
-    /// Messages between these servers are delivered, and the others wait.
+    DropMessagesOf(Vec<Id>),
+    /// Messages between these servers are delivered, and all other messages stay in flight.
     DeliverAmong(Vec<Id>),
-    /// These servers hear no leader for an election timeout.
-    Forget(Vec<Id>),
+    /// These servers hear from no leader for an election timeout.
+    ForgetLeader(Vec<Id>),
     /// Messages in flight to these servers are lost. The leader gets no report that they are unreachable.
     Unreachable(Vec<Id>),
     /// The leader proposes this number of entries, and these servers get none of them.
@@ -70,7 +70,7 @@ pub(super) enum Clause {
     CampaignStale(Id),
 }
 
-/// Words that are ignored.
+/// Filler words, which the parser skips.
 const IGNORED_WORDS: &[&str] = &[
     "also", "so", "the", "a", "an", "then", "and", "again", "now", "its", "server", "servers", "voters", "nodes", "once", "of",
     "that", "by", "in", "to", "at", "has", "which", "is", "are", "with", "from", "for", "through",
@@ -110,7 +110,7 @@ const CLAUSES: &[(&str, ClauseBuilder)] = &[
     ("tick # ?one election timeout heartbeat|heartbeats response|responses", |args| Clause::QuorumResponds(Some(args[0][0]))),
     ("tick # ?one election timeout while ?others|followers respond|answer", |args| Clause::QuorumResponds(Some(args[0][0]))),
     ("tick leader ?one election timeout while ?others|followers respond|answer", |_| Clause::QuorumResponds(None)),
-    ("tick followers ?one election timeout / ?one election timeout passes|elapses", |_| Clause::Silence),
+    ("tick followers ?one election timeout / ?one election timeout passes|elapses", |_| Clause::ForgetAllLeaders),
     ("?tick|leader heartbeat|heartbeats|tick-heartbeat", |_| Clause::Heartbeat(None)),
     ("?tick heartbeat|tick-heartbeat # / # heartbeats|heartbeat", |args| Clause::Heartbeat(Some(args[0][0]))),
     ("heartbeat round|roundtrip", |_| Clause::Heartbeat(None)),
@@ -141,18 +141,20 @@ const CLAUSES: &[(&str, ClauseBuilder)] = &[
     ("stabilize|stabilise ?all|everything / deliver all|everything ?messages", |_| Clause::Stabilize),
     ("applied|committed|settle|settles", |_| Clause::Stabilize),
     ("stabilize|stabilise #+ ?only", |args| Clause::DeliverAmong(args[0].clone())),
-    ("drop|lose all|everything ?messages", |_| Clause::LoseAll),
-    ("drop|lose ?all ?messages|appends|append ?messages #+ / messages #+ dropped|lost", |args| Clause::Miss(args[0].clone())),
-    ("#+ misses|miss it|them|entry|entries|this|everything", |args| Clause::Miss(args[0].clone())),
-    ("#+ dies|die|crashes|crash|down|stops|stop|fails|fail|dead / crash|stop|kill #+", |args| Clause::Down(args[0].clone())),
-    ("leader dies|crashes|stops|fails", |_| Clause::DownLeader),
-    ("#+ restarts|restart|recovers|recover / restart #+ / # comes back|up", |args| Clause::Up(args[0].clone())),
+    ("drop|lose all|everything ?messages", |_| Clause::DropAllMessages),
+    ("drop|lose ?all ?messages|appends|append ?messages #+ / messages #+ dropped|lost", |args| {
+        Clause::DropMessagesOf(args[0].clone())
+    }),
+    ("#+ misses|miss it|them|entry|entries|this|everything", |args| Clause::DropMessagesOf(args[0].clone())),
+    ("#+ dies|die|crashes|crash|down|stops|stop|fails|fail|dead / crash|stop|kill #+", |args| Clause::Crash(args[0].clone())),
+    ("leader dies|crashes|stops|fails", |_| Clause::CrashLeader),
+    ("#+ restarts|restart|recovers|recover / restart #+ / # comes back|up", |args| Clause::Restart(args[0].clone())),
     ("isolate|partition|disconnect #+ ?away|off", |args| Clause::Isolate(args[0].clone())),
     ("#+ isolated|partitioned|disconnected|cut ?away|off", |args| Clause::Isolate(args[0].clone())),
     ("?partition heal|heals|healed", |_| Clause::Heal(Vec::new())),
     ("reconnect|heal #+ / #+ returns|return|reconnects|reconnect|rejoins|rejoin|heals", |args| Clause::Heal(args[0].clone())),
     ("#+ ?becomes slow", |args| Clause::Slow(args[0].clone())),
-    ("#+ forgets|forget ?leader / forget leader #+", |args| Clause::Forget(args[0].clone())),
+    ("#+ forgets|forget ?leader / forget leader #+", |args| Clause::ForgetLeader(args[0].clone())),
     ("?leader report|reports #+ ?as unreachable / # ?reported ?as unreachable", |args| Clause::Unreachable(args[0].clone())),
     ("promote ?learner|learners #+", |args| Clause::Add(args[0].clone())),
     ("# promotes ?learner|learners #+", |args| Clause::Add(args[1].clone())),
@@ -181,7 +183,7 @@ const CLAUSES: &[(&str, ClauseBuilder)] = &[
     }),
     ("replace # #", |args| Clause::Replace(args[0].clone(), args[1].clone())),
     ("?implicit|explicit|auto ?joint change|confchange removing ?leader #+", |args| Clause::Remove(args[0].clone())),
-    ("only #+ knows|know|hears|hear|learns|learn ?it|so", |args| Clause::OnlyKnows(args[0].clone())),
+    ("only #+ knows|know|hears|hear|learns|learn ?it|so", |args| Clause::InformOnly(args[0].clone())),
     ("transfer|transfers ?leadership|leader #", |args| Clause::Transfer(args[0][0])),
     ("transfer ?leadership|leader # # / # transfers ?leadership #", |args| Clause::Transfer(args[1][0])),
     ("?leader leave|leaves|left joint ?configuration|config|state ?automatically|auto|implicitly", |_| Clause::LeaveJoint),
@@ -198,7 +200,7 @@ pub(super) fn parse_clauses(text: &str) -> CaseResult<Vec<Clause>> {
     let mut clauses = Vec::new();
     for part in text.to_lowercase().split(';').map(str::trim).filter(|part| !part.is_empty()) {
         clauses.extend(parse_parts(part).ok_or_else(|| {
-            format!("step {text:?}: the clause {part:?} is not understood (in words: {:?})", significant_words(part))
+            format!("step {text:?}: unknown clause {part:?} (significant words: {:?})", significant_words(part))
         })?);
     }
     Ok(clauses)
@@ -270,15 +272,15 @@ fn match_pattern(pattern: &[&str], words: &[&str]) -> Option<Vec<Vec<u64>>> {
 fn parses_many_wordings_and_rejects_unknown_ones() {
     let parse = |text| parse_clauses(text).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(parse("campaign 1 in term 8; stabilize"), [Clause::Campaign(1, Some(8), false), Clause::Stabilize]);
-    assert_eq!(parse("Node 2 campaigns; follower 3 crashes"), [Clause::Campaign(2, None, false), Clause::Down(vec![3])]);
+    assert_eq!(parse("Node 2 campaigns; follower 3 crashes"), [Clause::Campaign(2, None, false), Clause::Crash(vec![3])]);
     assert_eq!(parse("add nodes 2 and 3 in one joint change"), [Clause::Add(vec![2, 3])]);
     assert_eq!(parse("3 is isolated, then the leader proposes 2 entries"), [Clause::Isolate(vec![3]), Clause::Propose(None, 2)]);
     assert_eq!(parse("add learner 4 and promote 4"), [Clause::AddLearners(vec![4]), Clause::Add(vec![4])]);
     assert_eq!(parse("tick the leader one election timeout with heartbeat responses"), [Clause::QuorumResponds(None)]);
     assert_eq!(parse("tick leader one election timeout with no heartbeat response"), [Clause::QuorumTimeout(None)]);
     assert_eq!(parse("implicit joint change adding 2 and 3"), [Clause::Add(vec![2, 3])]);
-    assert_eq!(parse("propose 3 more, drop to 3"), [Clause::Propose(None, 3), Clause::Miss(vec![3])]);
+    assert_eq!(parse("propose 3 more, drop to 3"), [Clause::Propose(None, 3), Clause::DropMessagesOf(vec![3])]);
     for unknown in ["campaign 1 on a Tuesday", "elect", "isolate", "propose 3 cakes", "campaign one", "3"] {
-        assert!(parse_clauses(unknown).is_err(), "{unknown} is understood as {:?}", parse_clauses(unknown));
+        assert!(parse_clauses(unknown).is_err(), "{unknown} was parsed as {:?}", parse_clauses(unknown));
     }
 }

@@ -1,4 +1,4 @@
-//! The expectations of interaction tests.
+//! Evaluates the `expect` objects of Raft interaction tests against the state of the cluster.
 
 use super::ScriptRun;
 use crate::consensus::raft::cases::cluster::{Cluster, Id};
@@ -54,7 +54,7 @@ impl ScriptRun {
         expect.check_all_read()
     }
 
-    /// Returns a copy of the cluster after one more heartbeat. The published scripts assume that followers learn the commit index
+    /// Returns a copy of the cluster after one more heartbeat. etcd's scripts assume that followers learn the commit index
     /// at once, whereas here they learn it from the next message.
     fn after_heartbeat(&self) -> Cluster {
         let mut cluster = self.cluster.clone();
@@ -71,12 +71,13 @@ impl ScriptRun {
             || cluster.live().filter(|id| !cluster.isolated_servers.contains(id)).collect(),
             |subject| vec![subject],
         );
-        let server_or_leader = || subject.or(cluster.leader()).ok_or_else(|| format!("{name} of whom?"));
+        let server_or_leader =
+            || subject.or(cluster.leader()).ok_or_else(|| format!("{name} needs a `node` if there is no leader"));
         let progress = |cluster: &Cluster| -> CaseResult<Option<&'static str>> {
-            Ok(cluster.replication_state(cluster.leader().ok_or("nobody leads")?, subject.ok_or("of whom?")?))
+            Ok(cluster.replication_state(cluster.leader().ok_or("there is no leader")?, subject.ok_or("`node` is missing")?))
         };
         let expected_ids = || parse_numbers(name, value).map(BTreeSet::from_iter);
-        let flag = || value.as_bool().ok_or_else(|| format!("{value} is not true or false"));
+        let flag = || value.as_bool().ok_or_else(|| format!("expected true or false, got {value}"));
         let count_granted_votes = || {
             let votes = cluster.delivered_messages.iter().filter(|(from, _, message)| {
                 subject.is_none_or(|subject| subject == *from) && matches!(message, Message::Vote(Vote { is_granted: true, .. }))
@@ -117,13 +118,13 @@ impl ScriptRun {
             "committed_log_terms" => {
                 let log = parse_numbers(name, value)?;
                 ids.iter().try_for_each(|id| {
-                    check_equal(&format!("what {id} knows to be committed"), cluster.committed_terms(*id), &log[..])
+                    check_equal(&format!("the committed entries of {id}"), cluster.committed_terms(*id), &log[..])
                 })
             }
             "all_logs_equal" | "logs_equal" => {
                 let logs: BTreeSet<Vec<Term>> = ids.iter().map(|id| cluster.log_terms(*id)).collect();
-                let entries = ids.windows(2).all(|pair| cluster.server(pair[0]).log == cluster.server(pair[1]).log);
-                check_equal(name, logs.len() == 1 && entries, flag()?)
+                let are_entries_equal = ids.windows(2).all(|pair| cluster.server(pair[0]).log == cluster.server(pair[1]).log);
+                check_equal(name, logs.len() == 1 && are_entries_equal, flag()?)
             }
             "all_commits_equal" | "commits_equal" => {
                 let commits: BTreeSet<Index> = ids.iter().map(|id| cluster.server(*id).commit_index).collect();
@@ -157,43 +158,43 @@ impl ScriptRun {
                     .filter(|(_, to, message)| subject.is_none_or(|subject| subject == *to) && is_vote_request(message))
                     .count();
                 if request_count == 0 {
-                    return Err("nobody was asked for a vote".into());
+                    return Err("no vote request was delivered".into());
                 }
                 check_equal(name, count_granted_votes() == 0, flag()?)
             }
             "commit_caught_up_by_heartbeat_response" | "commit_caught_up" | "commit_caught_up_by_heartbeat" => {
-                let (follower, leader) = (subject.ok_or("of whom?")?, cluster.leader().ok_or("nobody leads")?);
+                let (follower, leader) = (subject.ok_or("`node` is missing")?, cluster.leader().ok_or("there is no leader")?);
                 let (commit, leader_commit) = (cluster.server(follower).commit_index, cluster.server(leader).commit_index);
                 check_equal(
-                    "whether it lagged before and has caught up",
+                    "whether the follower lagged and has caught up",
                     self.commits_before[&follower] < leader_commit && commit == leader_commit,
                     flag()?,
                 )?;
-                check_equal("whether a heartbeat did it", self.heartbeats.iter().any(|(to, ..)| *to == follower), true)
+                check_equal("whether the follower got a heartbeat", self.heartbeats.iter().any(|(to, ..)| *to == follower), true)
             }
             "heartbeat_commit_never_above" => {
                 check_equal(name, value.clone(), Value::from("min(leader commit, match[follower])"))?;
                 if self.heartbeats.is_empty() {
-                    return Err("there was no heartbeat".into());
+                    return Err("no heartbeat was sent".into());
                 }
                 match self.heartbeats.iter().find(|(_, commit, limit)| commit > limit) {
                     None => Ok(()),
-                    Some((to, commit, limit)) => Err(format!("a heartbeat to {to} says {commit}, and could say {limit} at most")),
+                    Some((to, commit, limit)) => Err(format!("a heartbeat to {to} has commit index {commit}, above {limit}")),
                 }
             }
             "no_panic" => check_equal(name, cluster.check_invariants().is_ok(), flag()?),
             "follower_catches_up" | "catches_up" | "caught_up" => {
                 let (follower, leader) =
-                    (subject.or(self.lagging_follower).ok_or("nobody fell behind")?, cluster.leader().ok_or("nobody leads")?);
+                    (subject.or(self.lagging_follower).ok_or("no follower lags")?, cluster.leader().ok_or("there is no leader")?);
                 let ends = [follower, leader].map(|id| (cluster.server(id).log.last_position(), cluster.server(id).commit_index));
-                check_equal("whether it has what the leader has", ends[0], ends[1])?;
+                check_equal("the follower's last entry and commit index", ends[0], ends[1])?;
                 let installed =
                     cluster.count_facts(|reporter, fact| reporter == follower && matches!(fact, Fact::Installed { .. }));
                 match value.as_str() {
-                    Some("by snapshot") => check_equal("whether it installed a snapshot", installed > 0, true),
-                    Some("by append" | "by entries" | "by log") => check_equal("snapshots that it installed", installed, 0),
+                    Some("by snapshot") => check_equal("whether the follower installed a snapshot", installed > 0, true),
+                    Some("by append" | "by entries" | "by log") => check_equal("installed snapshots", installed, 0),
                     _ if value.as_bool() == Some(true) => Ok(()),
-                    _ => Err(format!("{value} is not understood")),
+                    _ => Err(format!("unknown value {value}")),
                 }
             }
             "snapshot_installed" | "installs_snapshot" => {
@@ -205,7 +206,7 @@ impl ScriptRun {
             }
             // Campaign on a copy of the cluster, and check that neither the leader nor its term changes.
             "campaign_ignored" => {
-                let follower = subject.ok_or("whose?")?;
+                let follower = subject.ok_or("`node` is missing")?;
                 let mut cluster_copy = cluster.clone();
                 let leader_and_term = |cluster: &Cluster| cluster.leader().map(|leader| (leader, cluster.server(leader).term));
                 cluster_copy.campaign(follower);
@@ -216,7 +217,7 @@ impl ScriptRun {
                     flag()?,
                 )
             }
-            _ => Err("it is not understood".into()),
+            _ => Err("unknown expectation".into()),
         }
     }
 }

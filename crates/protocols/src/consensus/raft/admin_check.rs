@@ -1,4 +1,5 @@
-//! Checks the responses to admin commands: a confirmed change must have been in effect at some time between request and response.
+//! Checks Raft's responses to admin commands (membership changes and leadership transfers). A confirmed command must have been in
+//! effect at some time between its request and its response.
 
 use super::config::Configuration;
 use super::log::{Index, Term};
@@ -13,23 +14,23 @@ use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, NodeSet, Time};
 use std::collections::BTreeMap;
 
-pub(super) const ORDERS_DONE: CheckInfo =
-    CheckInfo::new("orders-done", "when an operator is told that the members or the leader have changed, they have");
+pub(super) const ADMIN_COMMANDS_DONE: CheckInfo =
+    CheckInfo::new("orders-done", "every confirmed membership change or leadership transfer really took effect");
 
 /// The committed configurations and the elected leaders, each with the time at which it took effect.
 struct Timeline<'a> {
     configurations: Vec<(Time, &'a Configuration)>,
     leaders: Vec<(Time, NodeId)>,
     /// Elections that were won after a later term already had a leader, for example by a candidate that was paused.
-    overtaken_elections: Vec<(Time, NodeId)>,
+    stale_elections: Vec<(Time, NodeId)>,
 }
 
-pub(super) fn check(view: &RunView<'_, Raft>, report: &Report) -> Check {
-    let verdict = if view.facts.len() >= FACTS_KEPT_MAX {
-        Verdict::NotJudged(format!("the run states more than {FACTS_KEPT_MAX} facts; no more are kept"))
+pub(super) fn check(run: &RunView<'_, Raft>, report: &Report) -> Check {
+    let verdict = if run.facts.len() >= FACTS_KEPT_MAX {
+        Verdict::NotJudged(format!("the run exceeded the limit of {FACTS_KEPT_MAX} recorded facts"))
     } else {
-        let timeline = Timeline::new(view);
-        let false_confirmation = report.outcome.operations.iter().zip(view.exchanges).find_map(|(operation, exchange)| {
+        let timeline = Timeline::new(run);
+        let false_confirmation = report.outcome.operations.iter().zip(run.exchanges).find_map(|(operation, exchange)| {
             let (Request::Change(change), Some(Response::Done)) = exchange else { return None };
             let (invoked, completed) = (operation.invoked()?, operation.completed()?);
             (!timeline.was_in_effect_between(change, invoked, completed))
@@ -37,21 +38,21 @@ pub(super) fn check(view: &RunView<'_, Raft>, report: &Report) -> Check {
         });
         false_confirmation.map_or(Verdict::Ok, Verdict::Violation)
     };
-    Check { name: ORDERS_DONE.name, verdict }
+    Check { name: ADMIN_COMMANDS_DONE.name, verdict }
 }
 
 impl<'a> Timeline<'a> {
-    fn new(view: &RunView<'a, Raft>) -> Timeline<'a> {
+    fn new(run: &RunView<'a, Raft>) -> Timeline<'a> {
         let mut configurations: BTreeMap<Index, (Time, &Configuration)> =
-            BTreeMap::from([(0, (Time::ZERO, &view.options.initial_members))]);
+            BTreeMap::from([(0, (Time::ZERO, &run.options.initial_members))]);
         let mut leaders: Vec<(Time, NodeId)> = Vec::new();
-        let mut overtaken_elections = Vec::new();
+        let mut stale_elections = Vec::new();
         let mut latest_term: Term = 0;
-        for (time, node, fact) in view.facts {
+        for (time, node, fact) in run.facts {
             match fact {
                 // A later leader may report the same entry as committed again; keep the first time.
                 Fact::Reconfigured(index) => {
-                    if let Some(configuration) = view.monitor.committed_configuration(*index) {
+                    if let Some(configuration) = run.monitor.committed_configuration(*index) {
                         configurations.entry(*index).or_insert((*time, configuration));
                     }
                 }
@@ -59,11 +60,11 @@ impl<'a> Timeline<'a> {
                     latest_term = *term;
                     leaders.push((*time, *node));
                 }
-                Fact::Elected(_) => overtaken_elections.push((*time, *node)),
+                Fact::Elected(_) => stale_elections.push((*time, *node)),
                 _ => {}
             }
         }
-        Timeline { configurations: configurations.into_values().collect(), leaders, overtaken_elections }
+        Timeline { configurations: configurations.into_values().collect(), leaders, stale_elections }
     }
 
     /// Whether `change` was in effect at any time between `from` and `to`.
@@ -73,7 +74,7 @@ impl<'a> Timeline<'a> {
             // later term has begun elsewhere.
             AdminCommand::TransferLeadership(target) => {
                 values_between(&self.leaders, from, to).any(|leader| leader == target)
-                    || self.overtaken_elections.iter().any(|(at, winner)| winner == target && (from..=to).contains(at))
+                    || self.stale_elections.iter().any(|(at, winner)| winner == target && (from..=to).contains(at))
             }
             change => values_between(&self.configurations, from, to).any(|configuration| is_in_effect(change, configuration)),
         }
@@ -107,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_must_be_in_effect_between_request_and_answer() {
+    fn a_change_must_be_in_effect_between_request_and_response() {
         let members = |voters: std::ops::Range<u32>, learners: std::ops::Range<u32>| {
             Configuration::new(voters.map(NodeId), learners.map(NodeId))
         };
@@ -115,7 +116,7 @@ mod tests {
         let timeline = Timeline {
             configurations: [0, 10, 20].map(Time).into_iter().zip(&configurations).collect(),
             leaders: vec![(Time(5), NodeId(0)), (Time(15), NodeId(1))],
-            overtaken_elections: vec![(Time(17), NodeId(2))],
+            stale_elections: vec![(Time(17), NodeId(2))],
         };
         let only = |node| NodeSet::one(NodeId(node));
         for (change, in_effect) in [

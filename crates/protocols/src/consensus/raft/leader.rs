@@ -1,4 +1,4 @@
-//! The leader's state: the progress of each follower, which of them answered recently, and waiting requests.
+//! The state of a Raft leader: the replication progress of each follower, recent responders, and pending client requests.
 
 use super::config::Server;
 use super::log::{Index, Term};
@@ -20,8 +20,9 @@ pub(super) struct Leader {
     pub(super) followers: Sorted<NodeId, Progress>,
     /// The leader's own log is durable up to this index. The commit index can be higher if a majority of followers writes faster.
     pub(super) durable_index: Index,
+    /// Detects that the leader's own disk has stopped completing writes.
     pub(super) disk: DiskWatch,
-    /// Servers heard from since the last quorum check.
+    /// Servers heard from since the last quorum check, which runs once per election timeout.
     pub(super) heard_from: BTreeSet<Server>,
     /// Set by the first quorum check of this term.
     pub(super) has_checked_quorum: bool,
@@ -54,7 +55,7 @@ pub(super) struct PendingChange {
 /// The replication progress of a follower.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Progress {
-    /// The follower's [`Server::generation`]; `None` until a joining node has answered.
+    /// The follower's [`Server::generation`], which identifies its disk. `None` until a joining node has responded.
     pub(super) generation: Option<u64>,
     /// `nextIndex`: the index of the next entry to send.
     pub(super) next_index: Index,
@@ -76,7 +77,7 @@ pub(super) enum SendState {
         in_flight: VecDeque<Index>,
         /// Set at a heartbeat if appends are in flight, and cleared by an acknowledgement. If it is still set at the next
         /// heartbeat, the leader retransmits.
-        is_stale: bool,
+        is_stalled: bool,
     },
     /// The leader sends its snapshot, one chunk at a time.
     Snapshot {
@@ -159,10 +160,10 @@ impl Progress {
         self.match_index = self.match_index.max(index);
         self.next_index = self.next_index.max(self.match_index + 1);
         match &mut self.send_state {
-            SendState::Replicate { in_flight, is_stale } => {
+            SendState::Replicate { in_flight, is_stalled } => {
                 let previous_count = in_flight.len();
                 in_flight.retain(|last| *last > index);
-                *is_stale &= in_flight.len() == previous_count;
+                *is_stalled &= in_flight.len() == previous_count;
             }
             // A successful probe ends probing. Index 0 does not count: followers use it to acknowledge a heartbeat without
             // reporting on their log.
@@ -178,7 +179,7 @@ impl Progress {
 
     /// Switches to pipelined replication with an empty window.
     pub(super) fn start_pipeline(&mut self) {
-        self.send_state = SendState::Replicate { in_flight: VecDeque::new(), is_stale: false };
+        self.send_state = SendState::Replicate { in_flight: VecDeque::new(), is_stalled: false };
     }
 
     /// Records that the follower lacks the entry at `missing`. Returns `false` if the response is outdated.
@@ -199,13 +200,13 @@ impl Progress {
                 *is_in_flight = false;
                 true
             }
-            SendState::Replicate { is_stale: true, .. } => {
+            SendState::Replicate { is_stalled: true, .. } => {
                 self.next_index = self.match_index + 1;
                 self.start_pipeline();
                 true
             }
-            SendState::Replicate { in_flight, is_stale } => {
-                *is_stale = !in_flight.is_empty();
+            SendState::Replicate { in_flight, is_stalled } => {
+                *is_stalled = !in_flight.is_empty();
                 false
             }
             SendState::Snapshot { is_in_flight, .. } => !std::mem::take(is_in_flight),
