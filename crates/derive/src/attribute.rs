@@ -5,7 +5,7 @@ use quote::{ToTokens, format_ident, quote};
 use std::collections::BTreeSet;
 use syn::{Attribute, Data, DeriveInput, Error, Expr, ExprLit, Field, Fields, Ident, Lit, Meta, Result, Variant};
 
-/// One comma-separated argument of an attribute, such as `retry`, `"name"`, `default = 3` or `again: true`.
+/// One comma-separated argument of an attribute, such as `retry`, `"name"`, `default = 3` or `is_retry: true`.
 pub(crate) struct Argument {
     pub(crate) span: Span,
     /// The first token of the argument, which is the key if `=` or `:` follows.
@@ -26,7 +26,7 @@ impl Argument {
     }
 }
 
-/// The text of a string literal.
+/// Returns the value of `token` if it is a string literal.
 pub(crate) fn literal_text(token: &str) -> Option<String> {
     syn::parse_str::<syn::LitStr>(token).ok().map(|literal| literal.value())
 }
@@ -77,7 +77,7 @@ pub(crate) fn doc_comment(attributes: &[Attribute]) -> String {
 pub(crate) fn required_doc_comment(attributes: &[Attribute], item: &impl ToTokens) -> Result<String> {
     let text = doc_comment(attributes);
     if text.is_empty() {
-        return Err(Error::new_spanned(item, "this needs a comment (`///`), which help texts show"));
+        return Err(Error::new_spanned(item, "missing doc comment; add one with `///`, which becomes the help text"));
     }
     Ok(text)
 }
@@ -131,7 +131,7 @@ pub(crate) fn as_clause(sentence: &str) -> String {
 pub(crate) fn variants<'i>(input: &'i DeriveInput, plural_noun: &str) -> Result<impl Iterator<Item = &'i Variant> + Clone> {
     match &input.data {
         Data::Enum(data) => Ok(data.variants.iter()),
-        _ => Err(Error::new_spanned(&input.ident, format!("{plural_noun} are an enum, with a variant for each"))),
+        _ => Err(Error::new_spanned(&input.ident, format!("{plural_noun} must be declared as the variants of an enum"))),
     }
 }
 
@@ -139,7 +139,7 @@ pub(crate) fn variants<'i>(input: &'i DeriveInput, plural_noun: &str) -> Result<
 pub(crate) fn require_unit(variant: &Variant, noun: &str) -> Result<()> {
     match variant.fields {
         Fields::Unit => Ok(()),
-        _ => Err(Error::new_spanned(variant, format!("{noun} has no fields"))),
+        _ => Err(Error::new_spanned(variant, format!("{noun} cannot have fields"))),
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let (name, implementation) = (&input.ident, implement(input, "Choices", items));
     Ok(quote! {
         impl #name {
-            /// The name in scenarios.
+            /// The name of this choice in scenario files.
             pub const fn name(&self) -> &'static str {
                 match self { #name_arms }
             }

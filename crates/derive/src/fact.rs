@@ -1,4 +1,5 @@
-//! Implements `#[derive(Fact)]`: names, help texts and leadership changes for the facts that an actor states.
+//! Implements `#[derive(Fact)]`. A fact is an event that an actor reports about itself, such as "elected". The derive generates
+//! each fact's name and help text, and marks the facts that begin or end a leadership.
 
 use crate::attribute::{UniqueNames, arguments, doc_comment, implement, kebab_case, required_doc_comment, variants};
 use proc_macro2::TokenStream;
@@ -7,7 +8,7 @@ use syn::{DeriveInput, Result};
 
 pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let (mut kinds, mut names, mut kind_arms) = (Vec::new(), UniqueNames::of("facts"), TokenStream::new());
-    let (mut unkept_variants, mut leadership_arms, mut summary_arms) = (Vec::new(), TokenStream::new(), TokenStream::new());
+    let (mut monitor_only_variants, mut leadership_arms, mut summary_arms) = (Vec::new(), TokenStream::new(), TokenStream::new());
     for variant in variants(input, "facts")? {
         let ident = &variant.ident;
         let (mut name, mut is_named, mut leads) = (kebab_case(ident), true, false);
@@ -18,7 +19,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             }
             match argument.name.as_str() {
                 "unnamed" => is_named = false,
-                "unkept" => unkept_variants.push(ident),
+                "unkept" => monitor_only_variants.push(ident),
                 "leads" => {
                     leads = true;
                     let field = &argument.value;
@@ -48,8 +49,8 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             kind_arms.extend(quote! { Self::#ident { .. } => None, });
         }
     }
-    let is_kept = (!unkept_variants.is_empty()).then(|| {
-        quote! { fn is_kept(&self) -> bool { !matches!(self, #(Self::#unkept_variants { .. })|*) } }
+    let is_kept = (!monitor_only_variants.is_empty()).then(|| {
+        quote! { fn is_kept(&self) -> bool { !matches!(self, #(Self::#monitor_only_variants { .. })|*) } }
     });
     let leadership = (!leadership_arms.is_empty()).then(|| {
         quote! {

@@ -23,7 +23,7 @@ use syn::{DeriveInput, parse_macro_input};
 /// Implements `Wire`. The encoding is a tag byte (for enums only), followed by the fields in declaration order.
 ///
 /// The tag is the index of the variant, unless `#[wire(tag = 3)]` overrides it. `#[wire(skip)]` omits a field, and
-/// `#[wire(untagged)]` on an enum omits the tag. Use either only if the remaining bytes determine what is omitted.
+/// `#[wire(untagged)]` on an enum omits the tag. Use either only if the omitted value can be inferred from the remaining bytes.
 #[proc_macro_derive(Wire, attributes(wire))]
 pub fn derive_wire(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), wire::derive)
@@ -36,8 +36,8 @@ pub fn derive_wire(input: TokenStream) -> TokenStream {
 ///
 /// ```ignore
 /// #[kind("append")]
-/// #[kind("append-again", retry, again: true)]
-/// Append { entries: Entries, #[wire(skip)] again: bool },
+/// #[kind("append-again", retry, is_retry: true)]
+/// Append { entries: Entries, #[wire(skip)] is_retry: bool },
 /// #[kind(heartbeat)]
 /// Heartbeat { term: u64 },
 /// #[kind(embedded)]
@@ -45,11 +45,11 @@ pub fn derive_wire(input: TokenStream) -> TokenStream {
 /// ```
 ///
 /// - A purpose is one of `protocol`, `heartbeat`, `retry` and `recovery`.
-/// - A variant with several kinds selects them by patterns of its fields, such as `again: true` or `0: Reason::New`, and by
-///   `if` with a condition. The first kind without a pattern is that of all other messages.
-/// - `embedded` includes the kinds of another actor's messages. They come before the others.
-/// - `#[message(forge = path)]` on the enum names a function for `Message::forge`, and `forge_signed = path` one for
-///   `Message::forge_signed`. `#[message(own_wire)]` leaves `Wire` to you.
+/// - A variant can have several kinds. Field patterns such as `is_retry: true` or `0: Reason::New`, and an optional `if` guard,
+///   select among them. The first kind with neither is the fallback.
+/// - `embedded` marks a variant that wraps another actor's messages. Their kinds are included, before this enum's own.
+/// - On the enum, `#[message(forge = path)]` and `#[message(forge_signed = path)]` name the functions that implement
+///   `Message::forge` and `Message::forge_signed`. `#[message(own_wire)]` lets you implement `Wire` yourself.
 ///
 /// The encoding begins with the index of the kind, so a field that only selects the kind can be marked `#[wire(skip)]`.
 #[proc_macro_derive(Message, attributes(kind, message, wire))]
@@ -57,31 +57,31 @@ pub fn derive_message(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), message::derive)
 }
 
-/// Implements `Timer` for a unit struct, or for an enum with a variant for each timer. `#[timer(embedded)]` includes the timers of
-/// another actor, which come before the others.
+/// Implements `Timer` for a unit struct, or for an enum with one variant per timer. `#[timer(embedded)]` marks a variant that
+/// wraps another actor's timers, which are numbered before this enum's own.
 #[proc_macro_derive(Timer, attributes(timer))]
 pub fn derive_timer(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), timer::derive)
 }
 
-/// Implements `Fact` for what an actor states about itself.
+/// Implements `Fact` for the events that an actor reports about itself to monitors, reports and fault triggers.
 ///
 /// Scenarios refer to a fact by its variant's name, and its doc comment becomes the help text. `#[fact(…)]` accepts:
 ///
-/// - `"name"`: another name.
-/// - `leads`: the node leads from now on. `leads = 0` or `leads = term` also names the field with the term.
-/// - `steps_down`: the node no longer leads.
-/// - `unnamed`: only for monitors and reports; scenarios cannot refer to it.
-/// - `unkept`: only for monitors; reports do not get it.
+/// - `"name"`: overrides the name.
+/// - `leads`: the node is the leader from now on. `leads = term` or `leads = 0` also names the field that holds the term.
+/// - `steps_down`: the node is no longer the leader.
+/// - `unnamed`: only for monitors and reports; scenarios cannot refer to the fact.
+/// - `unkept`: the fact goes to monitors, but is not stored for the report.
 #[proc_macro_derive(Fact, attributes(fact))]
 pub fn derive_fact(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), fact::derive)
 }
 
-/// Implements `Variants` for an enum of planted mistakes.
+/// Implements `Variants` for an enum of planted mistakes: deliberate bugs that a check must catch.
 ///
-/// Scenarios select a mistake by its variant's name, and help texts describe it by its comment.
-/// `#[variant("name", caught_by = "check")]` gives another name, and the check that must find the mistake.
+/// Scenarios select a mistake by its variant's name, and its doc comment becomes the help text.
+/// `#[variant("name", caught_by = "check")]` overrides the name (optional) and names the check that must catch the mistake.
 #[proc_macro_derive(Variant, attributes(variant))]
 pub fn derive_variant(input: TokenStream) -> TokenStream {
     expand(parse_macro_input!(input as DeriveInput), variant::derive)
@@ -98,11 +98,11 @@ pub fn derive_choice(input: TokenStream) -> TokenStream {
 ///
 /// Each field declares an option of the same name, and its doc comment becomes the help text. `#[option(…)]` accepts:
 ///
-/// - `default = …`: required. The type of the field determines the kind of option: `bool`, a whole number, a duration in ns (an
-///   integer with a default such as `"100ms"`), or an enum that derives `Choice`.
-/// - `range = 1..=100`: the valid numbers or durations, both included.
-/// - `name = "…"`: another name in scenarios.
-/// - `mistake`: for a field of the type `Option<M>`, where `M` derives `Variant`: the selected planted mistake.
+/// - `default = …`: required. The type of the field determines the kind of option: `bool`, an unsigned integer, a duration in
+///   nanoseconds (an integer with a default such as `"100ms"`), or an enum that derives `Choice`.
+/// - `range = 1..=100`: the inclusive range of valid integers or durations. Required for integers.
+/// - `name = "…"`: overrides the name used in scenarios.
+/// - `mistake`: the field receives the selected planted mistake. Its type is `Option<M>`, where `M` derives `Variant`.
 /// - `group`: the field is a struct that derives `Options`, whose options are inlined here.
 /// - `computed`: the field is not an option. It is initialised to its default.
 ///

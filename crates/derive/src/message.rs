@@ -14,7 +14,7 @@ const PURPOSES: [(&str, &str); 4] =
 struct Kind {
     name: String,
     purpose: &'static str,
-    /// The patterns of fields that select this kind.
+    /// The field patterns that select this kind.
     fields: TokenStream,
     /// An `if` guard for the match arm, or empty.
     guard: TokenStream,
@@ -28,7 +28,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         Some(inner) => quote! { <#inner as ::quorate::derived::Message>::KINDS.len() },
         None => quote! { 0 },
     };
-    let (mut kinds, mut names) = (Vec::new(), UniqueNames::of("kinds of message"));
+    let (mut kinds, mut names) = (Vec::new(), UniqueNames::of("message kinds"));
     let (mut kind_arms, mut wire_arms) = (Vec::new(), TokenStream::new());
     for variant in variants {
         let name = &variant.ident;
@@ -68,7 +68,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             )
         },
     };
-    let (forge_methods, has_own_wire) = enum_attributes(input)?;
+    let (forge_methods, has_own_wire) = parse_enum_attributes(input)?;
     let encoding = (!has_own_wire).then(|| wire::implementation(input, &quote! { match self { #wire_arms } }));
     let items = quote! {
         const KINDS: &'static [::quorate::derived::MessageKind] = #all_kinds;
@@ -84,14 +84,14 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     Ok(quote! { #implementation #encoding })
 }
 
-/// The type of the messages that a variant with `#[kind(embedded)]` holds.
+/// If the variant has `#[kind(embedded)]`, returns the message type that it wraps.
 fn embedded_type(variant: &Variant) -> Result<Option<&Type>> {
     if !arguments(&variant.attrs, "kind")?.iter().flatten().any(|argument| argument.name == "embedded") {
         return Ok(None);
     }
     match &variant.fields {
         Fields::Unnamed(fields) if fields.unnamed.len() == 1 => Ok(Some(&fields.unnamed[0].ty)),
-        _ => Err(Error::new_spanned(variant, "an embedded message is the only field, without a name")),
+        _ => Err(Error::new_spanned(variant, "a `#[kind(embedded)]` variant must have exactly one unnamed field")),
     }
 }
 
@@ -127,7 +127,7 @@ fn parse_kind(variant: &Variant, arguments: Vec<Argument>) -> Result<Kind> {
 }
 
 /// Parses `#[message(…)]` on the enum. Returns the generated forge methods, and whether the user implements `Wire`.
-fn enum_attributes(input: &DeriveInput) -> Result<(TokenStream, bool)> {
+fn parse_enum_attributes(input: &DeriveInput) -> Result<(TokenStream, bool)> {
     let (mut forge, mut has_own_wire) = (TokenStream::new(), false);
     for argument in arguments(&input.attrs, "message")?.into_iter().flatten() {
         let path = &argument.value;

@@ -7,7 +7,7 @@ use syn::{Data, DeriveInput, Error, Field, Fields, Result, Type};
 
 /// The parsed `#[option(…)]` attribute of a field.
 #[derive(Default)]
-struct Properties {
+struct OptionAttribute {
     name: Option<String>,
     default: Option<Argument>,
     range: Option<Argument>,
@@ -17,19 +17,19 @@ struct Properties {
 
 pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let Data::Struct(data) = &input.data else {
-        return Err(Error::new_spanned(&input.ident, "options are a struct, with a field for each"));
+        return Err(Error::new_spanned(&input.ident, "options must be declared as the fields of a struct"));
     };
     let Fields::Named(fields) = &data.fields else {
-        return Err(Error::new_spanned(&input.ident, "options need names"));
+        return Err(Error::new_spanned(&input.ident, "the fields of an options struct must be named"));
     };
     // `field_lists` alternates between runs of this struct's own fields and the fields of groups. The generated code concatenates
     // them at compile time.
     let (mut own_fields, mut field_lists, mut values) = (Vec::new(), Vec::new(), TokenStream::new());
     let (mut variants, mut names) = (quote! { &[] }, UniqueNames::of("options"));
     for field in &fields.named {
-        let (ident, field_type) = (field.ident.as_ref().expect("the fields have names"), &field.ty);
-        let properties = properties(field)?;
-        let value = match properties.role.as_deref() {
+        let (ident, field_type) = (field.ident.as_ref().expect("named fields have identifiers"), &field.ty);
+        let attribute = parse_option_attribute(field)?;
+        let value = match attribute.role.as_deref() {
             Some("mistake") => {
                 let mistake = quote! { <#field_type as ::quorate::derived::OptionalMistake>::Mistake };
                 variants = quote! { <#mistake as ::quorate::derived::Variants>::VARIANTS };
@@ -41,14 +41,14 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 field_lists.push(quote! { <#field_type as ::quorate::derived::Options>::FIELDS });
                 quote! { <#field_type as ::quorate::derived::Options>::from_job(job)? }
             }
-            Some("computed") => match &properties.default {
+            Some("computed") => match &attribute.default {
                 Some(default) => default.value.clone(),
                 None => quote! { ::core::default::Default::default() },
             },
             _ => {
-                let name = properties.name.clone().unwrap_or_else(|| kebab_case(ident));
+                let name = attribute.name.clone().unwrap_or_else(|| kebab_case(ident));
                 names.add(&name, ident)?;
-                let option = ScenarioOption::new(field, &properties)?;
+                let option = ScenarioOption::new(field, &attribute)?;
                 let (kind, default, doc) = (&option.kind, &option.default, required_doc_comment(&field.attrs, field)?);
                 own_fields.push(quote! {
                     ::quorate::derived::Field { name: #name, kind: #kind, default: #default, doc: #doc }
@@ -88,24 +88,24 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     Ok(implement(input, "Options", items))
 }
 
-fn properties(field: &Field) -> Result<Properties> {
-    let mut properties = Properties::default();
+fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
+    let mut attribute = OptionAttribute::default();
     for argument in arguments(&field.attrs, "option")?.into_iter().flatten() {
         match argument.name.as_str() {
-            "name" => properties.name = literal_text(&argument.value.to_string()),
-            "default" => properties.default = Some(argument),
-            "range" => properties.range = Some(argument),
-            "mistake" | "group" | "computed" => properties.role = Some(argument.name),
+            "name" => attribute.name = literal_text(&argument.value.to_string()),
+            "default" => attribute.default = Some(argument),
+            "range" => attribute.range = Some(argument),
+            "mistake" | "group" | "computed" => attribute.role = Some(argument.name),
             _ => return Err(argument.error("expected `default`, `range`, `name`, `mistake`, `group` or `computed`")),
         }
     }
-    Ok(properties)
+    Ok(attribute)
 }
 
 /// The type and default of an option in the scenario format.
 struct ScenarioOption {
     value_type: ValueType,
-    /// `kind` and `default` are expressions of the types `FieldKind` and `Default`.
+    /// Expressions of the types `derived::FieldKind` and `derived::Default`.
     kind: TokenStream,
     default: TokenStream,
 }
@@ -114,14 +114,14 @@ struct ScenarioOption {
 enum ValueType {
     Flag,
     Integer,
-    /// In ns.
+    /// In nanoseconds.
     Duration,
     Choice,
 }
 
 impl ScenarioOption {
-    fn new(field: &Field, properties: &Properties) -> Result<ScenarioOption> {
-        let Some(default) = &properties.default else {
+    fn new(field: &Field, attribute: &OptionAttribute) -> Result<ScenarioOption> {
+        let Some(default) = &attribute.default else {
             return Err(Error::new_spanned(field, "an option needs a default: `#[option(default = …)]`"));
         };
         let duration = literal_text(&default.value.to_string());
@@ -131,17 +131,19 @@ impl ScenarioOption {
             "u8" | "u16" | "u32" | "u64" | "usize" => ValueType::Integer,
             _ => ValueType::Choice,
         };
-        let range = properties.range.as_ref().map(|range| parse_range(range, value_type)).transpose()?;
+        let range = attribute.range.as_ref().map(|range| parse_range(range, value_type)).transpose()?;
         let value = &default.value;
         let (kind, default) = match value_type {
             ValueType::Flag => (quote! { Flag }, quote! { Flag(#value) }),
             ValueType::Integer => {
-                let (low, high) = range.ok_or_else(|| default.error("which numbers are valid? Write `range = 1..=100`"))?;
+                let (low, high) =
+                    range.ok_or_else(|| default.error("an integer option needs a range, such as `range = 1..=100`"))?;
                 require_in_range(default, value, &low, &high)?;
                 require_range_fits_type(default, &high, &field.ty)?;
                 (quote! { Integer(#low as u64, #high as u64) }, quote! { Integer(#value as u64) })
             }
             ValueType::Duration => {
+                // The default range is 100 µs to 1 hour.
                 let (low, high) = range.unwrap_or((quote! { 100_000 }, quote! { 3_600_000_000_000 }));
                 let nanos = parse_duration(default, &duration.unwrap_or_default())?;
                 require_in_range(default, &nanos.to_token_stream(), &low, &high)?;
@@ -162,7 +164,7 @@ impl ScenarioOption {
         })
     }
 
-    /// The code that reads the option's value.
+    /// Generates the expression that reads the option's value.
     fn read(&self, name: &str, field_type: &Type) -> TokenStream {
         match self.value_type {
             ValueType::Flag => quote! { values.flag(#name) },
@@ -175,7 +177,7 @@ impl ScenarioOption {
 
 /// Rejects a default outside the range. Only literals are checked, because a macro cannot evaluate constants.
 fn require_in_range(default: &Argument, value: &TokenStream, low: &TokenStream, high: &TokenStream) -> Result<()> {
-    match (number(value), number(low), number(high)) {
+    match (literal_integer(value), literal_integer(low), literal_integer(high)) {
         (Some(value), Some(low), Some(high)) if !(low..=high).contains(&value) => {
             Err(default.error(format!("the default `{}` is not in the option's range", default.value)))
         }
@@ -183,7 +185,7 @@ fn require_in_range(default: &Argument, value: &TokenStream, low: &TokenStream, 
     }
 }
 
-/// Rejects a range with numbers that the field cannot hold.
+/// Rejects a range whose upper bound does not fit the field's type.
 fn require_range_fits_type(default: &Argument, high: &TokenStream, field_type: &Type) -> Result<()> {
     let field_type = field_type.to_token_stream().to_string();
     let max = match field_type.as_str() {
@@ -192,21 +194,24 @@ fn require_range_fits_type(default: &Argument, high: &TokenStream, field_type: &
         "u32" => u32::MAX.into(),
         _ => u64::MAX,
     };
-    match number(high) {
-        Some(high) if high > max => Err(default.error(format!("the range ends at {high}, but a `{field_type}` at {max}"))),
+    match literal_integer(high) {
+        Some(high) if high > max => {
+            Err(default.error(format!("the range ends at {high}, but `{field_type}` holds at most {max}")))
+        }
         _ => Ok(()),
     }
 }
 
-/// The value of a literal such as `100_000`.
-fn number(tokens: &TokenStream) -> Option<u64> {
+/// Returns the value of `tokens` if they are an integer literal, such as `100_000`.
+fn literal_integer(tokens: &TokenStream) -> Option<u64> {
     syn::parse2::<syn::LitInt>(tokens.clone()).ok()?.base10_parse().ok()
 }
 
 /// Parses an inclusive range, such as `1..=100` or `"1ms"..="1h"`, into its bounds.
 fn parse_range(range: &Argument, value_type: ValueType) -> Result<(TokenStream, TokenStream)> {
     let text = range.value.to_string();
-    let (low, high) = text.split_once("..=").ok_or_else(|| range.error("write `range = 1..=100`"))?;
+    let (low, high) =
+        text.split_once("..=").ok_or_else(|| range.error("expected an inclusive range, such as `range = 1..=100`"))?;
     let parse_bound = |bound: &str| -> Result<TokenStream> {
         match literal_text(bound.trim()) {
             Some(duration) if value_type == ValueType::Duration => Ok(parse_duration(range, &duration)?.to_token_stream()),

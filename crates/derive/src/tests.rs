@@ -6,16 +6,16 @@ use syn::{DeriveInput, Result};
 
 #[track_caller]
 fn assert_rejected(derive: fn(&DeriveInput) -> Result<TokenStream>, declaration: &str, expected: &str) {
-    let input = syn::parse_str(declaration).expect("the declaration is Rust");
+    let input = syn::parse_str(declaration).expect("the declaration must be valid Rust");
     match derive(&input) {
-        Ok(_) => panic!("this is accepted: {declaration}"),
+        Ok(_) => panic!("expected an error for: {declaration}"),
         Err(error) => assert_eq!(error.to_string(), expected, "{declaration}"),
     }
 }
 
 #[test]
 fn duplicate_names_are_rejected() {
-    assert_rejected(message::derive, r#"enum Message { Ask, #[kind("ask")] Again }"#, "two kinds of message have the name `ask`");
+    assert_rejected(message::derive, r#"enum Message { Ask, #[kind("ask")] Again }"#, "two message kinds have the name `ask`");
     assert_rejected(
         fact::derive,
         r#"enum Fact { /** A. */ Elected, #[fact("elected")] /** B. */ Leads }"#,
@@ -42,9 +42,9 @@ fn duplicate_names_are_rejected() {
 fn invalid_option_declarations_are_rejected() {
     for (field, expected) in [
         ("#[option(default = 200, range = 1..=100)] fanout: u32", "the default `200` is not in the option's range"),
-        ("#[option(default = 1, range = 1..=1_000)] fanout: u8", "the range ends at 1000, but a `u8` at 255"),
-        ("#[option(default = 1)] fanout: u32", "which numbers are valid? Write `range = 1..=100`"),
-        ("#[option(default = 1, range = 5)] fanout: u32", "write `range = 1..=100`"),
+        ("#[option(default = 1, range = 1..=1_000)] fanout: u8", "the range ends at 1000, but `u8` holds at most 255"),
+        ("#[option(default = 1)] fanout: u32", "an integer option needs a range, such as `range = 1..=100`"),
+        ("#[option(default = 1, range = 5)] fanout: u32", "expected an inclusive range, such as `range = 1..=100`"),
         (r#"#[option(default = "1us")] period: Nanos"#, "the default `\"1us\"` is not in the option's range"),
         (
             r#"#[option(default = "1s", range = "1ms"..="10ms")] period: Nanos"#,
@@ -58,7 +58,7 @@ fn invalid_option_declarations_are_rejected() {
     assert_rejected(
         options::derive,
         "struct Settings { #[option(default = true)] fast: bool }",
-        "this needs a comment (`///`), which help texts show",
+        "missing doc comment; add one with `///`, which becomes the help text",
     );
 }
 
@@ -67,12 +67,12 @@ fn mistakes_name_the_check_that_finds_them() {
     assert_rejected(
         variant::derive,
         "enum Mistake { /** A comment. */ Early }",
-        "which check finds this mistake? Write `#[variant(caught_by = \"…\")]`",
+        "name the check that must catch this mistake: `#[variant(caught_by = \"…\")]`",
     );
     assert_rejected(
         variant::derive,
         r#"enum Mistake { #[variant(caught_by = "x")] /** A comment. */ Right }"#,
-        "`right` is the name of the protocol without mistakes",
+        "the name `right` is reserved for the correct protocol",
     );
 }
 
@@ -81,6 +81,6 @@ fn timers_have_no_fields() {
     assert_rejected(
         timer::derive,
         "enum Timer { Repeat(u32) }",
-        "a timer has no fields, except `#[timer(embedded)]` ones of another actor",
+        "a timer cannot have fields; only a `#[timer(embedded)]` variant has one, which wraps another actor's timer",
     );
 }

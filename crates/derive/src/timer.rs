@@ -31,13 +31,13 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                     _ => {
                         return Err(Error::new_spanned(
                             variant,
-                            "a timer has no fields, except `#[timer(embedded)]` ones of another actor",
+                            "a timer cannot have fields; only a `#[timer(embedded)]` variant has one, which wraps another actor's timer",
                         ));
                     }
                 }
             }
         }
-        _ => return Err(Error::new_spanned(name, "timers are a unit struct, or an enum with a variant for each")),
+        _ => return Err(Error::new_spanned(name, "timers must be declared as a unit struct, or as the variants of an enum")),
     }
     // The timers of an embedded actor come first, so this type's own timers start at the index `first_own`.
     let (first_own, embedded_arm) = match embedded {

@@ -19,11 +19,11 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             }
         }
         if name == "right" {
-            return Err(Error::new_spanned(variant, "`right` is the name of the protocol without mistakes"));
+            return Err(Error::new_spanned(variant, "the name `right` is reserved for the correct protocol"));
         }
         names.add(&name, variant)?;
         let caught_by = caught_by.ok_or_else(|| {
-            Error::new_spanned(variant, "which check finds this mistake? Write `#[variant(caught_by = \"…\")]`")
+            Error::new_spanned(variant, "name the check that must catch this mistake: `#[variant(caught_by = \"…\")]`")
         })?;
         let summary = as_clause(&required_doc_comment(&variant.attrs, variant)?);
         mistakes.push(quote! { ::quorate::derived::Variant { name: #name, summary: #summary, caught_by: #caught_by } });

@@ -22,7 +22,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             let arms = arms.collect::<Result<TokenStream>>()?;
             quote! { match self { #arms } }
         }
-        Data::Union(_) => return Err(Error::new_spanned(input, "a union has no encoding")),
+        Data::Union(_) => return Err(Error::new_spanned(input, "`Wire` cannot be derived for a union")),
     };
     Ok(implementation(input, &body))
 }
@@ -54,7 +54,7 @@ pub(crate) fn encode_variant(variant: &Variant, tag: Option<TokenStream>) -> Res
     Ok(quote! { Self::#name #pattern => { #tag #encode } })
 }
 
-/// A pattern that binds the encoded fields, and the code that encodes them in order.
+/// Returns a pattern that binds the fields to encode, and the code that encodes them in order.
 fn encode_fields(fields: &Fields) -> Result<(TokenStream, TokenStream)> {
     let mut bindings = TokenStream::new();
     let mut encode = TokenStream::new();

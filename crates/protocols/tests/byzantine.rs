@@ -1,4 +1,4 @@
-//! The checks of byzantine agreement must not accuse a correct protocol, and must not pass a run that proves nothing.
+//! Tests that the checks of byzantine agreement do not fail a correct protocol, and do not pass a run that proves nothing.
 
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
@@ -29,17 +29,17 @@ fn setup(nodes: u32, seconds: u64, faults: &[(u64, Fault)]) -> Setup {
     Setup { clients: 1, faults, disks, ..Setup::plain(1, nodes, seconds * SECOND, LATENCY) }
 }
 
-fn write(at_ms: u64) -> ScheduledOperation {
+fn write_at(at_ms: u64) -> ScheduledOperation {
     let ask = ClientOperation::Update { key: 0, amount: 1 };
     ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(0), ask, timeout: None }
 }
 
-/// The verdict of `termination` on one write at second 1.
-fn termination(setup: &Setup) -> &'static str {
-    verdict(&run_pbft(setup, &[write(1_000)]), "termination")
+/// The verdict of the `termination` check for a run with a single write at 1 s.
+fn termination_verdict(setup: &Setup) -> &'static str {
+    verdict(&run_pbft(setup, &[write_at(1_000)]), "termination")
 }
 
-/// The primary proposes a write that only node 1 sees, loses its log, and gives the same number to a second write.
+/// The primary proposes a write that only node 1 sees, loses its log, and assigns the same sequence number to a second write.
 #[test]
 fn a_replica_that_lost_its_disk_is_not_accused() {
     let primary = || NodeSet::range(0, 1);
@@ -50,32 +50,32 @@ fn a_replica_that_lost_its_disk_is_not_accused() {
             (1_020, Fault::Crash(primary(), UnsyncedTail::Lost)),
             (1_030, Fault::Restart(NodeSet::range(0, 4))),
         ];
-        let report = run_pbft(&setup(4, 2, &faults), &[write(1_000), write(1_040)]);
+        let report = run_pbft(&setup(4, 2, &faults), &[write_at(1_000), write_at(1_040)]);
         assert!(report.metrics.contains(&("byzantine.equivocators", 1.0)), "{disk_fault:?}: the primary must contradict itself");
         assert_eq!(verdict(&report, "accountability"), "ok", "{disk_fault:?}");
     }
 }
 
 #[test]
-fn termination_needs_a_request_that_arrived() {
-    assert_eq!(termination(&setup(4, 7, &[])), "ok");
-    let loss = Probability::from_f64(1.0).expect("a probability");
-    // Only a client with a latency of its own shares the loss of the links.
+fn termination_is_judged_only_if_a_request_arrived() {
+    assert_eq!(termination_verdict(&setup(4, 7, &[])), "ok");
+    let loss = Probability::from_f64(1.0).expect("1.0 is a valid probability");
+    // Client links are lossy only if `client_latency` is set.
     let network = Network { client_latency: Some(LATENCY.into()), ..Network::mesh(Link { loss, ..Link::faultless(LATENCY) }) };
-    assert_eq!(termination(&Setup { network, ..setup(4, 7, &[]) }), "not-judged");
+    assert_eq!(termination_verdict(&Setup { network, ..setup(4, 7, &[]) }), "not-judged");
 }
 
 #[test]
-fn termination_waits_for_faulty_leaders() {
+fn termination_allows_time_for_faulty_leaders() {
     // Five failed views take 7.5 s, which is longer than `grace`.
     let crashes = [(0, Fault::Crash(NodeSet::range(0, 5), UnsyncedTail::Lost))];
-    assert_eq!(termination(&setup(16, 7, &crashes)), "not-judged");
-    assert_eq!(termination(&setup(16, 14, &crashes)), "ok");
+    assert_eq!(termination_verdict(&setup(16, 7, &crashes)), "not-judged");
+    assert_eq!(termination_verdict(&setup(16, 14, &crashes)), "ok");
 }
 
 #[test]
 fn termination_is_judged_only_after_slow_disks_recover() {
-    let disks = |permille| Fault::SlowDisk(NodeSet::range(0, 4), permille);
-    assert_eq!(termination(&setup(4, 7, &[(100, disks(10_000_000))])), "not-judged");
-    assert_eq!(termination(&setup(4, 7, &[(100, disks(10_000_000)), (500, disks(1_000))])), "ok");
+    let slow_disks = |permille| Fault::SlowDisk(NodeSet::range(0, 4), permille);
+    assert_eq!(termination_verdict(&setup(4, 7, &[(100, slow_disks(10_000_000))])), "not-judged");
+    assert_eq!(termination_verdict(&setup(4, 7, &[(100, slow_disks(10_000_000)), (500, slow_disks(1_000))])), "ok");
 }

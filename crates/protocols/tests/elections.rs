@@ -1,6 +1,5 @@
-//! Compares Raft's election time and split-vote rate with chapter 9 of Ongaro's thesis. The significance level is 1e-6, the
-//! probability that a correct implementation fails. The tables `raft-elections` and `split-votes` repeat the comparison over
-//! 10,000 seeds.
+//! Compares Raft's election time and split-vote rate with chapter 9 of Ongaro's thesis. A correct implementation fails each
+//! comparison with probability 1e-6. The tables `raft-elections` and `split-votes` repeat the comparison over 10,000 seeds.
 
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;

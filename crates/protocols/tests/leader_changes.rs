@@ -14,7 +14,7 @@ const NODE_COUNT: u32 = 5;
 const WRITE_MS: u64 = 3_000;
 
 /// Drops all messages from the nodes `senders` to the nodes `receivers` during `period_ms` (`[start, end]`).
-fn cut(faults: &mut Vec<ScheduledFault>, period_ms: [u64; 2], senders: &[u32], receivers: &[u32]) {
+fn cut_links(faults: &mut Vec<ScheduledFault>, period_ms: [u64; 2], senders: &[u32], receivers: &[u32]) {
     for from in senders {
         for to in receivers.iter().filter(|to| *to != from) {
             faults.extend(drop_messages(faults.len() as u32, period_ms, [*from, *to]));
@@ -24,9 +24,9 @@ fn cut(faults: &mut Vec<ScheduledFault>, period_ms: [u64; 2], senders: &[u32], r
 
 /// Makes node 0 the leader, and sends it a write at [`WRITE_MS`]. Asserts that the write succeeds by `deadline_ms` and that all
 /// checks hold.
-fn check(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<ScheduledFault>, deadline_ms: u64) {
+fn assert_write_succeeds(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<ScheduledFault>, deadline_ms: u64) {
     // At first, only node 0 can reach a majority.
-    cut(&mut faults, [0, WRITE_MS - 500], &[1, 2, 3, 4], &[1, 2, 3, 4]);
+    cut_links(&mut faults, [0, WRITE_MS - 500], &[1, 2, 3, 4], &[1, 2, 3, 4]);
     let protocol = find(protocol).expect("the protocol must be registered");
     let mut options = Values::defaults(protocol.options);
     overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
@@ -46,8 +46,8 @@ fn check(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<Sc
 #[test]
 fn an_idle_raft_leader_commits_the_entries_of_its_predecessor() {
     let mut faults = vec![fault_at(WRITE_MS + 100, Fault::Crash(NodeSet::range(0, 1), UnsyncedTail::Lost))];
-    cut(&mut faults, [WRITE_MS + 3, WRITE_MS + 100], &[0], &[1, 2, 3, 4]);
-    check("raft", &[("noop", Value::Flag(false))], faults, WRITE_MS + 100);
+    cut_links(&mut faults, [WRITE_MS + 3, WRITE_MS + 100], &[0], &[1, 2, 3, 4]);
+    assert_write_succeeds("raft", &[("noop", Value::Flag(false))], faults, WRITE_MS + 100);
 }
 
 /// The leader is isolated when it appends the write, so its successor never sees the entry.
@@ -55,9 +55,10 @@ fn an_idle_raft_leader_commits_the_entries_of_its_predecessor() {
 fn a_deposed_raft_leader_redirects_the_client_of_an_overwritten_entry() {
     for (noop, snapshot_every) in [(true, 1_000), (false, 1_000), (true, 1)] {
         let mut faults = Vec::new();
-        cut(&mut faults, [WRITE_MS - 1, 5_000], &[0], &[1, 2, 3, 4]);
-        cut(&mut faults, [WRITE_MS - 1, 5_000], &[1, 2, 3, 4], &[0]);
-        check("raft", &[("noop", Value::Flag(noop)), ("snapshot-every", Value::Integer(snapshot_every))], faults, 6_000);
+        cut_links(&mut faults, [WRITE_MS - 1, 5_000], &[0], &[1, 2, 3, 4]);
+        cut_links(&mut faults, [WRITE_MS - 1, 5_000], &[1, 2, 3, 4], &[0]);
+        let options = [("noop", Value::Flag(noop)), ("snapshot-every", Value::Integer(snapshot_every))];
+        assert_write_succeeds("raft", &options, faults, 6_000);
     }
 }
 
@@ -67,11 +68,11 @@ fn a_deposed_raft_leader_redirects_the_client_of_an_overwritten_entry() {
 fn a_deposed_paxos_leader_learns_the_outcome_from_its_peers() {
     for (unreachable, snapshot_every) in (1..NODE_COUNT).flat_map(|node| [(node, 1_000), (node, 1)]) {
         let mut faults = Vec::new();
-        cut(&mut faults, [WRITE_MS, 5_000], &[1, 2, 3, 4], &[0]);
-        cut(&mut faults, [WRITE_MS + 10, 5_000], &[0], &[1, 2, 3, 4]);
-        cut(&mut faults, [4_000, 10_000], &[unreachable], &[0]);
-        cut(&mut faults, [4_000, 10_000], &[0], &[unreachable]);
+        cut_links(&mut faults, [WRITE_MS, 5_000], &[1, 2, 3, 4], &[0]);
+        cut_links(&mut faults, [WRITE_MS + 10, 5_000], &[0], &[1, 2, 3, 4]);
+        cut_links(&mut faults, [4_000, 10_000], &[unreachable], &[0]);
+        cut_links(&mut faults, [4_000, 10_000], &[0], &[unreachable]);
         let options = [("check-quorum", Value::Flag(true)), ("snapshot-every", Value::Integer(snapshot_every))];
-        check("multi-paxos", &options, faults, 6_000);
+        assert_write_succeeds("multi-paxos", &options, faults, 6_000);
     }
 }

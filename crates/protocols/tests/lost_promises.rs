@@ -1,22 +1,22 @@
 //! A Paxos acceptor whose disk is wiped or corrupted forgets its promises and accepted values. In this test, only that acceptor
 //! and a crashed node knew the chosen value. The third node must not reach a majority for a different value.
 
-use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
+use crate::script::{fault_at, operation_at};
+use quorate_engine::fault::{Fault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_engine::{NodeId, NodeSet};
 use quorate_protocols::options::Values;
 use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
 
 fn write(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
-    let ask = ClientOperation::Update { key, amount: 1 };
-    ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask, timeout: None }
+    operation_at(at_ms, to, ClientOperation::Update { key, amount: 1 })
 }
 
 /// Runs three nodes. Node 2 starts out down, and `disk_fault` damages the disk of node 1. Nodes 0 and 1 then crash. Node 1
-/// restarts and crashes again `extra_restarts` times, nodes 1 and 2 come back for good, and a client writes to node 2.
+/// restarts and crashes again `extra_restarts` times. Finally nodes 1 and 2 restart and stay up, and a client writes to node 2.
 fn run(protocol: &str, seed: u64, disk_fault: fn(NodeSet) -> Fault, extra_restarts: u64) -> Report {
     let protocol = find(protocol).expect("the protocol must be registered");
     let node_set = |node| NodeSet::one(NodeId(node));
@@ -28,7 +28,7 @@ fn run(protocol: &str, seed: u64, disk_fault: fn(NodeSet) -> Fault, extra_restar
         faults.extend([(2_000 + 10 * restart, Fault::Restart(node_set(1))), (2_001 + 10 * restart, crash(1))]);
     }
     faults.extend([(2_900, Fault::Restart(node_set(1))), (3_000, Fault::Restart(node_set(2)))]);
-    let faults = faults.into_iter().map(|(at_ms, fault)| ScheduledFault::new(Time(at_ms * MILLISECOND), fault)).collect();
+    let faults = faults.into_iter().map(|(at_ms, fault)| fault_at(at_ms, fault)).collect();
     let setup = Setup { clients: 1, faults, ..Setup::plain(seed, 3, 10 * SECOND, Distribution::Constant { ns: MILLISECOND }) };
     // The writes to key 1 come after the disk fault, so that the damaged record is not the last in the log.
     let workload = [write(1_000, 0, 0), write(1_600, 0, 1), write(1_700, 0, 1), write(5_000, 2, 0)];
@@ -47,10 +47,7 @@ fn an_acceptor_that_lost_its_promises_does_not_vote() {
             })
         {
             let report = run(protocol, seed, disk_fault, extra_restarts);
-            let case = format!(
-                "{protocol}, {:?}, {extra_restarts} restarts before the last, seed {seed}",
-                disk_fault(NodeSet::default())
-            );
+            let case = format!("{protocol}, {:?}, {extra_restarts} extra restarts, seed {seed}", disk_fault(NodeSet::default()));
             // The run cannot converge, because the only node that still holds the acknowledged writes is down.
             for check in report.checks.iter().filter(|check| check.name != "converges") {
                 assert_ne!(check.verdict.name(), "violation", "{case}: {}: {}", check.name, check.verdict.evidence());

@@ -1,5 +1,6 @@
-//! Runs every protocol of the registry under the same faults and workloads. Correct protocols must pass all checks in every
-//! driver, and each planted variant must fail the check that it names. A new registry entry is tested without further code.
+//! Runs every protocol of the registry under the same faults and workloads (a `World`). The correct variant, named "right", must
+//! pass all checks in simulation, replay and exhaustive search. Each planted variant, which contains one deliberate mistake, must
+//! fail the check that it names. A new registry entry is tested without further code.
 
 use crate::common::{WORLDS, World, all_settings, default_options, needs_other_options};
 use quorate_check::Verdict;
@@ -13,40 +14,40 @@ use quorate_protocols::registry::{
 
 /// The number of seeds for each protocol and world.
 const SEEDS: u64 = 100;
-/// With this seed, the clock of n0 is ahead of that of n1. A search uses the seed only for clocks.
+/// With this seed, the clock of n0 is ahead of the clock of n1. An exhaustive search uses the seed only to set the clocks.
 const CLOCKS_SEED: u64 = 1;
 
 /// Checks that apply only without crashes and message loss.
 const CALM_WORLD_ONLY_CHECKS: &[&str] = &["commit-when-calm", "served", "one-leader"];
 
-/// Asserts that a correct protocol passes its checks, and that the report contains what the registry entry promises.
-fn assert_clean(protocol: &Protocol, world: World, seed: u64, values: &Values, report: &Report) {
+/// Asserts that a correct protocol passes its checks, and that the report has the checks and metrics that the protocol declares.
+fn assert_report_is_correct(protocol: &Protocol, world: World, seed: u64, values: &Values, report: &Report) {
     let name = format!("{} in {world:?}", protocol.name);
     for check in &report.checks {
         // With its default options, a protocol must pass all of its checks, except those that apply only to other objects or to
         // calm worlds.
-        let needs_other_world = needs_other_options(protocol, check.name) || CALM_WORLD_ONLY_CHECKS.contains(&check.name);
-        let must_pass = *values == default_options(protocol) && !needs_other_world;
+        let may_not_apply = needs_other_options(protocol, check.name) || CALM_WORLD_ONLY_CHECKS.contains(&check.name);
+        let must_pass = *values == default_options(protocol) && !may_not_apply;
         let must_be_ok = must_pass || !matches!(check.verdict, Verdict::NotJudged(_));
         let expected = if must_be_ok { "ok" } else { "not-judged" };
         assert_eq!(check.verdict.name(), expected, "{name} seed {seed}: {}: {}", check.name, check.verdict.evidence());
     }
-    let judged: Vec<&str> = report.checks.iter().map(|check| check.name).collect();
+    let reported: Vec<&str> = report.checks.iter().map(|check| check.name).collect();
     for check in protocol.checks {
-        assert!(judged.contains(&check.name), "{name} says that it is judged by {}, but {judged:?} is all there is", check.name);
+        assert!(reported.contains(&check.name), "{name} declares the check {}, but reports only {reported:?}", check.name);
     }
-    assert_eq!(judged.len(), protocol.checks.len(), "{name} is judged by more than it says: {judged:?}");
+    assert_eq!(reported.len(), protocol.checks.len(), "{name} reports undeclared checks: {reported:?}");
     for (metric, value) in &report.metrics {
         assert!(value.is_finite(), "{name}: {metric} is {value}");
-        assert!(protocol.metrics.iter().any(|info| info.name == *metric), "{name}: {metric} is not among its metrics");
+        assert!(protocol.metrics.iter().any(|info| info.name == *metric), "{name}: the metric {metric} is not declared");
     }
     let is_verified = protocol.checks.iter().any(|check| check.name == "verified");
     assert!(report.outcome.verified > 0 || !is_verified, "{name} seed {seed}");
     assert!(report.outcome.mismatches.is_empty(), "{name} seed {seed}");
     if world == World::Partition {
         assert!(
-            report.outcome.strikes.iter().all(|strike| strike.was_applied() && strike.changed_count > 0),
-            "{name}: every fault has an effect"
+            report.outcome.strikes.iter().all(|fault| fault.was_applied() && fault.changed_count > 0),
+            "{name}: every fault must have an effect"
         );
         let unknown = report.outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Unknown).count();
         assert!(report.outcome.convergence.unacknowledged as usize <= unknown, "{name} seed {seed}");
@@ -59,7 +60,7 @@ fn correct_protocols_pass_all_checks_and_are_deterministic() {
         for (world, seed) in worlds_and_seeds(0..SEEDS) {
             let values = default_options(protocol);
             let report = world.run(protocol, seed, &values, "right");
-            assert_clean(protocol, world, seed, &values, &report);
+            assert_report_is_correct(protocol, world, seed, &values, &report);
             let repeated = world.run(protocol, seed, &values, "right");
             assert_eq!(report.outcome.digest, repeated.outcome.digest, "{} in {world:?} seed {seed}", protocol.name);
             assert_eq!(report.evidence, repeated.evidence, "{} in {world:?} seed {seed}", protocol.name);
@@ -80,7 +81,7 @@ fn every_check_is_judged_in_some_setting() {
         let reports = all_settings(protocol).into_iter().flat_map(run_in_worlds);
         let names: Vec<&str> = reports.flat_map(passed_checks).map(|check| check.name).collect();
         for check in protocol.checks {
-            assert!(names.contains(&check.name), "{} is never judged by {}", protocol.name, check.name);
+            assert!(names.contains(&check.name), "{}: no setting passes the check {}", protocol.name, check.name);
         }
     }
 }
@@ -91,7 +92,7 @@ fn correct_protocols_pass_all_checks_in_every_setting() {
         for (index, values) in all_settings(protocol).iter().enumerate() {
             for (world, seed) in worlds_and_seeds(0..10) {
                 let seed = 1_000 + 10 * index as u64 + seed;
-                assert_clean(protocol, world, seed, values, &world.run(protocol, seed, values, "right"));
+                assert_report_is_correct(protocol, world, seed, values, &world.run(protocol, seed, values, "right"));
             }
         }
     }
@@ -112,7 +113,7 @@ fn replays_match_their_runs() {
                     text: None,
                     keep: ReportDetail::Evidence,
                 };
-                let replayed = (protocol.replay)(&job).expect("the job runs");
+                let replayed = (protocol.replay)(&job).expect("the job must be valid");
                 assert_eq!(replayed.difference, None, "{} {variant} in {world:?} seed {seed}", protocol.name);
                 assert!(replayed.steps > 10, "{} {variant} in {world:?} seed {seed}", protocol.name);
             }
@@ -120,28 +121,27 @@ fn replays_match_their_runs() {
     }
 }
 
-/// Mistakes in replication have an effect only when data types send deltas or operations, or lose a disk. In these tests, data
-/// types send states and keep their disks.
+/// Whether the mistake shows only when a CRDT replicates deltas or operations, or loses a disk. In these tests, CRDTs replicate
+/// full states and keep their disks.
 fn needs_other_replication(protocol: &Protocol, variant: &str) -> bool {
     protocol.family == "crdt" && ["delta-gap", "counter-dup-op", "actor-id-reuse"].contains(&variant)
 }
 
-/// Variants that these worlds do not reveal. The swarm scenarios of their protocols do.
+/// Planted variants that these worlds do not expose. The randomised (swarm) scenarios of their protocols do.
 ///
-/// - Data types: the mistakes need removals, resets or positions in a text, but here clients only add and read.
-/// - Commit: locks that are released too early show only in transactions on lists.
+/// - CRDTs: the mistakes need removals, resets or positions in a text, but here clients only add and read.
+/// - Commit: releasing locks too early shows only in transactions on lists.
 /// - Paxos: accepting a lower ballot does harm only if several proposers compete and some messages are late.
-/// - Raft: the mistakes need frequent changes of the leader, other options than the defaults, or operators.
-/// - Mutual exclusion: waiting forever is judged only without crashes, but here nodes crash.
+/// - Raft: the mistakes need frequent leader changes, non-default options, or admin commands.
+/// - Mutual exclusion: starvation is checked only in runs without crashes, but here nodes crash.
 /// - Unique ids: by default they come from a counter, not from blocks or clocks.
-/// - Broadcast: relays and majorities matter only if a node never returns, but here all nodes return with their disks and repeat
+/// - Broadcast: relays and majorities matter only if a node stays down, but here all nodes restart with their disks and resend
 ///   their messages.
-/// - Sequencer: one half of the nodes must hear the old sequencer after the other half has switched to a new one.
-/// - Elections: bully and ring promise one leader only without loss, and every crashed node returns here. The mistakes of leases
-///   need clocks that drift much, late grants, or a restart in a partial partition.
-/// - Locks: a holder must be delayed for longer than its lease, a message must be late by as much, or a holder must
-///   outlive a restart of most servers.
-/// - Byzantine agreement: the mistakes need a liar, or a replica that never returns.
+/// - Sequencer: half of the nodes must still hear the old sequencer after the other half has switched to a new one.
+/// - Elections: bully and ring guarantee one leader only without message loss, and every crashed node restarts here. The lease
+///   mistakes need large clock drift, late grants, or a restart during a partial partition.
+/// - Locks: a holder or a message must be delayed for longer than a lease, or a holder must outlive a restart of most servers.
+/// - Byzantine agreement: the mistakes need a byzantine replica, or one that stays down.
 const NOT_CAUGHT_HERE: &[(&str, &str)] = &[
     ("resettable-counter", "pncounter-reset"),
     ("mv-register", "vv-per-server"),
@@ -199,10 +199,11 @@ const NOT_CAUGHT_HERE: &[(&str, &str)] = &[
     ("chained-hotstuff", "rotate-every-view"),
 ];
 
-/// Whether no check catches the mistake, because it only delays answers. The museum's scenarios expect answers in time.
-fn only_delays(protocol: &Protocol, variant: &Variant) -> bool {
+/// Whether the mistake only delays replies, so that no check catches it. The scenarios in `museum/` catch it by bounding
+/// `availability.longest_gap`.
+fn only_delays_replies(protocol: &Protocol, variant: &Variant) -> bool {
     let is_check = protocol.checks.iter().any(|check| check.name == variant.caught_by);
-    assert!(is_check || variant.caught_by == "availability.longest_gap", "{} is caught by {}", variant.name, variant.caught_by);
+    assert!(is_check || variant.caught_by == "availability.longest_gap", "{}: unknown check {}", variant.name, variant.caught_by);
     !is_check
 }
 
@@ -210,14 +211,14 @@ fn only_delays(protocol: &Protocol, variant: &Variant) -> bool {
 fn planted_variants_are_caught() {
     let mut missed = Vec::new();
     for protocol in protocols() {
-        let is_caught_here =
-            |variant: &&Variant| !needs_other_replication(protocol, variant.name) && !only_delays(protocol, variant);
-        for variant in protocol.variants.iter().filter(is_caught_here) {
+        let is_tested_here =
+            |variant: &&Variant| !needs_other_replication(protocol, variant.name) && !only_delays_replies(protocol, variant);
+        for variant in protocol.variants.iter().filter(is_tested_here) {
             // Alternates between the worlds, because most variants are caught with one of the first seeds.
             let caught = (0..SEEDS).flat_map(|seed| WORLDS.map(|world| (world, seed))).find(|&(world, seed)| {
                 let report = world.run(protocol, seed, &default_options(protocol), variant.name);
                 let check = report.checks.iter().find(|check| check.name == variant.caught_by);
-                check.expect("the check is judged").verdict.name() == "violation"
+                check.expect("the report must contain the check").verdict.name() == "violation"
             });
             println!("{} {}: {} in {caught:?}", protocol.name, variant.name, variant.caught_by);
             if caught.is_none() {
@@ -234,8 +235,8 @@ fn sorted<'a>(variants: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
     sorted
 }
 
-/// Explores the schedules of a few replicas that have different clocks and get two updates at two replicas. The search ignores
-/// times.
+/// Exhaustively explores the schedules of `nodes` replicas with skewed clocks, of which two each get one update. The search
+/// ignores timing.
 fn search(protocol: &Protocol, nodes: u32, variant: &str, bounds: &SearchBounds) -> quorate_engine::explore::SearchResult {
     let mut setup = World::Partition.setup(1);
     setup.nodes = nodes;
@@ -261,30 +262,30 @@ fn search(protocol: &Protocol, nodes: u32, variant: &str, bounds: &SearchBounds)
     let workload = [update(0, 2), update(1, 3)];
     setup.seed = CLOCKS_SEED;
     let job = Job { setup: &setup, options: &values, variant, workload: &workload, text: None, keep: ReportDetail::Evidence };
-    (protocol.explore)(&job, bounds).expect("the job is explored")
+    (protocol.explore)(&job, bounds).expect("the job must be valid")
 }
 
-/// Variants that no search of this size finds.
+/// Planted variants that a search of this size cannot find, and what it would take to expose them.
 ///
-/// - Data types, gossip and flooding: replicas that never converge violate no property in any single state, only at the end.
-/// - Primary-backup: the pair must be up, both nodes must crash, and one must lead again, which takes at least 19 steps.
+/// - CRDTs, gossip and flooding: a failure to converge is not visible in any single state, only at the end of a run.
+/// - Primary-backup: both replicas must come up and then crash, and one must become primary again: at least 19 steps.
 /// - Two-phase commit: the coordinator must decide, crash and recover, or a participant must time out. Locks that are released
 ///   too early show only in transactions on lists.
 /// - Three-phase commit: the phases take six steps, and only then can a timeout do harm.
 /// - Paxos Commit: two nodes have one acceptor, with which the protocol decides like two-phase commit.
 /// - Paxos: three proposals must follow each other, or time must pass.
-/// - Mutual exclusion: the owner of a duplicate token must make another request. Waiting forever is not visible in a state.
+/// - Mutual exclusion: the owner of a duplicate token must make another request. Starvation is not visible in a single state.
 /// - Unique ids: they come from a counter here.
-/// - Coordination patterns: a node must speak for a third one, time out, or crash and never resume its work.
-/// - Broadcast: messages of one sender cannot overtake each other, and two processes cannot make a third one wait. Agreement is
-///   checked at the end. A second delivery after a crash needs a first one, and so acknowledgements or an election.
-/// - Token ring: the token must go round before a duplicate does harm, a second token must be created, or a third message must be
-///   stable above a gap.
-/// - Sequencer: it must be silent for several heartbeats before another node takes over, or a third message must be stable above
-///   a gap.
+/// - Coordination patterns: a node must answer on behalf of a third node, time out, or crash and never resume its work.
+/// - Broadcast: one sender's messages cannot overtake each other here, and causal delays need a third process. Agreement is
+///   checked only at the end. A duplicate delivery after a crash needs a first delivery, which takes acks or an election.
+/// - Token ring: the token must complete a round before a duplicate does harm, a second token must be created, or a third message
+///   must become stable above a gap in the sequence.
+/// - Sequencer: the sequencer must miss several heartbeats before another node takes over, or a third message must become stable
+///   above a gap in the sequence.
 /// - Elections: overlapping leaders and agreement are judged at the end of a run. Two leaders of an epoch need two full ballots.
-/// - Locks: the checks run after a run, because they compare leases with true time.
-/// - Byzantine agreement: the mistakes need a liar, a view change or more nodes.
+/// - Locks: the checks run only at the end of a run, because they compare leases with true time.
+/// - Byzantine agreement: the mistakes need a byzantine replica, a view change or more nodes.
 const NOT_FOUND_BY_SEARCH: &[(&str, &str)] = &[
     ("gossip", "strict-timestamp"),
     ("flooding-broadcast", "no-resend"),
@@ -427,7 +428,7 @@ fn searches_find_planted_variants_and_nothing_in_correct_protocols() {
         }
         let is_searched = |variant: &&Variant| {
             !needs_other_replication(protocol, variant.name)
-                && !only_delays(protocol, variant)
+                && !only_delays_replies(protocol, variant)
                 && !NOT_FOUND_BY_SEARCH.contains(&(protocol.name, variant.name))
         };
         for variant in protocol.variants.iter().filter(is_searched) {
@@ -440,5 +441,5 @@ fn searches_find_planted_variants_and_nothing_in_correct_protocols() {
     let is_planted = |(name, variant): &(&str, &str)| {
         find(name).is_some_and(|protocol| protocol.variants.iter().any(|planted| planted.name == *variant))
     };
-    assert!(NOT_FOUND_BY_SEARCH.iter().all(is_planted), "the list contains only planted variants");
+    assert!(NOT_FOUND_BY_SEARCH.iter().all(is_planted), "NOT_FOUND_BY_SEARCH names a variant that does not exist");
 }

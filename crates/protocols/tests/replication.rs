@@ -1,7 +1,8 @@
 //! Tests the replicated registers: the cost of operations, disk failures, and the limits of a single copy.
 
 use crate::common::{FAULTS_END, World, needs_other_options};
-use quorate_engine::fault::{Behaviour, Fault, Partition, ScheduledFault, UnsyncedTail};
+use crate::script::{fault_at, metric, operation_at, verdict};
+use quorate_engine::fault::{Behaviour, Fault, Partition, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::random::{Probability, StreamKey};
@@ -38,26 +39,12 @@ fn assert_passed(report: &Report, case: impl std::fmt::Display) {
     }
 }
 
-fn operation_at(at_ms: u64, to: u32, ask: ClientOperation) -> ScheduledOperation {
-    ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask, timeout: None }
-}
-
 fn write(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
     operation_at(at_ms, to, ClientOperation::Update { key, amount: 1 })
 }
 
 fn read(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
     operation_at(at_ms, to, ClientOperation::Read { key })
-}
-
-/// Formats the result of a check as `VERDICT: EVIDENCE`.
-fn verdict(report: &Report, check: &str) -> String {
-    let check = report.checks.iter().find(|entry| entry.name == check).expect("the report must contain the check");
-    format!("{}: {}", check.verdict.name(), check.verdict.evidence())
-}
-
-fn metric(report: &Report, name: &str) -> f64 {
-    report.metrics.iter().find(|(metric, _)| *metric == name).unwrap_or_else(|| panic!("the report has no metric {name}")).1
 }
 
 /// Every message takes 5 ms.
@@ -74,10 +61,6 @@ fn with_slow_disks(setup: Setup, low_ms: u64, high_ms: u64) -> Setup {
 
 fn node_set(node: u32) -> NodeSet {
     NodeSet::one(NodeId(node))
-}
-
-fn fault_at(at_ms: u64, fault: Fault) -> ScheduledFault {
-    ScheduledFault::new(Time(at_ms * MILLISECOND), fault)
 }
 
 #[test]
@@ -101,11 +84,11 @@ fn costs_match_the_closed_form() {
         let idle = run("primary-backup", &setup, &primary_backup_options(mode, failover), &[]);
         let sent = |report: &Report, name: &str| {
             let kind_and_tally = report.outcome.ledger.by_kind().find(|(kind, _)| kind.name == name);
-            kind_and_tally.expect("a kind of message").1.sent
+            kind_and_tally.expect("the message kind must exist").1.sent
         };
         // Subtract the background traffic, which a run without operations sends too.
         let sent_for_operations = |name: &str| sent(&report, name) - sent(&idle, name);
-        let closed_form = |name: &str| report.evidence["closed_form"][name].as_u64().expect("a number");
+        let closed_form = |name: &str| report.evidence["closed_form"][name].as_u64().expect("the closed form must be an integer");
         let messages = sent_for_operations("append") + sent_for_operations("confirm") + sent_for_operations("acked");
         let expected = WRITES * closed_form("messages_per_write") + READS * closed_form("messages_per_read");
         assert_eq!(messages, expected, "{case}");
@@ -130,7 +113,7 @@ fn group_commit_forces_all_waiting_writes_at_once() {
         let report = run("register", &with_slow_disks(fault_free_setup(1, 1), 20, 20), &options, &workload);
         assert_passed(&report, format_args!("group commit {group_commit}"));
         let last_completion =
-            report.outcome.operations.iter().filter_map(|operation| operation.completed()).max().expect("answers");
+            report.outcome.operations.iter().filter_map(|operation| operation.completed()).max().expect("a write must complete");
         (report.outcome.ledger.forced_writes, metric(&report, "replication.per_force"), last_completion)
     };
     assert_eq!(run_register(true), (3, 3.0, Time(1_060 * MILLISECOND)));
@@ -152,7 +135,7 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
             fault_at(7_000, Fault::Restart(node_set(0))),
         ];
         let report = run("register", &setup, &options_with("register", &[]), &workload);
-        let [.., first, second] = &report.outcome.operations[..] else { panic!("two reads") };
+        let [.., first, second] = &report.outcome.operations[..] else { panic!("the workload must end with two reads") };
         assert_eq!(first.status, second.status, "seed {seed}: both restarts must detect the same damage");
         if first.status == OperationStatus::Refused {
             refusing_runs += 1;
@@ -168,8 +151,8 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
             assert!(lost.starts_with("violation: acknowledged and lost: client 0's Write(19, 20)"), "seed {seed}: {lost}");
         }
     }
-    println!("said so in {refusing_runs} seeds, took the last record for torn in {truncated_runs}");
-    assert!(refusing_runs > 150 && (1..50).contains(&truncated_runs), "{refusing_runs} and {truncated_runs}");
+    println!("{refusing_runs} runs detected the damage, {truncated_runs} mistook it for a torn write");
+    assert!(refusing_runs > 150 && (1..50).contains(&truncated_runs), "{refusing_runs} refused, {truncated_runs} truncated");
 }
 
 /// Like [`World::Crashes`], but with three nodes. Every two seconds one of the two replicas crashes, and its disk may be wiped or
@@ -205,8 +188,8 @@ fn setup_with_failing_disks(seed: u64) -> Setup {
 #[test]
 fn primary_backup_survives_the_loss_of_either_disk() {
     let (mut takeovers, mut damaged_disks, mut answered_final_reads) = (0.0, 0, 0);
-    // With a timeout (`patience`) of 1 s, lost pings never make the view server evict a live replica. After an eviction, the data
-    // could be on a single disk.
+    // The option `patience` is the view server's ping timeout. At 1 s, lost pings never make it evict a live replica, which would
+    // leave the data on a single disk.
     let mut options = primary_backup_options("synchronous", "view-server");
     options.set("patience", Value::Duration(SECOND));
     for seed in 0..300 {
@@ -224,7 +207,7 @@ fn primary_backup_survives_the_loss_of_either_disk() {
             report.outcome.operations.iter().filter(|operation| operation.invoked() > Some(Time(FAULTS_END + 5 * SECOND)));
         answered_final_reads += final_reads.filter(is_ok).count();
     }
-    println!("{damaged_disks} disks spoilt or wiped, {takeovers} takeovers, {answered_final_reads} reads answered at the end");
+    println!("{damaged_disks} disks corrupted or wiped, {takeovers} takeovers, {answered_final_reads} reads answered at the end");
     assert!(
         damaged_disks > 500 && takeovers > 300.0 && answered_final_reads > 1_000,
         "{damaged_disks}, {takeovers}, {answered_final_reads}"
@@ -247,7 +230,7 @@ fn without_failover_the_backup_restores_the_primarys_log() {
             (0..8).map(|index| write(1_000 + 1_000 * index, 0, index as u32 % 4)).chain([read(10_000, 0, 2)]).collect();
         let report = run("primary-backup", &setup, &primary_backup_options("synchronous", "none"), &workload);
         assert_passed(&report, format_args!("seed {seed}"));
-        let last = report.outcome.operations.last().expect("a read");
+        let last = report.outcome.operations.last().expect("the workload must end with a read");
         assert_eq!(last.status, OperationStatus::Ok, "seed {seed}");
     }
 }
@@ -281,7 +264,7 @@ fn a_failover_loses_writes_only_in_asynchronous_mode() {
 }
 
 /// If the leader's disk hangs, another node takes over. If a backup's disk hangs, the other nodes continue without that backup,
-/// even where it normally has to store every write.
+/// even in a protocol that normally needs every backup to store every write.
 #[test]
 fn writes_continue_when_a_disk_hangs() {
     let paxos = ("multi-paxos", options_with("multi-paxos", &[]));
@@ -295,7 +278,6 @@ fn writes_continue_when_a_disk_hangs() {
                 (20..180).map(|tenth_of_second| write(100 * tenth_of_second, 1 - hanging_node, 0)).collect();
             let report = run(protocol, &setup, &options, &workload);
             // A silent node counts as down after 0.5 s. A disk counts as hung after ten times as long, at about 10 s here.
-            // 10 s.
             let late_operations =
                 report.outcome.operations.iter().filter(|operation| operation.invoked() > Some(Time(12 * SECOND)));
             let unanswered = late_operations.filter(|operation| operation.status != OperationStatus::Ok).count();
@@ -307,7 +289,7 @@ fn writes_continue_when_a_disk_hangs() {
 
 #[test]
 fn byzantine_messages_do_not_make_other_nodes_panic() {
-    let half = Probability::from_f64(0.5).expect("a probability");
+    let half = Probability::from_f64(0.5).expect("0.5 is a valid probability");
     for protocol in ["gossip", "g-counter", "pn-counter", "primary-backup"] {
         let options = crate::common::default_options(find(protocol).expect("the protocol must be registered"));
         let mut tampered_count = 0;
@@ -320,7 +302,7 @@ fn byzantine_messages_do_not_make_other_nodes_panic() {
                 tampered_count += report.outcome.strikes[0].messages_changed;
             }
         }
-        println!("{protocol}: {tampered_count} messages forged or repeated");
+        println!("{protocol}: {tampered_count} messages forged or replayed");
         assert!(tampered_count > 1_000, "{protocol}: {tampered_count}");
     }
 }
@@ -371,7 +353,7 @@ fn retried_operations_take_effect_once() {
     for (protocol, failover) in [("register", None), ("primary-backup", Some("none")), ("primary-backup", Some("view-server"))] {
         let options =
             options_with(protocol, &failover.map(|name| ("failover", Value::Choice(name))).into_iter().collect::<Vec<_>>());
-        let (mut retried, mut redirected, mut answered, mut answered_late) = (0u64, 0u64, 0, 0);
+        let (mut retried, mut redirected, mut answered, mut answered_after_recovery) = (0u64, 0u64, 0, 0);
         for seed in 0..100 {
             let setup = with_busy_clients(World::Crashes.setup(seed), crate::common::NODES);
             let report = run(protocol, &setup, &options, &[]);
@@ -381,12 +363,12 @@ fn retried_operations_take_effect_once() {
                 redirected += u64::from(operation.redirects);
                 let is_ok = operation.status == OperationStatus::Ok;
                 answered += usize::from(is_ok);
-                answered_late += usize::from(is_ok && operation.invoked() > Some(Time(FAULTS_END + 4 * SECOND)));
+                answered_after_recovery += usize::from(is_ok && operation.invoked() > Some(Time(FAULTS_END + 4 * SECOND)));
             }
         }
         println!(
-            "{protocol} {failover:?}: {answered} answered, {retried} retries, {redirected} redirects, {answered_late} at the end"
+            "{protocol} {failover:?}: {answered} answered, {retried} retries, {redirected} redirects, {answered_after_recovery} after recovery"
         );
-        assert!(retried > 5_000 && redirected > 500 && answered > 20_000 && answered_late > 1_500);
+        assert!(retried > 5_000 && redirected > 500 && answered > 20_000 && answered_after_recovery > 1_500);
     }
 }

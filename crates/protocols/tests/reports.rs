@@ -1,6 +1,7 @@
 //! Tests the reports of individual protocols: evidence fields, rejected jobs, and the verdicts of runs that cannot converge.
 //! `registry.rs` tests that the checks catch planted mistakes.
 
+use crate::script::{operation_at, verdict};
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
@@ -14,10 +15,6 @@ use serde_json::{Value, json};
 /// Every message takes 5 ms.
 fn fault_free_setup(nodes: u32) -> Setup {
     Setup { clients: 1, ..Setup::plain(7, nodes, 20 * SECOND, Distribution::Constant { ns: 5 * MILLISECOND }) }
-}
-
-fn operation_at(at_ms: u64, to: u32, ask: ClientOperation) -> ScheduledOperation {
-    ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask, timeout: None }
 }
 
 fn update(at_ms: u64, to: u32, amount: i64) -> ScheduledOperation {
@@ -36,12 +33,6 @@ fn run(name: &str, setup: &Setup, workload: &[ScheduledOperation], variant: &str
     })
 }
 
-/// Formats the result of a check as `VERDICT: EVIDENCE`.
-fn verdict(report: &Report, check: &str) -> String {
-    let check = report.checks.iter().find(|entry| entry.name == check).expect("the report must contain the check");
-    format!("{}: {}", check.verdict.name(), check.verdict.evidence())
-}
-
 #[test]
 fn gossip_reports_its_convergence() {
     let report = run("gossip", &fault_free_setup(100), &[update(1_500, 0, 1)], "right").expect("the job must be valid");
@@ -52,10 +43,10 @@ fn gossip_reports_its_convergence() {
     assert_eq!((&analysis["theoretical_rounds"], &analysis["theoretical_rounds_fanout"]), (&json!(7), &json!(4)));
     assert_eq!((&analysis["nodes_updated"], &analysis["nodes_total"]), (&json!(100), &json!(100)));
     assert_eq!(analysis["final_consistency"], json!(1.0));
-    let rounds = analysis["actual_rounds"].as_u64().expect("all nodes get the update");
+    let rounds = analysis["actual_rounds"].as_u64().expect("all nodes must get the update");
     assert!((2..=7).contains(&rounds), "{rounds} rounds");
     assert_eq!(report.metrics, [("gossip.rounds", rounds as f64)]);
-    let by_round = evidence["round_by_round"].as_array().expect("a list");
+    let by_round = evidence["round_by_round"].as_array().expect("round_by_round must be an array");
     assert_eq!(by_round[0], json!({ "round": 0, "nodes_with_update": 1, "coverage": 0.01 }));
     assert_eq!(by_round[rounds as usize]["coverage"], json!(1.0));
     assert_eq!(evidence["propagation_guarantee"], "probabilistic_eventual_consistency");
@@ -76,7 +67,7 @@ fn a_counter_below_zero_reports_its_state_and_merges() {
     assert_eq!(evidence["vector_clock"], json!({ "n0": 8, "n1": -12 }));
     assert_eq!(evidence["current_value"], json!(-4));
     assert_eq!(evidence["local_operations"][1], json!({ "timestamp": 2.0, "node_id": "n1", "decrement": 12 }));
-    let merges = evidence["merge_operations"].as_array().expect("a list");
+    let merges = evidence["merge_operations"].as_array().expect("merge_operations must be an array");
     assert!(merges.iter().any(|merge| merge["changes"]["n0"] == "5->8"), "{merges:?}");
     let merge_laws = |evidence: &Value| evidence["convergence_evidence"].clone();
     let expected = json!({ "deterministic": true, "commutative": true, "idempotent": true, "coordination_required": false });
@@ -112,7 +103,7 @@ fn reports_describe_the_effects_of_a_lasting_partition() {
     assert!(text.starts_with("violation: 5 live replicas are in 2 different states: n2, n3, n4 | n0, n1"), "{text}");
     assert!(text.contains("n0#1 (operation 0 Write(1, 1)) missing at some live replicas (n0#1"), "{text}");
     let report = run("g-counter", &setup, &[update(2_000, 0, 1)], "right").expect("the job must be valid");
-    assert_eq!(verdict(&report, "specified"), "ok: ", "every read matches the operations of its replica");
+    assert_eq!(verdict(&report, "specified"), "ok: ", "every read must match the operations that its replica has seen");
     assert_eq!(verdict(&report, "nothing-lost"), "violation: n2 lacks n0#1, which was acknowledged to a client");
 }
 

@@ -11,7 +11,7 @@ use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, Sc
 
 /// The number of runs for each mean.
 const RUN_COUNT: u64 = 400;
-/// The maximum distance from the expected mean.
+/// The maximum deviation from the expected mean.
 const TOLERANCE_ROUNDS: f64 = 0.15;
 
 /// Runs a protocol on a single update, which node 0 receives before the first round. Every message takes 1 ms.

@@ -2,6 +2,7 @@
 //! et al. (1987, §1.4) as reproduced by an independent simulation of the same model.
 
 use crate::rounds::spread_update;
+use crate::script::metric;
 use quorate_engine::outcome::StopReason;
 use quorate_engine::setup::StopCondition;
 use quorate_protocols::options::Value;
@@ -14,10 +15,6 @@ fn run(nodes: u32, seed: u64, duration_sec: u64, options: &[(&'static str, Value
     report
 }
 
-fn metric(report: &Report, name: &str) -> f64 {
-    report.metrics.iter().find(|(metric_name, _)| *metric_name == name).expect("the report must contain the metric").1
-}
-
 /// The number of sent messages of one kind.
 fn sent(report: &Report, kind: &str) -> u64 {
     report.outcome.ledger.by_kind().find(|(info, _)| info.name == kind).map_or(0, |(_, tally)| tally.sent)
@@ -28,21 +25,21 @@ fn heard_count(report: &Report) -> u64 {
     u64::from(report.outcome.convergence.updates[0].holders)
 }
 
-// Options that differ from the defaults. By default, a node pushes, gets feedback, and loses interest by a counter that a useful
-// contact resets. Contacts are judged by the state at the start of the cycle.
+// Options that differ from the defaults. By default, a node pushes the rumor and gets feedback on whether the receiver needed it.
+// It loses interest after k unnecessary contacts in a row. Necessity is judged by the receiver's state at the start of the cycle.
 const WITHOUT_FEEDBACK: (&str, Value) = ("feedback", Value::Flag(false));
 const REMOVAL_BY_COIN: (&str, Value) = ("removal", Value::Choice("coin"));
 const JUDGED_LIVE: (&str, Value) = ("judged", Value::Choice("live"));
 const WITHOUT_RESET: (&str, Value) = ("reset", Value::Flag(false));
 const MODE_PULL: (&str, Value) = ("mode", Value::Choice("pull"));
 
-/// The paper's `k`: a node loses interest after `k` counted contacts, or with probability `1/k` per contact with a coin.
+/// The paper's `k`: a node loses interest after `k` counted contacts or, with removal by coin, with probability `1/k` each time.
 fn k(k: u64) -> (&'static str, Value) {
     ("k", Value::Integer(k))
 }
 
 #[test]
-fn message_counts_match_the_rules_of_removal() {
+fn message_counts_match_the_removal_rules() {
     for (nodes, k_value, seed) in (0..120).map(|seed| (2 + seed as u32 * 7 % 60, 1 + seed % 5, seed)) {
         let case = format!("{nodes} nodes, k = {k_value}, seed {seed}");
         // Without feedback ("blind"), every node that hears the rumor sends it exactly k times.
@@ -54,7 +51,7 @@ fn message_counts_match_the_rules_of_removal() {
         let expected = heard_count(&live) - 1 + k_value * heard_count(&live);
         assert_eq!((sent(&live, "rumor"), sent(&live, "feedback")), (expected, expected), "{case}");
         for report in [&blind, &live] {
-            assert_eq!(report.outcome.stop_reason, StopReason::Quiet, "{case}: nodes are silent when they have lost interest");
+            assert_eq!(report.outcome.stop_reason, StopReason::Quiet, "{case}: nodes must fall silent once they lose interest");
             let residue = 1.0 - heard_count(report) as f64 / f64::from(nodes);
             assert_eq!(metric(report, "rumor.residue"), residue, "{case}");
             assert_eq!(metric(report, "rumor.traffic"), sent(report, "rumor") as f64 / f64::from(nodes), "{case}");

@@ -1,4 +1,4 @@
-//! Building blocks for regression tests that script each fault and operation of a run.
+//! Shared helpers for tests that script each fault and operation of a run, and inspect its report.
 
 use quorate_engine::fault::{Degradation, Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;
@@ -51,8 +51,14 @@ pub(crate) fn setup_with_faults(nodes: u32, mut faults: Vec<ScheduledFault>) -> 
 
 pub(crate) fn assert_no_violation(report: &Report) {
     for check in &report.checks {
-        assert!(!matches!(check.verdict.name(), "violation"), "{}: {}", check.name, check.verdict.evidence());
+        assert_ne!(check.verdict.name(), "violation", "{}: {}", check.name, check.verdict.evidence());
     }
+}
+
+/// Formats the result of a check as `VERDICT: EVIDENCE`.
+pub(crate) fn verdict(report: &Report, check: &str) -> String {
+    let check = report.checks.iter().find(|entry| entry.name == check).expect("the report must contain the check");
+    format!("{}: {}", check.verdict.name(), check.verdict.evidence())
 }
 
 pub(crate) fn metric(report: &Report, name: &str) -> f64 {

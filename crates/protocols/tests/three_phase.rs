@@ -11,11 +11,12 @@ use quorate_protocols::options::{Value, Values};
 use quorate_protocols::registry::{ClientOperation, Job, ReportDetail, ScheduledOperation, find};
 
 /// Explores one transaction with two participants, the first of which is also the coordinator. No message is lost and no node
-/// crashes, but any message may arrive after any timeout, as in a partition.
+/// crashes, but any message may arrive after any timeout, as in a partition. `termination` is "quorum", or "skeen" for the
+/// original termination rule without quorums.
 fn explore_transaction(termination: &'static str, depth: u32) -> SearchResult {
     let three_phase = find("three-phase-commit").expect("the protocol must be registered");
     // Declare the links lossy, because on reliable links the check `commit-when-calm` forbids any abort.
-    let loss = Probability::from_f64(0.01).expect("a probability");
+    let loss = Probability::from_f64(0.01).expect("0.01 is a valid probability");
     let latency = Distribution::Constant { ns: MILLISECOND };
     let network = Network::mesh(Link { loss, ..Link::faultless(latency.clone()) });
     let setup = Setup { clients: 1, network, ..Setup::plain(1, 2, 20 * SECOND, latency) };
@@ -45,7 +46,7 @@ const SHORTEST_VIOLATION_STEPS: u32 = 12;
 #[test]
 fn without_quorums_late_messages_violate_atomicity() {
     let result = explore_transaction("skeen", SHORTEST_VIOLATION_STEPS + 1);
-    let (violation, path) = result.violation.expect("late messages violate atomicity");
+    let (violation, path) = result.violation.expect("late messages must violate atomicity");
     assert_eq!((violation.broken.property, path.len()), ("atomic-agreement", SHORTEST_VIOLATION_STEPS as usize));
 }
 

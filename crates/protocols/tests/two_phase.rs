@@ -58,7 +58,7 @@ fn a_finished_transaction_does_not_start_again() {
 fn a_no_vote_that_caused_an_abort_is_not_changed() {
     let update = |key| ClientOperation::Update { key, amount: 1 };
     let mut faults = Vec::new();
-    // The first transaction holds the lock of key 2 for 100 ms, because its decision is late.
+    // The first transaction holds the lock on key 2 for 100 ms, because its decision is delayed.
     faults.extend(degrade_link(1, [1_012, 1_100], [3, 2], |degradation| {
         let delay = Some(Distribution::Constant { ns: 100 * MILLISECOND }.into());
         Degradation { delay, ..degradation }

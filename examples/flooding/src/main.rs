@@ -1,4 +1,4 @@
-//! quorate with the protocol `flooding`. Try `cargo run -- run scenario.toml`.
+//! The `quorate` command, extended with the protocol `flooding`. Try `cargo run -- run scenario.toml`.
 
 mod protocol;
 
@@ -18,7 +18,7 @@ mod tests {
     }
 
     #[test]
-    fn lost_messages_are_found_if_nobody_repeats_them() {
+    fn message_loss_is_detected_without_retransmission() {
         quorate::scenario("scenario.toml").with(&PROTOCOL).set("variant=no-repeats").seeds(200).assert_finds("nothing-lost");
     }
 }

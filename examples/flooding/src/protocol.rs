@@ -1,22 +1,23 @@
-//! Broadcast by flooding: a node that learns a message sends it to all its neighbours, until they acknowledge it.
+//! Broadcast by flooding: a node that receives a new message sends it to all its neighbours, and resends it until they
+//! acknowledge it.
 
 use quorate::objects::broadcast::{Broadcast, Request, Response};
 use quorate::prelude::*;
 
-/// The options in scenarios, under `[protocol.flooding]`. Comments on them are help texts.
+/// The options that a scenario sets under `[protocol.flooding]`. Their doc comments become the help texts.
 #[derive(Clone, Debug, Options)]
 pub struct Settings {
-    /// How long a node waits before it repeats unacknowledged messages.
+    /// How long a node waits before it resends unacknowledged messages.
     #[option(default = "200ms")]
     repeat: Nanos,
     #[option(mistake)]
     mistake: Option<Mistake>,
 }
 
-/// Planted mistakes. A scenario selects one by `variant`, and the named check must find it.
+/// Planted mistakes: deliberate bugs. A scenario selects one with `variant`, and the named check must catch it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Nodes do not repeat messages, so a neighbour may never get one.
+    /// Nodes never resend a message, so a neighbour may miss it.
     #[variant(caught_by = "nothing-lost")]
     NoRepeats,
 }
@@ -34,8 +35,9 @@ pub struct Repeat;
 pub struct Node {
     /// The messages that this node has delivered. All of them are in its log.
     delivered: BTreeSet<u64>,
-    /// Messages that a neighbour has not acknowledged.
+    /// The (neighbour, message) pairs that still await an acknowledgement.
     unacknowledged: BTreeSet<(NodeId, u64)>,
+    /// Holds back messages and replies until the log is on disk.
     outbox: Outbox<Message, Response>,
 }
 
@@ -114,7 +116,7 @@ impl Actor for Node {
 
 impl Declaration for Node {
     type Actor = Node;
-    /// What clients use. It brings the requests, the history of a run, and its checks.
+    /// The object that clients use. It defines the requests, how they are recorded in the history, and the checks.
     type Object = Broadcast;
 
     const NAME: &'static str = "flooding";

@@ -1,4 +1,4 @@
-//! quorate with one more protocol: a register over majorities.
+//! The `quorate` command, extended with one more protocol: a register replicated with majority quorums.
 
 mod protocol;
 
@@ -13,12 +13,12 @@ mod tests {
     use super::protocol::PROTOCOL;
 
     #[test]
-    fn reads_are_linearizable_in_spite_of_crashes_and_partitions() {
+    fn reads_are_linearizable_despite_crashes_and_partitions() {
         quorate::scenario("scenario.toml").with(&PROTOCOL).seeds(1_000).assert_holds();
     }
 
     #[test]
-    fn a_read_without_write_back_is_found() {
+    fn a_read_without_write_back_is_caught() {
         quorate::scenario("scenario.toml").with(&PROTOCOL).set("variant=no-write-back").seeds(1_000).assert_finds("linearizable");
     }
 }

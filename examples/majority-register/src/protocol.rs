@@ -1,19 +1,19 @@
-//! A register replicated over majorities (Attiya, Bar-Noy and Dolev, "Sharing memory robustly in message-passing systems",
-//! 1995).
+//! A register replicated with majority quorums, known as ABD (Attiya, Bar-Noy and Dolev, "Sharing memory robustly in
+//! message-passing systems", 1995).
 
 use quorate::objects::register::{Register, Request, Response};
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Settings {
-    /// How long a node waits before it asks those again that have not answered.
+    /// How long a node waits before it resends to the nodes that have not answered.
     #[option(default = "100ms")]
     repeat: Nanos,
     #[option(mistake)]
     mistake: Option<Mistake>,
 }
 
-/// Mistakes that a check must find.
+/// Planted mistakes: deliberate bugs that a check must catch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// A read returns what it found without writing it back, so a later read may find an older value.
@@ -29,7 +29,7 @@ pub enum Message {
     Stored { operation: OpId },
 }
 
-/// A value with its version. Versions are ordered by their number, and those of concurrent writes by their operations.
+/// A value with its version. Versions are ordered by `number`, and `operation` breaks ties between concurrent writes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Versioned {
     number: u64,
@@ -43,9 +43,9 @@ pub struct Repeat;
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Replica {
     stored: BTreeMap<u32, Versioned>,
-    /// The first round of an operation: what is the newest value that a majority has?
+    /// The first round of each operation, which asks a majority for its newest value.
     queries: Rounds<OpId, Request, Message, Option<Versioned>>,
-    /// The second round: a majority stores the value. Then the client gets the response.
+    /// The second round, which stores the value at a majority before the client gets its response.
     stores: Rounds<OpId, Response, Message, ()>,
     outbox: Outbox<Message, Response>,
 }
@@ -65,7 +65,7 @@ impl Actor for Replica {
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Replica>, records: &[(u32, Versioned)]) {
-        // A later record of a key replaces an earlier one.
+        // A later record for a key replaces an earlier one.
         self.stored = records.iter().copied().collect();
         self.outbox = Outbox::recovered(records);
         ctx.set_timer(Repeat, ctx.options().repeat);

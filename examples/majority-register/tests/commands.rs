@@ -1,11 +1,11 @@
-//! A protocol of one's own has every subcommand.
+//! Tests that every subcommand works with a user-defined protocol.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Runs the program in its folder, and requires the exit status 0 and this part of the output.
+/// Runs the program in the example's directory, and asserts that it succeeds and that its output contains `expected`.
 #[track_caller]
-fn check(arguments: &[&str], expected: &str) {
+fn assert_output_contains(arguments: &[&str], expected: &str) {
     let run = Command::new(env!("CARGO_BIN_EXE_majority-register"))
         .args(arguments)
         .current_dir(env!("CARGO_MANIFEST_DIR"))
@@ -18,7 +18,7 @@ fn check(arguments: &[&str], expected: &str) {
 #[test]
 fn every_subcommand_knows_the_protocol() {
     let results = Path::new(env!("CARGO_TARGET_TMPDIR")).join("results");
-    let result = |name: &str| results.join(name).to_str().unwrap().to_string();
+    let result_path = |name: &str| results.join(name).to_str().unwrap().to_string();
     let _ = std::fs::remove_dir_all(&results);
     for (arguments, expected) in [
         (&["list", "protocols"][..], "majority-register"),
@@ -30,20 +30,20 @@ fn every_subcommand_knows_the_protocol() {
         (&["new", "mine", "--protocol", "majority-register"], "[protocol.majority-register]"),
         (&["show", "scenario.toml"], "[protocol.majority-register]"),
         (&["validate", "."], "ok  majority-register"),
-        (&["run", "scenario.toml", "--seeds", "3", "--out", &result("run")], "HELD"),
-        (&["history", "check", &result("run")], "3 ok"),
+        (&["run", "scenario.toml", "--seeds", "3", "--out", &result_path("run")], "HELD"),
+        (&["history", "check", &result_path("run")], "3 ok"),
         (&["check", "scenario.toml", "--seeds", "30"], "2 passed"),
-        (&["diff", &result("run"), &result("run")], "3 are identical"),
+        (&["diff", &result_path("run"), &result_path("run")], "3 are identical"),
         (&["table", "tests/costs.toml"], "2 agree"),
         (&["plot", "scenario.toml", "--seeds", "3"], "<svg"),
         (&["trace", "scenario.toml"], "<svg"),
-        (&["report", "scenario.toml", "--seeds", "3", "--out", &result("report.html")], ""),
-        (&["sweep", "scenario.toml", "--vary", "nodes=3,5", "--seeds", "3", "--out", &result("sweep")], "6 held"),
-        (&["merge", &result("sweep")], "6 held"),
-        (&["plot", &result("sweep")], "<svg"),
+        (&["report", "scenario.toml", "--seeds", "3", "--out", &result_path("report.html")], ""),
+        (&["sweep", "scenario.toml", "--vary", "nodes=3,5", "--seeds", "3", "--out", &result_path("sweep")], "6 held"),
+        (&["merge", &result_path("sweep")], "6 held"),
+        (&["plot", &result_path("sweep")], "<svg"),
         (&["completions", "bash"], "majority-register"),
         (&["man"], ".TH"),
     ] {
-        check(arguments, expected);
+        assert_output_contains(arguments, expected);
     }
 }

@@ -1,13 +1,13 @@
-//! `docs/protocols.md` contains this program: its code, and the output of its commands.
+//! Tests that `docs/protocols.md` matches this program: its code, and the output of its commands.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-const PROGRAM: &str = "$ cargo run -- ";
+const COMMAND_PREFIX: &str = "$ cargo run -- ";
 
-/// The lines of each code block in this language.
-fn blocks<'p>(page: &'p str, language: &str) -> Vec<Vec<&'p str>> {
+/// Returns the lines of each code block of `page` that is marked with `language`.
+fn code_blocks<'p>(page: &'p str, language: &str) -> Vec<Vec<&'p str>> {
     let fence = format!("```{language}\n");
     page.split(&fence).skip(1).map(|block| block.lines().take_while(|line| *line != "```").collect()).collect()
 }
@@ -22,22 +22,23 @@ fn the_page_has_the_code_and_the_output_of_this_program() {
     let read = |path: &str| fs::read_to_string(folder.join(path)).unwrap();
     let page = read("../../docs/protocols.md");
 
-    let mut code = blocks(&page, "rust");
+    let mut code = code_blocks(&page, "rust");
     let tests = code.pop().unwrap().join("\n");
-    assert!(read("src/main.rs").contains(&tests), "the page has other tests than src/main.rs");
+    assert!(read("src/main.rs").contains(&tests), "the tests on the page differ from those in src/main.rs");
     assert_eq!(without_blank_lines(&code.concat().join("\n")), without_blank_lines(&read("src/protocol.rs")));
-    assert_eq!(blocks(&page, "toml")[0].join("\n"), read("scenario.toml").trim_end());
+    assert_eq!(code_blocks(&page, "toml")[0].join("\n"), read("scenario.toml").trim_end());
 
-    let mut measured = page.clone();
-    for block in blocks(&page, "console") {
-        let arguments = block[0].strip_prefix(PROGRAM).expect("a command of this program").split(' ');
+    let mut regenerated = page.clone();
+    for block in code_blocks(&page, "console") {
+        let arguments =
+            block[0].strip_prefix(COMMAND_PREFIX).expect("a console block must start by running this program").split(' ');
         let run = Command::new(env!("CARGO_BIN_EXE_majority-register")).args(arguments).current_dir(folder).output().unwrap();
         let output = format!("{}\n{}", block[0], String::from_utf8(run.stdout).unwrap().trim_end());
-        measured = measured.replace(&block.join("\n"), &output);
+        regenerated = regenerated.replace(&block.join("\n"), &output);
     }
     if std::env::var_os("QUORATE_BLESS").is_some() {
-        fs::write(folder.join("../../docs/protocols.md"), measured).unwrap();
+        fs::write(folder.join("../../docs/protocols.md"), regenerated).unwrap();
     } else {
-        assert_eq!(page, measured, "QUORATE_BLESS=1 corrects the page");
+        assert_eq!(page, regenerated, "the page is out of date; rerun with QUORATE_BLESS=1 to update it");
     }
 }

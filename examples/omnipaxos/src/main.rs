@@ -1,4 +1,4 @@
-//! quorate with the replicated log of the crate `omnipaxos`. Try `cargo run -- run scenario.toml`.
+//! The `quorate` command, extended with the replicated log of the `omnipaxos` crate. Try `cargo run -- run scenario.toml`.
 
 mod packet;
 mod protocol;
@@ -37,7 +37,7 @@ mod tests {
         }
     }
 
-    // The following tests show mistakes of the crate. They fail when a later version corrects them.
+    // The following tests reproduce bugs in `omnipaxos`. They will fail once a later version fixes those bugs.
 
     #[test]
     fn nodes_decide_different_entries_if_messages_overtake_each_other() {

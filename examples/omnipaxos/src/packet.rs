@@ -1,4 +1,4 @@
-//! Names and encodings for the crate's messages, so that reports can count them and their bytes.
+//! Kinds and wire encodings for the messages of `omnipaxos`, so that reports can count them and their bytes.
 
 use crate::storage::Entry;
 use omnipaxos::ballot_leader_election::Ballot;
@@ -9,7 +9,7 @@ use omnipaxos::util::{LogSync, SequenceNumber};
 use quorate::prelude::*;
 use std::hash::{Hash, Hasher};
 
-/// A message of the crate.
+/// Wraps an `omnipaxos` message, so that it can implement quorate's traits.
 #[derive(Clone, Debug)]
 pub struct Packet(pub Content<Entry>);
 
@@ -58,7 +58,7 @@ fn never_sent() -> ! {
     unreachable!("the replica asks the crate neither to compact the log nor for another configuration")
 }
 
-/// Each field of the message, in the order of its declaration.
+/// Encodes the kind, the sender and the receiver, and then the message's fields in declaration order.
 impl Wire for Packet {
     fn encode(&self, sink: &mut impl Sink) {
         sink.u8(self.kind() as u8);
@@ -123,7 +123,7 @@ fn encode_paxos(message: &PaxosMsg<Entry>, sink: &mut impl Sink) {
     }
 }
 
-/// Without snapshots and new configurations, whose absence takes a byte each.
+/// The snapshot and the stop sign (a reconfiguration) are always absent, and each absence is encoded as a zero byte.
 fn encode_log_sync(log: &LogSync<Entry>, sink: &mut impl Sink) {
     sink.u8(0);
     log.suffix.encode(sink);
@@ -136,7 +136,7 @@ fn encode_sequence_number(number: SequenceNumber, sink: &mut impl Sink) {
     sink.u64(number.counter);
 }
 
-/// The crate's messages cannot be compared, but their encodings can.
+/// `omnipaxos` messages do not implement `PartialEq`, so this compares the digests of their encodings.
 impl PartialEq for Packet {
     fn eq(&self, other: &Packet) -> bool {
         self.wire_digest() == other.wire_digest()
@@ -151,7 +151,7 @@ impl Hash for Packet {
     }
 }
 
-/// A ballot of the crate.
+/// Wraps an `omnipaxos` ballot, so that it can implement `Wire` and `Hash`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Round(pub Ballot);
 

@@ -1,4 +1,4 @@
-//! A replicated state machine over the log of the crate `omnipaxos`.
+//! A replicated state machine built on the log of the `omnipaxos` crate.
 
 use crate::packet::Packet;
 use crate::storage::{Disk, Entry, Record};
@@ -11,32 +11,32 @@ use std::hash::{Hash, Hasher};
 
 #[derive(Clone, Debug, Options)]
 pub struct Settings {
-    /// The time between two calls of `OmniPaxos::tick`.
+    /// Interval between calls to `OmniPaxos::tick`.
     #[option(default = "10ms")]
     tick: Nanos,
-    /// Ticks between two rounds of heartbeats. A leader that misses a round may be replaced.
+    /// Ticks between heartbeat rounds. A leader that misses a round may be replaced.
     #[option(default = 10, range = 1..=10_000)]
     election_ticks: u64,
-    /// Ticks until messages that may have been lost are sent again.
+    /// Ticks before a node resends messages that may have been lost.
     #[option(default = 20, range = 1..=10_000)]
     resend_ticks: u64,
-    /// Entries that a node collects before it appends them to its log.
+    /// Number of entries that a node batches before it appends them to its log.
     #[option(default = 1, range = 1..=1_000)]
     batch: usize,
-    /// Ticks after which a node no longer waits for a full batch.
+    /// Ticks after which a node flushes an incomplete batch.
     #[option(default = 1, range = 1..=10_000)]
     flush_ticks: u64,
     #[option(mistake)]
     mistake: Option<Mistake>,
 }
 
-/// Mistakes that a check must find.
+/// Planted mistakes: deliberate bugs that a check must catch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Messages leave before the log is on disk, so that a crash can undo what others rely on.
+    /// Messages are sent before the log is on disk, so a crash can undo a promise or an entry that other nodes rely on.
     #[variant(caught_by = "linearizable")]
     SendBeforeSync,
-    /// A command that its client repeated is executed again.
+    /// A command that its client retried is executed twice.
     #[variant(caught_by = "linearizable")]
     ExecuteAgain,
 }
@@ -46,10 +46,10 @@ pub struct Tick;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Statement {
-    /// A majority follows the node, which leads from now on.
+    /// A node became the leader, with the support of a majority.
     #[fact(leads = ballot)]
     Elected { ballot: u64 },
-    /// The node follows another one, or looks for a leader.
+    /// A node stopped being the leader.
     #[fact(steps_down)]
     Deposed { ballot: u64 },
     #[fact(unnamed, unkept)]
@@ -58,14 +58,14 @@ pub enum Statement {
 
 pub struct Replica {
     paxos: OmniPaxos<Entry, Disk>,
-    /// What the crate has stored.
+    /// The storage, shared with `paxos`.
     disk: Disk,
     machine: Machine,
     /// Number of decided entries that the machine has executed.
     executed: usize,
-    /// Operations whose clients wait for a response from this node.
+    /// Operations whose clients are waiting for a response from this node.
     waiting: BTreeSet<OpId>,
-    /// The ballot in which this node leads.
+    /// The ballot in which this node is the leader; `None` if it is not the leader.
     leads_in: Option<u64>,
     outbox: Outbox<Packet, Response>,
 }
@@ -146,7 +146,7 @@ impl Replica {
         }
     }
 
-    /// Carries out what the crate wants done after a call: writes, messages, and the execution of decided entries.
+    /// Performs the effects of a call into `omnipaxos`: logs its writes, sends its messages, and executes decided entries.
     fn carry_out(&mut self, ctx: &mut Context<'_, Replica>) {
         for record in self.disk.take_new_records() {
             self.outbox.append(ctx, record);
@@ -185,6 +185,7 @@ impl Replica {
         ctx.publish(self.machine.digest());
     }
 
+    /// Reports a fact if this node has gained or lost the leadership.
     fn state_leadership(&mut self, ctx: &mut Context<'_, Replica>) {
         let promise = self.paxos.get_promise();
         let leads = self.paxos.get_current_leader() == Some((pid(ctx.node()), true));
@@ -200,18 +201,18 @@ impl Replica {
         self.leads_in = leads_in;
     }
 
-    /// The part of the state that can be compared: all except for the crate's volatile state.
+    /// The part of the state that can be compared: everything except the volatile state inside `omnipaxos`.
     fn visible_state(&self) -> impl PartialEq + Hash + '_ {
         (&self.disk, &self.machine, self.executed, &self.waiting, self.leads_in, &self.outbox)
     }
 }
 
-/// The crate counts nodes from 1.
+/// Returns the node's `omnipaxos` process id. These ids start at 1.
 fn pid(node: NodeId) -> u64 {
     u64::from(node.0) + 1
 }
 
-/// Only the exhaustive search copies replicas, and it refuses this protocol.
+/// `Actor` requires `Clone`, but only the exhaustive search clones replicas, and `UNEXPLORABLE` rules that out.
 impl Clone for Replica {
     fn clone(&self) -> Replica {
         unimplemented!("{}", Replica::UNEXPLORABLE.unwrap_or_default())
@@ -234,7 +235,7 @@ impl Hash for Replica {
 
 const ONE_LOG: &str = "one-log";
 
-/// The operation at each position of the log, as the first node there decided it.
+/// Checks that all nodes decide the same log. Holds the first operation that any node decided at each position.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct DecidedLog(Vec<OpId>);
 
@@ -243,7 +244,7 @@ impl Monitor<Replica> for DecidedLog {
 
     fn fact(&mut self, _: &Settings, node: NodeId, fact: &Statement) -> Result<(), PropertyViolation> {
         let Statement::Decided { index, operation } = *fact else { return Ok(()) };
-        // Each node states all positions in order, so the first node at a position extends the log by one.
+        // Each node reports its positions in order, so a new position is always the next one.
         if index == self.0.len() {
             self.0.push(operation);
         }

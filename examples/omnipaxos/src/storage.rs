@@ -1,5 +1,5 @@
-//! The storage of the crate. `omnipaxos` expects a write to be on disk when the call returns. Here it is only in memory then: the
-//! replica appends it to the simulated log, and holds all messages back until it is there.
+//! The storage backend for `omnipaxos`. The library expects a write to be durable when the call returns, but here it is only in
+//! memory at that point. The replica then appends it to the simulated log, and holds back all messages until it is durable.
 
 use crate::packet::Round;
 use omnipaxos::ballot_leader_election::Ballot;
@@ -17,20 +17,20 @@ impl omnipaxos::storage::Entry for Entry {
     type Snapshot = NoSnapshot;
 }
 
-/// Writes that survive a crash together or not at all.
+/// A group of writes that is atomic across crashes.
 pub type Record = Vec<Write>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Write {
     Append(Vec<Entry>),
-    /// Replace the log from this position on.
+    /// Replaces the log from this position onwards.
     Replace(u64, Vec<Entry>),
     Promise(Round),
     AcceptedRound(Round),
     DecidedUpto(u64),
 }
 
-/// What the crate has stored.
+/// The state that `omnipaxos` has stored.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Stored {
     log: Vec<Entry>,
@@ -41,19 +41,19 @@ struct Stored {
     new_records: Vec<Record>,
 }
 
-/// Access to what the crate has stored, for the crate and for the replica.
+/// A handle to the stored state, shared by `omnipaxos` and the replica.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Disk(Rc<RefCell<Stored>>);
 
 impl Disk {
-    /// The storage after a start, from the records that survived.
+    /// Rebuilds the storage at startup from the records that survived.
     pub fn recovered(records: &[Record]) -> Disk {
         let mut stored = Stored::default();
         records.iter().flatten().for_each(|write| stored.apply(write));
         Disk(Rc::new(RefCell::new(stored)))
     }
 
-    /// The writes since the last call.
+    /// Removes and returns the writes made since the last call.
     pub fn take_new_records(&self) -> Vec<Record> {
         std::mem::take(&mut self.0.borrow_mut().new_records)
     }
@@ -107,7 +107,7 @@ impl Storage<Entry> for Disk {
     }
 
     fn append_entries(&mut self, entries: Vec<Entry>) -> StorageResult<()> {
-        // The crate appends empty batches, too.
+        // `omnipaxos` also appends empty batches, which need no record.
         if entries.is_empty() { Ok(()) } else { self.write(vec![Write::Append(entries)]) }
     }
 

@@ -1,5 +1,5 @@
-//! The smallest schedule in which omnipaxos 0.2.4 loses a decided entry because one message is late. It needs no quorate: these
-//! are three nodes of the crate, with its own storage.
+//! The smallest schedule in which omnipaxos 0.2.4 loses a decided entry because one message is late. The test does not use
+//! quorate: it drives three omnipaxos nodes directly, with the library's own in-memory storage.
 
 use omnipaxos::messages::Message;
 use omnipaxos::messages::sequence_paxos::PaxosMessage;
@@ -15,7 +15,7 @@ impl omnipaxos::storage::Entry for Entry {
     type Snapshot = NoSnapshot;
 }
 
-/// Three nodes, and the messages between them that are under way.
+/// Three nodes, and the messages in flight between them.
 struct Cluster {
     nodes: Vec<OmniPaxos<Entry, MemoryStorage<Entry>>>,
     messages: Vec<PaxosMessage<Entry>>,
@@ -25,7 +25,7 @@ impl Cluster {
     fn new() -> Cluster {
         let node = |pid| {
             let cluster_config = ClusterConfig { configuration_id: 1, nodes: vec![1, 2, 3], flexible_quorum: None };
-            // The test elects the leaders itself.
+            // The election timeout is long enough never to fire, because the test picks the leaders.
             let server_config =
                 ServerConfig { pid, election_tick_timeout: 1_000, resend_message_tick_timeout: 1, ..ServerConfig::default() };
             let config = OmniPaxosConfig { cluster_config, server_config };
@@ -60,7 +60,7 @@ impl Cluster {
         self.node(to).handle_incoming(Message::SequencePaxos(message));
     }
 
-    /// Node 2 noticed a gap in the leader's messages. It asks for a new `Prepare`, and promises again.
+    /// Node 2 has noticed a gap in the leader's messages. It asks for a new `Prepare` and receives it, so it promises again.
     fn prepare_again(&mut self) {
         self.deliver(2, 1, "PrepareReq");
         self.deliver(1, 2, "Prepare");
@@ -70,7 +70,7 @@ impl Cluster {
 #[test]
 fn two_leaders_decide_different_entries_at_the_same_position() {
     let mut cluster = Cluster::new();
-    // Node 1 leads with the promise of node 2. As there is no answer yet, node 2 repeats the promise, and gets two answers.
+    // Node 1 becomes leader with node 2's promise. Node 2 resends its promise before the reply arrives, and so gets two replies.
     cluster.node(1).try_become_leader();
     cluster.deliver(1, 2, "Prepare");
     cluster.node(2).tick();
@@ -89,8 +89,8 @@ fn two_leaders_decide_different_entries_at_the_same_position() {
     cluster.deliver(2, 1, "Accepted");
     assert!(matches!(cluster.node(1).read(0), Some(LogEntry::Decided(Entry(1)))));
 
-    // A message is lost, so node 2 has to promise again. Then the late answer to its first promise arrives. It is from the same
-    // ballot, and node 2 replaces its log by the empty one in there.
+    // A message is lost, so node 2 has to promise again. Then the late reply to its first promise arrives. The reply has the same
+    // ballot, so node 2 replaces its log with the empty log in the reply.
     cluster.take(1, 2, "Decide");
     cluster.node(1).append(Entry(2)).expect("the configuration stays");
     cluster.deliver(1, 2, "AcceptDecide");
@@ -98,7 +98,7 @@ fn two_leaders_decide_different_entries_at_the_same_position() {
     cluster.node(2).handle_incoming(Message::SequencePaxos(late));
     assert_eq!(cluster.node(2).get_accepted_idx(), 0);
 
-    // Node 1 is cut off. Node 3 leads with the promise of node 2, which no longer knows of the decided entry.
+    // Node 1 is cut off. Node 3 becomes leader with the promise of node 2, which has lost the decided entry.
     cluster.node(3).try_become_leader();
     cluster.deliver(3, 2, "Prepare");
     cluster.take(2, 1, "Promise");

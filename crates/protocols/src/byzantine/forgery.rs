@@ -1,4 +1,5 @@
-//! Forgeries that PBFT and HotStuff share. All byzantine replicas forge a given value in the same way, so their forgeries match.
+//! Forged content that byzantine replicas send in both PBFT and HotStuff. All byzantine replicas forge a given value in the same
+//! way, so their forgeries match. The `Forger` holds their keys; a signature for which it has no key is an invalid counterfeit.
 
 use super::vote::{Batch, Digest, SignedRequest, Vote};
 use crate::replication::machine::{Request, Response};
@@ -16,14 +17,14 @@ pub(super) fn is_recipient_byzantine(forger: &Forger<'_>) -> bool {
     forger.has_key_of(forger.recipient())
 }
 
-/// Returns `vote` with its digest replaced. One forgery in four names a random replica as the signer.
+/// Returns `vote` with its digest replaced. The random `choice` makes one forgery in four name a random replica as the signer.
 pub(super) fn forge_vote(vote: Vote, digest: Digest, choice: u64, forger: &Forger<'_>) -> Signed<Vote> {
     let signer = if choice.is_multiple_of(4) { NodeId((choice / 4 % u64::from(forger.nodes())) as u32) } else { forger.sender() };
     forger.sign_as(signer, Vote { digest, ..vote })
 }
 
-/// Tampers with the keys of the requests. The sender signs odd operations itself, and counterfeits the client's signature on even
-/// operations.
+/// Alters the key of each request, or empties it if it is a transaction. Requests with an odd operation id are then signed by
+/// the sender; the others carry a counterfeit of the client's signature.
 pub(super) fn tamper_with_requests(requests: &[SignedRequest], forger: &Forger<'_>) -> Vec<SignedRequest> {
     let tamper = |signed: &SignedRequest| {
         let (operation, mut request) = (**signed).clone();
@@ -44,7 +45,7 @@ pub(super) fn tamper_with_batch(batch: &Batch, forger: &Forger<'_>) -> Batch {
 
 /// Returns a wrong response that is plausible for the request, or `None` if the response carries no value.
 pub(super) fn forge_response(response: &Response) -> Option<Response> {
-    // Replaces a value by nothing, and nothing by 0, which no client writes.
+    // Replaces a value with `None`, and `None` with 0, which no client writes.
     let wrong_value = |value: &Option<u64>| if value.is_some() { None } else { Some(0) };
     Some(match response {
         Response::Value(value) => Response::Value(wrong_value(value)),

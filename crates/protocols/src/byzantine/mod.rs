@@ -1,10 +1,10 @@
-//! Byzantine agreement: a replicated state machine of n replicas, of which f < n/3 may lie.
+//! Byzantine agreement: a replicated state machine of n replicas, of which f < n/3 may behave arbitrarily.
 //!
-//! | protocol | messages a decision | delays with the client |
+//! | protocol | messages per decision | message delays, including the client's |
 //! |---|---|---|
 //! | [`pbft`] | 2n(n-1) | 5 |
 //! | [`hotstuff`] | 8(n-1) | 9 |
-//! | [`hotstuff`], chained | 2(n-1) a block; a decision needs three more blocks behind it | 9 |
+//! | [`hotstuff`], chained | 2(n-1) per block; a block is decided once three more follow it | 9 |
 //!
 //! The protocols share the [`options`], the signed [`vote`]s, the [`service`] that queues and executes requests, the [`client`],
 //! and the checks in [`monitor`] and `report`.
@@ -58,7 +58,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
     ProtocolInfo {
         algorithm: Algorithm::Pbft,
         name: "pbft",
-        summary: "a log that survives f liars among 3f+1 replicas: three phases in which all talk to all, and view changes",
+        summary: "a log that tolerates f byzantine replicas among 3f+1: three phases with all-to-all votes, and view changes",
         source: "Castro and Liskov 1999",
         options: <Options as crate::options::Options>::FIELDS,
         variants: &[
@@ -82,7 +82,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
     ProtocolInfo {
         algorithm: Algorithm::HotStuff,
         name: "hotstuff",
-        summary: "a log that survives f liars among 3f+1 replicas: a rotating leader aggregates three rounds of votes",
+        summary: "a log that tolerates f byzantine replicas among 3f+1: a rotating leader aggregates three rounds of votes",
         source: HOTSTUFF_SOURCE,
         options: Options::HOTSTUFF_FIELDS,
         variants: &[
@@ -98,7 +98,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
     ProtocolInfo {
         algorithm: Algorithm::ChainedHotStuff,
         name: "chained-hotstuff",
-        summary: "HotStuff as a pipeline: each round of votes certifies a block and advances the two before it",
+        summary: "pipelined HotStuff: each round of votes certifies a block and advances the two before it",
         source: HOTSTUFF_SOURCE,
         options: Options::HOTSTUFF_FIELDS,
         variants: &[
@@ -123,7 +123,7 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     const FAMILY: &'static str = "byzantine";
     const SUMMARY: &'static str = PROTOCOL_TABLE[INDEX].summary;
     const SOURCE: &'static str = PROTOCOL_TABLE[INDEX].source;
-    /// The checks depend on the option `object`, so the report runs them.
+    /// Empty because the history checks depend on the option `object`; `report` selects and runs them.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;

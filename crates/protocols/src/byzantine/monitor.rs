@@ -1,5 +1,5 @@
-//! The facts that replicas report, and a monitor that checks agreement (honest replicas decide the same batches) and
-//! accountability (no honest replica appears to equivocate, unless it has lost durable records).
+//! The facts (events) that BFT replicas report, and a monitor that checks them during the run for agreement (honest replicas
+//! decide the same batches) and accountability (no honest replica appears to equivocate, unless it has lost durable records).
 
 use super::BftActor;
 use super::options::Options;
@@ -16,21 +16,21 @@ pub enum Fact {
     /// A replica became the leader of a view.
     #[fact(leads = view)]
     Leads { view: u32 },
-    /// A replica gave up on its leader and asked for a later view.
+    /// A replica suspected its leader and asked for a later view.
     Suspects { view: u32 },
     /// A replica entered a view because a quorum had asked for it.
     ViewChanged { view: u32 },
-    /// A replica decided on the requests of a sequence number.
+    /// A replica decided the batch of requests for a sequence number.
     #[fact(unkept)]
     Decided { sequence: u32, digest: Digest, batch: Batch },
-    /// A replica made a checkpoint stable and discarded the log before it; only in PBFT.
+    /// A replica made a checkpoint stable and discarded the log before it (PBFT only).
     Checkpoint { sequence: u32 },
-    /// A replica took over the state of a checkpoint from another one; only in PBFT.
+    /// A replica caught up by fetching a checkpoint from a peer (PBFT only).
     Transferred { sequence: u32 },
     /// A replica verified a vote.
     #[fact(unnamed, unkept)]
     Verified(Signed<Vote>),
-    /// A replica restarted from a new or damaged disk, and could read this many records.
+    /// A replica restarted from a new or damaged disk and could read `readable_count` records.
     #[fact(unnamed, unkept)]
     DiskDamaged { readable_count: usize },
 }
@@ -55,7 +55,7 @@ pub type EquivocationProof = [WitnessedVote; 2];
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct AgreementMonitor {
-    /// Used to ignore the facts of byzantine replicas and to check accusations, never to detect equivocation.
+    /// Used only to ignore what byzantine replicas report and to tell whether an equivocator is honest, never to detect one.
     byzantine_replicas: BTreeSet<NodeId>,
     /// How many records each replica has made durable.
     durable_record_counts: BTreeMap<NodeId, usize>,
@@ -65,7 +65,7 @@ pub struct AgreementMonitor {
     pub(super) decisions: BTreeMap<u32, Decision>,
     /// The first vote seen for each (view, sequence number, phase, signer), pooled over all honest replicas.
     first_votes: BTreeMap<(u32, u32, Phase, NodeId), WitnessedVote>,
-    /// The first proof against each signer.
+    /// The first proof of equivocation found against each signer.
     pub(super) equivocators: BTreeMap<NodeId, EquivocationProof>,
 }
 
@@ -78,7 +78,7 @@ impl AgreementMonitor {
         }
         let (conflicting, original) = (describe_decision(&decision), describe_decision(first));
         let evidence =
-            format!("{} decides {conflicting} as number {sequence}, but {} decided {original}", decision.node, first.node);
+            format!("{} decides {conflicting} for sequence {sequence}, but {} decided {original}", decision.node, first.node);
         Err(PropertyViolation { property: AGREEMENT, evidence })
     }
 
@@ -119,7 +119,7 @@ pub(super) fn describe_proof([first_seen, second_seen]: &EquivocationProof) -> S
         Phase::Commit => "commit vote",
         Phase::Checkpoint => "checkpoint",
     };
-    let sequence_text = if sequence == 0 { String::new() } else { format!(" for number {sequence}") };
+    let sequence_text = if sequence == 0 { String::new() } else { format!(" for sequence {sequence}") };
     format!(
         "{} holds a {phase} of {}{sequence_text} in view {view} with digest {digest:?}, and {} holds one with {:?}",
         first_seen.witness,

@@ -1,4 +1,4 @@
-//! Options of byzantine agreement, the sizes of its quorums, and its planted mistakes.
+//! Options, quorum sizes and planted mistakes (deliberate bugs that the checks must catch) of PBFT and HotStuff.
 
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, TERMINATION, VALIDITY};
 use crate::options::{Field, OptionError, Options as _, Values, Variants};
@@ -9,32 +9,32 @@ use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
-    /// How long a replica waits for progress before it asks for the next leader. Each view that fails adds this time again.
+    /// How long a replica waits for progress before it asks for a view change. The timeout grows by this much per failed view.
     #[option(default = "500ms")]
     pub view_timeout: Nanos,
-    /// Time between two status messages of a replica that makes no progress. Others answer with what it lacks.
+    /// Interval between status messages from a replica that makes no progress. Its peers retransmit what it is missing.
     #[option(name = "status-every", default = "100ms")]
     pub status_interval: Nanos,
     /// Maximum number of requests in one proposal.
     #[option(name = "batch", default = 16, range = 1..=10_000)]
     pub batch_size_max: u32,
-    /// The kind of object under each key.
+    /// The type of object stored under each key.
     #[option(default = Object::Kv)]
     pub object: Object,
     /// Size of a signature on the wire.
     #[option(default = 64, range = 0..=1_000_000)]
     pub signature_bytes: u32,
-    /// Processor time to make a signature.
+    /// CPU time to create a signature.
     #[option(default = "20us", range = "0s"..="1s")]
     pub sign_time: Nanos,
-    /// Processor time to verify a signature or an aggregate of signatures.
+    /// CPU time to verify a signature or an aggregate signature.
     #[option(default = "50us", range = "0s"..="1s")]
     pub verify_time: Nanos,
-    /// The check `termination` excuses requests that have less than this time until the end of the run. It adds the view timeouts
-    /// that faulty leaders can cost.
+    /// The `termination` check ignores requests made within this time of the end of the run. The view timeouts that faulty
+    /// leaders can cause are added to it.
     #[option(name = "grace", default = "5s")]
     pub termination_grace: Nanos,
-    /// Sequence numbers between two checkpoints.
+    /// Number of sequence numbers between checkpoints.
     #[option(name = "checkpoint-every", default = 32, range = 1..=100_000)]
     pub checkpoint_interval: u32,
     #[option(computed)]
@@ -53,19 +53,19 @@ pub enum Algorithm {
     ChainedHotStuff,
 }
 
-/// The planted mistakes. Each protocol has some of them.
+/// The planted mistakes. Each protocol supports a subset, listed in `PROTOCOL_TABLE`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Quorums have 2f replicas, as if n = 3f sufficed: two of them may share only a liar.
+    /// Quorums have 2f replicas, as if n = 3f were enough, so two quorums may overlap only in a byzantine replica.
     #[variant("three-f", caught_by = AGREEMENT)]
     QuorumTooSmall,
-    /// A client accepts the first answer, which may be a liar's, and does not wait for f+1 equal ones.
+    /// A client accepts the first reply, which may be forged, instead of waiting for f+1 matching replies.
     #[variant("first-answer", caught_by = LINEARIZABLE.name)]
     TrustsFirstReply,
     /// Replicas do not verify the client's signature, so a leader can make up requests.
     #[variant(caught_by = VALIDITY)]
     UncheckedRequest,
-    /// Replicas do not verify the signatures of votes, so a liar can vote in the name of an honest replica.
+    /// Replicas do not verify the signatures of votes, so a byzantine replica can vote in the name of an honest one.
     #[variant(caught_by = ACCOUNTABILITY)]
     UncheckedVote,
     /// A replica forgets its proposals and votes in a crash, and then contradicts them.
@@ -74,13 +74,13 @@ pub enum Mistake {
     /// A replica executes a request once it is prepared, although the next view may not learn of it.
     #[variant(caught_by = AGREEMENT)]
     NoCommitPhase,
-    /// Backups do not compare the proposals of a new primary with the view-change messages, so it can replace committed requests.
+    /// Backups do not check a new primary's proposals against the view-change messages, so it can replace committed requests.
     #[variant(caught_by = AGREEMENT)]
     UncheckedNewView,
-    /// A new primary does not fill gaps with null requests, so execution waits for ever at the first gap.
+    /// A new primary does not fill gaps with null requests, so execution waits forever at the first gap.
     #[variant(caught_by = TERMINATION)]
     NoNullRequests,
-    /// A replica votes for a block that conflicts with its lock, so a leader can fork the chain behind a decision.
+    /// A replica votes for a block that conflicts with its lock, so a leader can fork the chain below a decided block.
     #[variant("no-lock", caught_by = AGREEMENT)]
     IgnoresLock,
     /// Replicas do not verify quorum certificates, so a leader can make them up.
@@ -89,7 +89,7 @@ pub enum Mistake {
     /// A block is decided as soon as it has a certificate, before any replica is locked on it.
     #[variant("one-chain", caught_by = AGREEMENT)]
     DecidesOnOneChain,
-    /// The leader changes in every view. A decision needs four honest leaders in a row, so one silent replica of four stops all.
+    /// The leader changes in every view. A decision needs four honest leaders in a row, so one silent replica in four blocks it.
     #[variant(caught_by = TERMINATION)]
     RotateEveryView,
 }
@@ -116,7 +116,7 @@ impl Options {
         self.mistake == Some(mistake)
     }
 
-    /// The number of faulty replicas that the protocol tolerates: the papers' f.
+    /// The number of faulty replicas that the protocol tolerates, usually called f.
     pub fn faulty_max(&self) -> u32 {
         (self.node_count - 1) / 3
     }
@@ -160,14 +160,14 @@ mod tests {
     }
 
     #[test]
-    fn quorums_share_an_honest_replica_and_need_no_liar() {
+    fn quorums_overlap_in_an_honest_replica_and_honest_replicas_form_one() {
         for node_count in 1..=200 {
             let correct = options(node_count, "right");
             let (f, quorum, weak_quorum) = (correct.faulty_max(), correct.quorum(), correct.weak_quorum());
             assert!(3 * f < node_count && node_count <= 3 * (f + 1), "f is the largest number below a third of {node_count}");
             assert!(
                 2 * quorum > node_count + f && weak_quorum > f,
-                "with {node_count} replicas, quorums need not contain an honest replica"
+                "with {node_count} replicas, a weak quorum or the overlap of two quorums may lack an honest replica"
             );
             assert!(
                 quorum <= node_count - f && weak_quorum <= node_count - f,

@@ -1,4 +1,4 @@
-//! Checks validity and termination at the end of a run, and reports the cost of a decision.
+//! The end-of-run report of PBFT and HotStuff: checks validity and termination, and measures the cost of a decision.
 
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, EquivocationProof, Fact, TERMINATION, VALIDITY, describe_proof};
 use super::options::{Algorithm, quorum};
@@ -11,12 +11,12 @@ use quorate_engine::outcome::{FaultRecord, Outcome};
 use serde_json::json;
 
 pub(super) const CHECKS: &[CheckInfo] = &[
-    CheckInfo::new(AGREEMENT, "no two honest replicas decide differently on a sequence number"),
+    CheckInfo::new(AGREEMENT, "no two honest replicas decide different batches for a sequence number"),
     CheckInfo::new(ACCOUNTABILITY, "only replicas that are byzantine or have lost their disk are caught equivocating"),
-    CheckInfo::new(VALIDITY, "honest replicas decide only on requests that clients made"),
+    CheckInfo::new(VALIDITY, "honest replicas decide only requests that clients made"),
     CheckInfo::new(
         TERMINATION,
-        "once the network has settled, every honest replica executes each new request, whatever liars do; judged if a quorum is honest and up",
+        "once the network has settled, every honest replica executes each new request; judged only if a quorum is honest and up",
     ),
     LINEARIZABLE,
     SESSIONS,
@@ -39,10 +39,10 @@ pub(super) const METRICS: &[MetricInfo] = &[
     MetricInfo::count(DECISIONS, "Non-empty batches or blocks decided by an honest replica"),
     MetricInfo::count(
         MESSAGES_PER_DECISION,
-        "Messages per decision that carry a proposal, a vote or a phase's certificate, and HotStuff's new-view messages; includes those sent again or after a timeout",
+        "Proposals, votes, phase certificates and HotStuff new-view messages per decision, including those resent or sent after a timeout",
     ),
     MetricInfo::bytes(BYTES_PER_DECISION, "Bytes per decision in the messages that byzantine.messages_per_decision counts"),
-    MetricInfo::count(VIEW_CHANGES, "View changes after a timeout, completed by an honest replica"),
+    MetricInfo::count(VIEW_CHANGES, "View changes that an honest replica completed after a timeout"),
     MetricInfo::count(EQUIVOCATORS, "Replicas caught equivocating"),
     MetricInfo::count(SIGNATURES_MADE, "Signatures made by replicas"),
     MetricInfo::count(SIGNATURES_VERIFIED, "Signatures and certificates checked by replicas"),
@@ -54,8 +54,8 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
     report.checks.push(Check { name: VALIDITY, verdict: check_validity(run) });
     report.checks.push(Check { name: TERMINATION, verdict: check_termination(run, &report.outcome) });
     let history = judge::history(run.options.object, run, report);
-    let holds = judge::lock_holds(run, report, Time::NEVER);
-    report.checks.extend(judge::order_and_written_checks(run.options.object, &history, &holds));
+    let lock_holds = judge::lock_holds(run, report, Time::NEVER);
+    report.checks.extend(judge::order_and_written_checks(run.options.object, &history, &lock_holds));
 
     let decision_count = run.monitor.decisions.values().filter(|decision| !decision.batch.is_empty()).count();
     let view_entered_by_honest_replica = |(_, node, fact): &(Time, NodeId, Fact)| match fact {
@@ -106,7 +106,7 @@ fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
         for (operation, request) in decision.batch.iter().map(|signed| &**signed) {
             if run.exchanges.get(operation.index()).is_none_or(|(client_request, _)| client_request != request) {
                 return Verdict::Violation(format!(
-                    "{} decided {request:?} for operation {} as number {sequence}, but no client asked for that",
+                    "{} decided {request:?} for operation {} at sequence {sequence}, but no client made that request",
                     decision.node, operation.0
                 ));
             }
@@ -126,18 +126,18 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
     let (honest_count, quorum_size) = (run.live().count(), quorum(run.options.node_count));
     if honest_count < quorum_size as usize {
         return Verdict::NotJudged(format!(
-            "progress needs {quorum_size} honest replicas that are up, but there are {honest_count}"
+            "progress needs {quorum_size} live honest replicas, but the run ends with {honest_count}"
         ));
     }
-    // The faulty replicas may lead one after the other, and each failed view lasts longer than the one before.
+    // In the worst case the faulty replicas lead one after another, and each failed view lasts longer than the previous one.
     let faulty_count = run.options.node_count - honest_count as u32;
-    let excused_ns = (0..faulty_count)
+    let grace_ns = (0..faulty_count)
         .map(|failed_view_count| run.options.view_timeout_after(failed_view_count))
         .fold(run.options.termination_grace, Nanos::saturating_add);
-    let checked_period = stabilised_at..=Time(run.job.setup.duration.saturating_sub(excused_ns));
+    let checked_period = stabilised_at..=Time(run.job.setup.duration.saturating_sub(grace_ns));
     let mut verdict = Verdict::NotJudged(format!(
         "no request reached an honest replica after the last fault and at least {} before the end (`grace`, plus the view timeouts of faulty leaders)",
-        Time(excused_ns)
+        Time(grace_ns)
     ));
     for (operation, outcome) in (0..).map(OpId).zip(&outcome.operations) {
         let Some(invoked) = outcome.invoked().filter(|time| checked_period.contains(time)) else { continue };
@@ -171,7 +171,7 @@ fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
         .filter(|record| !is_byzantine_toggle(record))
         .filter_map(|record| Some((last_applied_at(record)?, record)))
         .collect();
-    // The sort is stable, so the end of one fault does not end another that starts at the same time.
+    // The sort is stable: if a repair is listed before a fault with the same time, it does not count as ending that fault.
     applied.sort_by_key(|(time, _)| *time);
     let has_ended = |index: usize| {
         let (_, record) = applied[index];

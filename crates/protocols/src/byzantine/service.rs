@@ -1,4 +1,5 @@
-//! The protocol-independent part of a replica: it queues requests, executes decided batches, answers clients, and detects stalls.
+//! The part of a replica that PBFT and HotStuff share: it queues requests, executes decided batches, answers clients, and detects
+//! stalls.
 
 use super::BftActor;
 use super::monitor::{AgreementMonitor, Fact};
@@ -8,7 +9,7 @@ use quorate::prelude::*;
 
 /// The interface through which the checks inspect a replica.
 pub trait BftReplica: BftActor + Actor<Monitor = AgreementMonitor> {
-    /// The kinds of message that a fault-free decision needs.
+    /// The message kinds that a decision needs when there are no faults.
     const NORMAL_CASE_KINDS: &'static [&'static str];
 
     fn service(&self) -> &RequestService<Self::Message>;
@@ -16,13 +17,14 @@ pub trait BftReplica: BftActor + Actor<Monitor = AgreementMonitor> {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// The leader has made no progress.
+    /// The view timeout: the leader has made no progress.
     View,
     /// Fires periodically, to detect a stall and trigger retransmission.
     Status,
 }
 
-/// The origin recorded for every update. It must be the same on all replicas, because checkpoint digests include origins.
+/// The node that the state machine records as the origin of every update. It must be the same on all replicas, because checkpoint
+/// digests include origins.
 const UPDATE_ORIGIN: NodeId = NodeId(0);
 
 /// The request queue and the state machine of one replica. `M` is the protocol's message type.
@@ -32,12 +34,12 @@ pub struct RequestService<M> {
     /// Verified requests that are not executed yet.
     pub(super) pending_requests: BTreeMap<OpId, SignedRequest>,
     pub(super) outbox: Outbox<M, Response>,
-    /// While a replica replays its log, it answers no clients.
+    /// True while the replica replays its log, during which it sends no replies to clients.
     pub(super) is_recovering: bool,
-    /// The request that was oldest when the status timer last fired.
+    /// The oldest pending request when the status timer last fired.
     oldest_at_last_status: Option<OpId>,
     /// Whether a batch was executed since the status timer last fired.
-    has_executed_this_period: bool,
+    has_executed_since_status: bool,
     /// Round-robin index, among the other replicas, of the receiver of the next periodic status.
     next_status_peer: u32,
 }
@@ -50,7 +52,7 @@ impl<M: Clone> RequestService<M> {
             outbox: Outbox::default(),
             is_recovering: false,
             oldest_at_last_status: None,
-            has_executed_this_period: false,
+            has_executed_since_status: false,
             next_status_peer: 0,
         }
     }
@@ -110,7 +112,7 @@ impl<M: Clone> RequestService<M> {
         }
     }
 
-    /// The oldest pending requests that are in none of the `proposed` batches.
+    /// Returns up to `size_max` of the oldest pending requests that are not in any of the `proposed` batches.
     pub(super) fn next_batch<'b>(&self, size_max: u32, proposed: impl Iterator<Item = &'b Batch>) -> Batch {
         let proposed_ids: BTreeSet<OpId> = proposed.flat_map(|batch| batch.iter().map(operation_of)).collect();
         let unproposed = self.pending_requests.values().filter(|request| !proposed_ids.contains(&operation_of(request)));
@@ -127,7 +129,7 @@ impl<M: Clone> RequestService<M> {
                 self.reply(ctx, operation, response);
             }
         }
-        self.has_executed_this_period = true;
+        self.has_executed_since_status = true;
         ctx.publish(self.machine.digest());
     }
 
@@ -151,25 +153,24 @@ impl<M: Clone> RequestService<M> {
         }
     }
 
-    /// Handles the status timer. If the oldest request has waited a whole period, broadcasts the status and the oldest requests,
-    /// which other replicas may not have received. An idle replica sends its status to one peer, to learn whether it missed
-    /// anything.
+    /// If the oldest request has waited a whole interval, broadcasts `status` and the oldest requests, which other replicas may
+    /// not have received. An idle replica instead sends `status` to one peer, to learn whether it has missed anything.
     pub(super) fn handle_status_timer<A: BftActor<Message = M>>(
         &mut self,
         ctx: &mut Context<'_, A>,
         status: M,
-        to_message: fn(Vec<SignedRequest>) -> M,
+        requests_message: fn(Vec<SignedRequest>) -> M,
     ) {
         let oldest = self.pending_requests.keys().next().copied();
         if oldest.is_some() && oldest == self.oldest_at_last_status {
             let requests = self.pending_requests.values().take(ctx.options().batch_size_max as usize).cloned().collect();
-            self.broadcast(ctx, &to_message(requests));
+            self.broadcast(ctx, &requests_message(requests));
             self.broadcast(ctx, &status);
-        } else if !self.has_executed_this_period && !ctx.others().is_empty() {
+        } else if !self.has_executed_since_status && !ctx.others().is_empty() {
             self.outbox.send(ctx, ctx.others().get(self.next_status_peer), status);
             self.next_status_peer = (self.next_status_peer + 1) % ctx.others().len();
         }
-        (self.oldest_at_last_status, self.has_executed_this_period) = (oldest, false);
+        (self.oldest_at_last_status, self.has_executed_since_status) = (oldest, false);
         ctx.set_timer(Timer::Status, ctx.options().status_interval);
     }
 }

@@ -1,4 +1,4 @@
-//! The statements that replicas and clients sign, and their verification.
+//! The votes and requests that BFT replicas and clients sign, and their verification.
 
 use super::BftActor;
 use super::monitor::Fact;
@@ -26,7 +26,7 @@ pub fn empty_batch() -> Batch {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(pub u64);
 
-/// The size of SHA-256.
+/// The size of a SHA-256 hash.
 const DIGEST_BYTES: u64 = 32;
 
 impl Digest {
@@ -96,7 +96,7 @@ pub fn verify_request<A: BftActor>(ctx: &mut Context<'_, A>, request: &SignedReq
 pub struct VoteTable(BTreeMap<(Phase, NodeId), Signed<Vote>>);
 
 impl VoteTable {
-    /// Whether the vote is from a later view than the one that is stored for its signer.
+    /// Whether the vote is for a later view than its signer's stored vote in the same phase. True if none is stored.
     pub fn is_from_later_view(&self, vote: &Signed<Vote>) -> bool {
         self.get(vote.phase, vote.signer()).is_none_or(|stored| stored.view < vote.view)
     }

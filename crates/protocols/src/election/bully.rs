@@ -2,8 +2,8 @@
 //! number leads.
 //!
 //! A candidate asks all higher nodes whether they are up. If one answers, that node takes over the election. Otherwise the
-//! candidate halts all lower nodes, so that none of them leads any more, and then announces itself as coordinator. A node that
-//! restarts holds an election at once, and so takes the leadership from a lower node.
+//! candidate tells all lower nodes to halt (stop leading or campaigning), and then announces itself as coordinator. A restarted
+//! node holds an election at once, and so takes the leadership from any lower node.
 //!
 //! The algorithm treats a silent node as crashed. Each side of a partition therefore elects a leader, unless the option `quorum`
 //! is on. A leader's term is its node number.
@@ -25,10 +25,10 @@ type Ctx<'a> = Context<'a, BullyNode>;
 pub struct Options {
     #[option(group)]
     timing: TimingOptions,
-    /// A node waits this much longer for a heartbeat for each node above it, so that high nodes notice a failure first.
+    /// Extra heartbeat timeout that a node adds for each higher node, so that the highest nodes detect a failure first.
     #[option(default = "0s", range = "0s"..="1h")]
     stagger: Nanos,
-    /// Whether a node leads only while a majority answers it. The paper has no quorum.
+    /// Whether a leader needs the support of a majority. The original algorithm does not.
     #[option(name = "quorum", default = false)]
     requires_quorum: bool,
     #[option(mistake)]
@@ -37,19 +37,19 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A candidate leads without halting the lower nodes, so the old leader goes on until the announcement reaches it.
+    /// A candidate takes over without halting the lower nodes, so the old leader keeps leading until the announcement arrives.
     #[variant("no-halt", caught_by = ONE_LEADER.name)]
     SkipsHalt,
-    /// A node that has deferred to a higher one waits for its announcement without a timeout.
+    /// A node that has deferred to a higher node waits for the announcement of a winner without a timeout.
     #[variant(caught_by = LEADER_AGREED.name)]
     WaitsForever,
-    /// A leader ignores the heartbeats of a higher leader, so both stay after a partition has healed.
+    /// A leader ignores the heartbeats of a higher leader, so both keep leading after a partition heals.
     #[variant(caught_by = LEADER_AGREED.name)]
     IgnoresRival,
 }
 
 impl Options {
-    /// How long a leader stays in office without hearing from a majority: half the time after which followers suspect it.
+    /// How long a leader keeps leading without hearing from a majority: half the time after which followers suspect it.
     fn quorum_timeout(&self) -> Nanos {
         self.timing.leader_timeout / 2
     }
@@ -59,7 +59,7 @@ impl Options {
         if self.requires_quorum && self.quorum_timeout() < confirmation_delay_max {
             let leader_timeout_min = format_duration(2 * confirmation_delay_max);
             let message = format!(
-                "with a quorum, a leader would step down before a heartbeat is answered; write at least \"{leader_timeout_min}\""
+                "with `quorum` on, a leader would step down before its heartbeat is answered; write at least \"{leader_timeout_min}\""
             );
             return Err(OptionError { field: "leader-timeout", message });
         }
@@ -89,7 +89,7 @@ pub enum Message {
     Coordinator,
     #[kind(heartbeat)]
     Heartbeat,
-    /// Answers a heartbeat, with the option `quorum` only.
+    /// Acknowledges a heartbeat or `Coordinator`. Sent only if the option `quorum` is on.
     #[kind(heartbeat)]
     Confirm,
 }
@@ -169,7 +169,7 @@ impl BullyNode {
         self.restart_quorum_timer(ctx);
     }
 
-    /// With a quorum, gives the leader a new deadline by which a majority must confirm it.
+    /// If the option `quorum` is on, sets a new deadline by which a majority must confirm this leader.
     fn restart_quorum_timer(&mut self, ctx: &mut Ctx<'_>) {
         self.supporters.clear();
         if ctx.options().requires_quorum && ctx.nodes() > 1 {
@@ -200,7 +200,8 @@ impl BullyNode {
     }
 
     fn handle_halt(&mut self, ctx: &mut Ctx<'_>, candidate: NodeId, round: u64) {
-        // If only the candidate has lost contact with the leader, halting would make this node part of two majorities.
+        // The candidate may be the only node that has lost contact with the leader. Halting would then count this node towards
+        // two majorities.
         if ctx.options().requires_quorum && self.follows_higher_than(candidate) {
             return;
         }
@@ -208,10 +209,10 @@ impl BullyNode {
         ctx.send(candidate, Message::Halted { round });
     }
 
-    /// Follows the highest known leader. A lower leader steps down when it hears from this node or from this node's leader.
+    /// Follows `leader` unless this node or its current leader is higher. The lower leader steps down once it hears from either.
     fn follow_leader(&mut self, ctx: &mut Ctx<'_>, leader: NodeId) {
-        let is_ignored = self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
-        if leader < ctx.node() || self.follows_higher_than(leader) || is_ignored {
+        let ignores_rival = self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
+        if leader < ctx.node() || self.follows_higher_than(leader) || ignores_rival {
             return;
         }
         self.phase = Phase::Normal;
@@ -223,7 +224,7 @@ impl BullyNode {
     }
 }
 
-/// How long this node waits for a heartbeat. With `stagger`, lower nodes wait longer.
+/// How long this node waits for a heartbeat before it suspects the leader. With `stagger`, lower nodes wait longer.
 fn failure_timeout(ctx: &Ctx<'_>) -> Nanos {
     let higher_count = u64::from(ctx.nodes() - 1 - ctx.node().0);
     ctx.options().timing.leader_timeout + higher_count * ctx.options().stagger

@@ -1,4 +1,5 @@
-//! Client requests: an update is work that only the leader may do, and a read asks a node who the leader is.
+//! Client requests in the election protocols: an update stands for work that only the leader may do, and a read asks a node who
+//! the leader is.
 
 use quorate::prelude::*;
 use quorate::run::unsupported_message;
@@ -15,7 +16,7 @@ pub enum Request {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Leader(pub NodeId);
 
-/// Elections replicate no data, so histories are empty. Clients measure how available a leader is.
+/// Elections replicate no data, so no operation is recorded in the history. Clients only measure the availability of a leader.
 impl Object for Leader {
     type Request = Request;
     type Response = Leader;

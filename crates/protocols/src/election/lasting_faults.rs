@@ -1,4 +1,5 @@
-//! Finds conditions at the end of a run under which no protocol can promise to elect a leader in time.
+//! Finds faults that are still in effect at the end of a run, and under which no protocol can guarantee to elect a leader in
+//! time. `Outcome::strikes` lists the injected faults, and `Outcome::ledger` counts messages.
 
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
@@ -16,7 +17,7 @@ pub(super) fn find_lasting_fault(outcome: &Outcome, node_count: u32) -> Option<S
         return Some("the network has not settled".to_string());
     }
     if let Some((node, fault_name)) = find_slow_node(outcome, node_count) {
-        return Some(format!("the {fault_name} fault of {node} has not ended"));
+        return Some(format!("the {fault_name} fault on {node} has not ended"));
     }
     let loss_percent = baseline_loss_percent(outcome);
     (loss_percent > LOSS_PERCENT_MAX).then(|| format!("the links lose {loss_percent} % of the messages"))
@@ -50,8 +51,8 @@ fn find_slow_node(outcome: &Outcome, node_count: u32) -> Option<(NodeId, &'stati
     final_factors.into_iter().find(|(_, factor)| *factor > NORMAL_SPEED_PERMILLE).map(|(node_and_fault, _)| node_and_fault)
 }
 
-/// The percentage of messages lost to the links' configured loss. Losses during degradations do not count, because those have
-/// ended.
+/// The percentage of messages lost or corrupted at the links' configured rates. Excludes losses caused by `Degrade` faults, which
+/// the caller has found to be over.
 fn baseline_loss_percent(outcome: &Outcome) -> u64 {
     let counts = outcome.ledger.between_replicas();
     let by_cause = DropCause::ALL.into_iter().zip(counts.dropped);

@@ -1,7 +1,7 @@
 //! Election by lease (Gray and Cheriton, "Leases", 1989): a node leads while a majority has granted it a lease.
 //!
 //! A node grants a lease to one holder at a time. The grant lasts `leader-timeout` on the grantor's clock, from the arrival of
-//! the request. The holder counts from when it sent the request, and shortens the lease by the bound on clock drift. Its lease
+//! the request. The holder counts from when it sent the request, and shortens the lease to allow for clock drift. Its lease
 //! therefore ends before any grant expires, whatever the message delays. Any two majorities intersect, so leases never overlap.
 //!
 //! Grants are not persisted, so a restarted node grants nothing until any earlier grant must have expired. Leases never overlap,
@@ -26,10 +26,10 @@ const MILLION: u128 = 1_000_000;
 pub struct Options {
     #[option(group)]
     timing: TimingOptions,
-    /// A node waits a random time up to this before it becomes a candidate, so that candidates rarely split the grants.
+    /// Maximum random delay before a node becomes a candidate, so that candidates rarely split the grants.
     #[option(default = "200ms")]
     jitter: Nanos,
-    /// Largest deviation of any clock from real time, in parts per million. A leader shortens its lease by about twice as much.
+    /// Assumed bound on clock drift, in parts per million. A leader shortens its lease by about twice this fraction.
     #[option(default = 1_000, range = 0..=500_000)]
     drift_ppm: u64,
     #[option(mistake)]
@@ -38,16 +38,16 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A leader uses the whole lease on its own clock, however clocks drift.
+    /// A leader uses the whole lease, with no margin for clock drift.
     #[variant(caught_by = ONE_LEADER.name)]
     NoDriftMargin,
-    /// A leader counts its lease from the arrival of a grant instead of from its request.
+    /// A leader counts its lease from when a grant arrives instead of from when it sent the request.
     #[variant(caught_by = ONE_LEADER.name)]
     CountsFromGrant,
     /// A restarted node grants a lease at once, although its last grant may still be valid.
     #[variant(caught_by = ONE_LEADER.name)]
     GrantsAfterRestart,
-    /// A candidate that has released its grants still counts those that arrive late.
+    /// A candidate counts late grants from an earlier attempt, although it has already released them.
     #[variant(caught_by = ONE_LEADER.name)]
     CountsReleased,
 }
@@ -74,35 +74,35 @@ impl Options {
     }
 }
 
-/// `asked_at` is the time of the request on the holder's monotonic clock, which never goes back, even across a restart.
+/// `requested_at` is the time of the request on the holder's monotonic clock, which never goes back, even across a restart.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     Acquire {
-        asked_at: u64,
+        requested_at: u64,
     },
     /// Answers `Acquire`. A node that cannot grant the lease stays silent.
     Grant {
-        asked_at: u64,
+        requested_at: u64,
     },
-    /// The sender will not use the grants for its requests up to this time.
+    /// The sender gives up all grants that it requested at or before `requested_at`.
     Release {
-        asked_at: u64,
+        requested_at: u64,
     },
     /// A leader asks to extend its grant.
     #[kind(heartbeat)]
     Renew {
-        asked_at: u64,
+        requested_at: u64,
     },
     #[kind(heartbeat)]
     Renewed {
-        asked_at: u64,
+        requested_at: u64,
     },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// For a leader or a candidate, the lease or the attempt has expired. Any other node may now become a candidate.
+    /// A leader's lease or a candidate's attempt has expired. In any other role, it is time to become a candidate.
     Timeout,
 }
 
@@ -111,8 +111,8 @@ pub enum Timer {
 struct OutgoingGrant {
     /// `None` after a restart, when the holder is unknown.
     holder: Option<NodeId>,
-    asked_at: u64,
-    /// In ns on the grantor's monotonic clock.
+    requested_at: u64,
+    /// In nanoseconds on the grantor's monotonic clock.
     expires_at: u64,
 }
 
@@ -139,7 +139,7 @@ impl LeaseNode {
         self.candidate_since = now;
         self.grant_expiries.clear();
         ctx.set_timer(Timer::Timeout, ctx.options().timing.answer_timeout);
-        self.request_grants(ctx, now, Message::Acquire { asked_at: now });
+        self.request_grants(ctx, now, Message::Acquire { requested_at: now });
     }
 
     /// Sends `request` to the other nodes, and asks this node for its own grant.
@@ -153,7 +153,7 @@ impl LeaseNode {
     fn renew(&mut self, ctx: &mut Ctx<'_>) {
         let now = ctx.elapsed();
         ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
-        self.request_grants(ctx, now, Message::Renew { asked_at: now });
+        self.request_grants(ctx, now, Message::Renew { requested_at: now });
     }
 
     fn can_grant(&self, holder: NodeId, now: u64) -> bool {
@@ -161,27 +161,30 @@ impl LeaseNode {
     }
 
     /// Grants `holder` a lease unless another holder's grant is still valid. Returns whether the lease was granted.
-    fn try_grant(&mut self, ctx: &mut Ctx<'_>, holder: NodeId, asked_at: u64) -> bool {
+    fn try_grant(&mut self, ctx: &mut Ctx<'_>, holder: NodeId, requested_at: u64) -> bool {
         let now = ctx.elapsed();
         if !self.can_grant(holder, now) {
             return false;
         }
         // Keep the newest request time. Otherwise a delayed request would let a stale release cancel a newer grant.
-        let asked_at =
-            if self.outgoing_grant.holder == Some(holder) { asked_at.max(self.outgoing_grant.asked_at) } else { asked_at };
+        let requested_at = if self.outgoing_grant.holder == Some(holder) {
+            requested_at.max(self.outgoing_grant.requested_at)
+        } else {
+            requested_at
+        };
         self.outgoing_grant =
-            OutgoingGrant { holder: Some(holder), asked_at, expires_at: now + ctx.options().timing.leader_timeout };
+            OutgoingGrant { holder: Some(holder), requested_at, expires_at: now + ctx.options().timing.leader_timeout };
         true
     }
 
     /// Records a grant. Once a majority of the grants is valid, this node becomes the leader or extends its lease.
-    fn handle_grant(&mut self, ctx: &mut Ctx<'_>, grantor: NodeId, asked_at: u64) {
+    fn handle_grant(&mut self, ctx: &mut Ctx<'_>, grantor: NodeId, requested_at: u64) {
         let (options, now) = (ctx.options(), ctx.elapsed());
-        let is_released = asked_at < self.candidate_since && options.mistake != Some(Mistake::CountsReleased);
+        let is_released = requested_at < self.candidate_since && options.mistake != Some(Mistake::CountsReleased);
         if !self.is_requesting_grants() || is_released {
             return;
         }
-        let lease_start = if options.mistake == Some(Mistake::CountsFromGrant) { now } else { asked_at };
+        let lease_start = if options.mistake == Some(Mistake::CountsFromGrant) { now } else { requested_at };
         let valid_until = self.grant_expiries.entry(grantor).or_default();
         *valid_until = (*valid_until).max(lease_start + options.usable_lease_duration());
 
@@ -201,14 +204,14 @@ impl LeaseNode {
     }
 
     /// A leader ignores another node's renewal, which must be stale while the leader's own lease is valid.
-    fn handle_renew(&mut self, ctx: &mut Ctx<'_>, leader: NodeId, asked_at: u64) {
+    fn handle_renew(&mut self, ctx: &mut Ctx<'_>, leader: NodeId, requested_at: u64) {
         match self.role {
             Role::Leader => return,
             Role::Candidate => self.release_grants(ctx),
             Role::Waiting | Role::Follower { .. } => {}
         }
-        if self.try_grant(ctx, leader, asked_at) {
-            ctx.send(leader, Message::Renewed { asked_at });
+        if self.try_grant(ctx, leader, requested_at) {
+            ctx.send(leader, Message::Renewed { requested_at });
         } else if self.role.followed_leader().is_some_and(|current| current != leader) {
             return;
         }
@@ -221,11 +224,11 @@ impl LeaseNode {
         let now = ctx.elapsed();
         self.role.become_waiting(ctx);
         self.handle_release(ctx.node(), now);
-        ctx.broadcast(Message::Release { asked_at: now });
+        ctx.broadcast(Message::Release { requested_at: now });
     }
 
-    fn handle_release(&mut self, holder: NodeId, asked_at: u64) {
-        if self.outgoing_grant.holder == Some(holder) && self.outgoing_grant.asked_at <= asked_at {
+    fn handle_release(&mut self, holder: NodeId, requested_at: u64) {
+        if self.outgoing_grant.holder == Some(holder) && self.outgoing_grant.requested_at <= requested_at {
             self.outgoing_grant.expires_at = 0;
         }
     }
@@ -235,7 +238,8 @@ impl LeaseNode {
     }
 }
 
-/// Becomes a candidate at a random time after `delay`. The delay is never 0, so a candidacy begins later than the last release.
+/// Sets the timer that starts a candidacy after `delay` plus a random jitter. `delay` is never 0, so the new requests have a
+/// later timestamp than the last `Release`, which therefore cannot cancel their grants.
 fn schedule_candidacy(ctx: &mut Ctx<'_>, delay: Nanos) {
     ctx.set_timer_within(Timer::Timeout, delay, delay + ctx.options().jitter);
 }
@@ -265,14 +269,14 @@ impl Actor for LeaseNode {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Acquire { asked_at } => {
-                if self.try_grant(ctx, from, asked_at) {
-                    ctx.send(from, Message::Grant { asked_at });
+            Message::Acquire { requested_at } => {
+                if self.try_grant(ctx, from, requested_at) {
+                    ctx.send(from, Message::Grant { requested_at });
                 }
             }
-            Message::Renew { asked_at } => self.handle_renew(ctx, from, asked_at),
-            Message::Grant { asked_at } | Message::Renewed { asked_at } => self.handle_grant(ctx, from, asked_at),
-            Message::Release { asked_at } => self.handle_release(from, asked_at),
+            Message::Renew { requested_at } => self.handle_renew(ctx, from, requested_at),
+            Message::Grant { requested_at } | Message::Renewed { requested_at } => self.handle_grant(ctx, from, requested_at),
+            Message::Release { requested_at } => self.handle_release(from, requested_at),
         }
     }
 

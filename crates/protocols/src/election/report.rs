@@ -14,36 +14,37 @@ use serde_json::{Map, Value, json};
 pub(super) const ONE_LEADER: CheckInfo = CheckInfo::new("one-leader", "no two running nodes lead at the same time");
 pub(super) const ONE_LEADER_IF_SYNCHRONOUS: CheckInfo = CheckInfo::new(
     ONE_LEADER.name,
-    "no two running nodes lead at the same time; if they do after a partition, a pause, or a lost or late message, it is reported but not judged",
+    "no two running nodes lead at the same time; an overlap after a partition, a pause, or a lost or late message is reported but not judged",
 );
 pub(super) const LEADER_AGREED: CheckInfo =
-    CheckInfo::new("leader-agreed", "after the network has settled, all running nodes name the same running leader");
+    CheckInfo::new("leader-agreed", "after the network has settled, all running nodes agree on a running leader");
 
-const OVERLAP_TIME: MetricInfo = MetricInfo::seconds("election.overlap", "Total time in which two or more running nodes lead");
+const OVERLAP_TIME: MetricInfo = MetricInfo::seconds("election.overlap", "Total time with two or more running leaders");
 const LEADERLESS_TIME: MetricInfo =
-    MetricInfo::seconds("election.leaderless", "Total time in which no running node leads, including the start");
+    MetricInfo::seconds("election.leaderless", "Total time without a running leader, including startup");
 const MESSAGES_PER_ELECTION: MetricInfo =
-    MetricInfo::count("election.messages", "Messages per election that a node won, without heartbeats and acknowledgements");
+    MetricInfo::count("election.messages", "Messages per successful election, excluding heartbeats and acknowledgements");
 const MEAN_ELECTION_TIME: MetricInfo =
     MetricInfo::seconds("election.time", "Mean time from the first candidacy until a node wins");
 const TIME_TO_AGREEMENT: MetricInfo = MetricInfo::seconds(
     "election.settled",
-    "Time from the last fault or heal until all running nodes agree on a leader for good",
+    "Time from the last fault or heal until all running nodes reach lasting agreement on a leader",
 );
-const ELECTIONS_WON: MetricInfo = MetricInfo::count("election.won", "Elections that a node won");
-const LEADERS_MAX: MetricInfo = MetricInfo::count("election.leaders_max", "Most running nodes that led at the same time");
+const ELECTIONS_WON: MetricInfo = MetricInfo::count("election.won", "Elections that produced a leader");
+const LEADERS_MAX: MetricInfo = MetricInfo::count("election.leaders_max", "Largest number of running leaders at one time");
 pub(super) const METRICS: &[MetricInfo] =
     &[OVERLAP_TIME, LEADERLESS_TIME, MESSAGES_PER_ELECTION, MEAN_ELECTION_TIME, TIME_TO_AGREEMENT, ELECTIONS_WON, LEADERS_MAX];
 
 /// Once faults have ended, a leader must be elected within this many election attempts.
 const ATTEMPTS_MAX: u64 = 6;
+/// Limits the length of each list in messages and evidence.
 const ITEMS_SHOWN_MAX: usize = 10;
 
 /// What a protocol guarantees with the options of a run.
 pub(super) struct Guarantees {
     pub(super) unique_leader: UniqueLeader,
     pub(super) needs_majority: bool,
-    /// The number of running nodes that cannot be part of a majority.
+    /// The number of running nodes that cannot vote, for example because they have lost their disks.
     pub(super) non_voter_count: usize,
     /// Upper bound on the time to detect a failure and hold one election.
     pub(super) attempt_duration_max: Nanos,
@@ -52,11 +53,11 @@ pub(super) struct Guarantees {
 /// The condition under which a protocol guarantees at most one leader.
 pub(super) enum UniqueLeader {
     Always,
-    /// While every live node answers within this time.
+    /// Only while every live node answers within `round_trip_max`.
     IfSynchronous {
         round_trip_max: Nanos,
     },
-    /// Within an epoch only. The protocol's monitor checks that.
+    /// Only within one epoch, which the protocol's own monitor checks.
     PerEpoch,
 }
 
@@ -82,7 +83,7 @@ pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: 
 /// Returns the reason why the run's timeline is incomplete, or `None` if it is complete.
 fn incompleteness_reason(facts: &[(Time, NodeId, Fact)], outcome: &Outcome) -> Option<&'static str> {
     if facts.len() >= FACTS_KEPT_MAX || outcome.strikes.iter().any(|fault| fault.times_applied as usize > APPLICATIONS_KEPT_MAX) {
-        return Some("the run has more changes of roles or faults than are recorded; shorten it, or use fewer nodes");
+        return Some("the run has too many role changes or faults to record; shorten it or use fewer nodes");
     }
     (outcome.overflows > 0).then_some("a full inbox crashed a host at an unrecorded time; write overflow = \"shed\"")
 }
@@ -113,24 +114,26 @@ fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarante
     let needed_count = if guarantees.needs_majority { majority(timeline.nodes.len() as u32) as usize } else { 1 };
     let voter_count = running_count.saturating_sub(guarantees.non_voter_count);
     if voter_count < needed_count {
-        return Verdict::NotJudged(format!("an election needs {needed_count} of the nodes, but {voter_count} can take part"));
+        return Verdict::NotJudged(format!(
+            "an election needs {needed_count} of the nodes, but only {voter_count} can take part"
+        ));
     }
     let describe = |(leader, nodes): (&Option<NodeId>, &Vec<NodeId>)| {
-        format!("{} at {}", leader.map_or("none".to_string(), |leader| leader.to_string()), format_nodes(nodes))
+        format!("{} according to {}", leader.map_or("none".to_string(), |leader| leader.to_string()), format_nodes(nodes))
     };
-    let leaders_by_node = nodes_by_leader.iter().take(ITEMS_SHOWN_MAX).map(describe).collect::<Vec<_>>().join("; ");
-    let evidence = format!("at the end the leader is {leaders_by_node}");
+    let leader_list = nodes_by_leader.iter().take(ITEMS_SHOWN_MAX).map(describe).collect::<Vec<_>>().join("; ");
+    let evidence = format!("at the end the leader is {leader_list}");
     let undisturbed_since = last_fault_time(outcome).max(timeline.agreement_changed_at);
     let time_limit = ATTEMPTS_MAX.saturating_mul(guarantees.attempt_duration_max);
     if let Some(cause) = find_lasting_fault(outcome, timeline.nodes.len() as u32) {
         Verdict::NotJudged(format!("{evidence}; {cause}"))
     } else if outcome.ended.since(undisturbed_since) < time_limit {
         Verdict::NotJudged(format!(
-            "{evidence}; the nodes have {} from {undisturbed_since} to agree",
+            "{evidence}; the run ended within the {} allowed for agreement after {undisturbed_since}",
             format_duration(time_limit)
         ))
     } else {
-        Verdict::Violation(format!("{evidence}; there was neither agreement nor a fault since {undisturbed_since}"))
+        Verdict::Violation(format!("{evidence}; the nodes have disagreed since {undisturbed_since} without any new fault"))
     }
 }
 

@@ -1,4 +1,4 @@
-//! A node's role in the election, and the facts that announce its changes.
+//! A node's role in an election. Each change of role is reported as a fact, an event that checks and fault triggers observe.
 
 use super::clients::{Leader, Request};
 use quorate::prelude::*;
@@ -8,10 +8,10 @@ use quorate_engine::trace::StateSummary;
 /// highest `term`. Each protocol defines its own terms.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A node started, without knowing a leader.
+    /// A node started or restarted, and knows no leader yet.
     #[fact(unnamed)]
     Started,
-    /// A node stopped by itself.
+    /// A node halted itself, without an injected fault.
     #[fact(unnamed)]
     Stopped,
     /// A node started an election.
@@ -19,10 +19,10 @@ pub enum Fact {
     /// A node became leader.
     #[fact(leads = term)]
     Elected { term: u64 },
-    /// A leader gave up its role.
+    /// A leader stepped down.
     #[fact(steps_down)]
     SteppedDown,
-    /// A node accepted another as its leader.
+    /// A node started to follow a leader.
     Follows { leader: NodeId, term: u64 },
     /// A follower no longer knows a leader.
     #[fact(unnamed)]

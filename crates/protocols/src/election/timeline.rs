@@ -1,4 +1,5 @@
-//! Reconstructs which nodes were leaders at each true time, from the facts of nodes and the crashes and pauses of a run.
+//! Reconstructs which nodes were leaders at each moment, from the role changes that nodes report (facts) and from the crashes and
+//! pauses of a run.
 //!
 //! Only running nodes count: a paused leader cannot act, so it counts as a leader again only when it resumes. States of zero
 //! duration are ignored, because one leader may step down and another take over in the same instant.
@@ -17,7 +18,7 @@ pub(super) enum Event {
     Resume,
 }
 
-/// Merges facts and node faults in order of time. At equal times the facts come first, because they may trigger faults.
+/// Merges facts and node faults in chronological order. At equal times the facts come first, because they may trigger faults.
 pub(super) fn merge_events(
     facts: &[(Time, NodeId, Fact)],
     faults: &[FaultRecord],
@@ -67,26 +68,26 @@ pub(super) struct Overlap {
 pub(super) struct Election {
     pub(super) winner: NodeId,
     pub(super) won_at: Time,
-    /// Counts from the oldest candidacy that was still unresolved.
+    /// Measured from the earliest candidacy that was still unresolved.
     pub(super) duration: Nanos,
 }
 
 /// The result of replaying a run's events. The private fields are the state during the replay.
 #[derive(Default, Debug)]
 pub(super) struct Timeline {
-    /// The states at the end of the run.
+    /// The state of each node at the end of the run.
     pub(super) nodes: Vec<NodeState>,
     pub(super) overlaps: Vec<Overlap>,
     pub(super) leaderless_time: Nanos,
     pub(super) won_elections: Vec<Election>,
-    /// Whether all running nodes name the same running leader at the end.
+    /// Whether all running nodes agree on a running leader at the end.
     pub(super) is_agreed: bool,
     /// When `is_agreed` last changed.
     pub(super) agreement_changed_at: Time,
     now: Time,
-    /// The running nodes that lead.
+    /// The running nodes that consider themselves leaders.
     leaders: BTreeSet<NodeId>,
-    /// The number of running nodes that report each leader (`None`: no leader). Entries are removed at 0.
+    /// For each leader (`None`: no leader), the number of running nodes that report it. Never contains a count of 0.
     supporter_counts: BTreeMap<Option<NodeId>, u32>,
     /// The time at which each node began trying to replace its leader.
     candidate_since: BTreeMap<NodeId, Time>,
@@ -103,7 +104,7 @@ impl Timeline {
         timeline
     }
 
-    /// Advances to `at`. The state is constant over that interval.
+    /// Advances time to `at`, and accounts for the elapsed interval, in which the state did not change.
     fn advance_to(&mut self, at: Time) {
         if at <= self.now {
             return;
@@ -116,7 +117,7 @@ impl Timeline {
                 _ => self.overlaps.push(Overlap { leaders: self.leaders.iter().copied().collect(), from: self.now, until: at }),
             }
         }
-        // A leader reports itself, so if all nodes report the same leader, that leader is running.
+        // A running leader names itself, so if there is one and all nodes name the same leader, they all name that one.
         let is_agreed = !self.leaders.is_empty() && self.supporter_counts.len() == 1;
         if is_agreed != self.is_agreed {
             (self.is_agreed, self.agreement_changed_at) = (is_agreed, self.now);
@@ -178,7 +179,8 @@ mod tests {
     const STEPPED_DOWN: Event = Event::Reported(Fact::SteppedDown);
     const FOLLOWS_0: Event = Event::Reported(Fact::Follows { leader: NodeId(0), term: 0 });
 
-    /// Simulates two nodes from time 0 to 100. `expected` is (overlaps, time without a leader, start of agreement).
+    /// Replays `script`, a list of (time, node, event), on two nodes from time 0 to 100. `expected` is (overlaps, time without a
+    /// leader, start of agreement).
     #[track_caller]
     fn assert_timeline(script: &[(u64, u32, Event)], expected: (&[(u64, u64)], Nanos, Option<u64>)) {
         let starts = [0, 1].map(|node| (0, node, Event::Reported(Fact::Started)));
@@ -200,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handover_within_one_instant_is_no_overlap() {
+    fn a_handover_within_one_instant_is_not_an_overlap() {
         assert_timeline(&[(10, 0, ELECTED), (20, 1, ELECTED), (20, 0, STEPPED_DOWN)], (&[], 10, None));
         assert_timeline(&[(10, 0, ELECTED), (20, 1, ELECTED), (21, 0, STEPPED_DOWN)], (&[(20, 21)], 10, None));
     }

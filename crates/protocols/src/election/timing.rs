@@ -7,10 +7,10 @@ use quorate::registry::Job;
 #[derive(Clone, Debug, Options)]
 #[options(complete = TimingOptions::validate)]
 pub struct TimingOptions {
-    /// Time between two heartbeats of a leader.
+    /// Interval between the leader's heartbeats.
     #[option(name = "heartbeat", default = "100ms")]
     pub heartbeat_interval: Nanos,
-    /// How long a node waits for a heartbeat before it suspects the leader. With leases, this is the length of a lease.
+    /// How long a node waits for a heartbeat before it suspects the leader. In `lease-election`, this is the lease duration.
     #[option(default = "500ms")]
     pub leader_timeout: Nanos,
     /// How long a node waits for answers in an election. It should exceed the longest round trip.
@@ -21,7 +21,8 @@ pub struct TimingOptions {
 impl TimingOptions {
     fn validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         if self.leader_timeout <= 2 * self.heartbeat_interval {
-            let message = "one late heartbeat would depose a leader; make it more than twice as long as heartbeat".to_string();
+            let message =
+                "one late heartbeat would depose a leader; make `leader-timeout` more than twice `heartbeat`".to_string();
             return Err(OptionError { field: "leader-timeout", message });
         }
         Ok(())

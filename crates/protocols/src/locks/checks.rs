@@ -1,5 +1,6 @@
-//! The checks of all lock services. Each guarantee depends on assumptions. If an assumption was broken before a violation, the
-//! protocol is not at fault: the check reports "not judged" with both events, and the metrics still count the violation.
+//! The checks of all lock services. A holder is a node that acquires a lock, and a tenure is the time in which it could rely on
+//! its lease. Each guarantee depends on assumptions. If an assumption was broken before a violation, the protocol is not at
+//! fault: the check reports "not judged" with both events, and the metrics still count the violation.
 
 use super::fact::Fact;
 use super::faults::NodeFaults;
@@ -20,13 +21,13 @@ pub(super) const SECTIONS_DISJOINT: CheckInfo = CheckInfo::new(
 );
 pub(super) const FENCING_TOKENS: CheckInfo = CheckInfo::new(
     "fencing-tokens",
-    "a later lease has a higher token, and a resource with fencing accepts no token below an earlier one; not judged after an asynchronous failover",
+    "a later lease has a higher token, and a fenced resource never accepts a lower token after a higher one; not judged after an asynchronous failover",
 );
 
 /// The time and description of a violation or of a broken assumption.
 type Finding = (Time, String);
 
-/// The protocol's own checks that apply to the service of the run.
+/// The lock-specific checks that apply to `service`.
 pub(super) fn checks_for(service: &Service) -> &'static [CheckInfo] {
     match service {
         Service::Redlock(_) => &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT],
@@ -36,7 +37,7 @@ pub(super) fn checks_for(service: &Service) -> &'static [CheckInfo] {
 
 pub(super) fn add_checks(run: &RunView<'_, Node>, observations: &Observations, faults: &NodeFaults, report: &mut Report) {
     let options = run.options;
-    // Find the first event, if any, that broke the assumptions behind each guarantee.
+    // For each guarantee, find its excuse: the first event, if any, that broke one of its assumptions.
     let servers_with_disk = if matches!(options.service, Service::Single | Service::Raft(_)) { options.server_count } else { 0 };
     let corrupt_server = (0..servers_with_disk).filter_map(|server| first_corruption(faults, NodeId(server))).min();
     let corrupt_resource = first_corruption(faults, resource_node(run.job.setup.nodes));
@@ -59,7 +60,7 @@ pub(super) fn add_checks(run: &RunView<'_, Node>, observations: &Observations, f
         verdict_for(interleaving, interleaving_excuse),
         verdict_for(regression.or(stale_access), token_loss),
     ];
-    // An interleaving or a corrupt disk of the resource may lose updates, which also shows in the clients' history.
+    // Interleaved critical sections or a corrupt resource disk can lose updates, which also fails the linearizability check.
     let lost_update_excuse = match &verdicts[1] {
         Verdict::NotJudged(reason) => Some(reason.clone()),
         _ => corrupt_resource.map(|(_, reason)| format!("violated, but not promised because {reason}")),
@@ -99,7 +100,7 @@ fn first_clock_deviation(run: &RunView<'_, Node>, observations: &Observations) -
     (0..options.server_count).filter_map(find_fast_clock).chain(observations.tenures().filter_map(find_slow_clock)).min()
 }
 
-/// A corrupt last record looks like a torn write, so recovery drops it although the node has answered.
+/// A corrupt last record looks like a torn write, so recovery drops it even though the node has already acknowledged it.
 fn first_corruption(faults: &NodeFaults, node: NodeId) -> Option<Finding> {
     faults.first_corruption(node).map(|time| (time, format!("the disk of {node} was corrupted at {time}")))
 }
@@ -107,14 +108,14 @@ fn first_corruption(faults: &NodeFaults, node: NodeId) -> Option<Finding> {
 fn first_failover(run: &RunView<'_, Node>) -> Option<Finding> {
     let Service::Replicated(_) = run.options.service else { return None };
     let (time, node, _) = run.facts.iter().find(|(_, _, fact)| matches!(fact, Fact::Elected(epoch) if *epoch > 0))?;
-    Some((*time, format!("{node} took over at {time} and may lack grants")))
+    Some((*time, format!("{node} took over at {time} and may have missed grants")))
 }
 
 fn first_immediate_restart(run: &RunView<'_, Node>) -> Option<Finding> {
     let Service::Redlock(RestartPolicy::Immediate) = run.options.service else { return None };
     let (time, node, _) =
         run.facts.iter().find(|(_, node, fact)| matches!(fact, Fact::Restarted { .. }) && node.0 < run.options.server_count)?;
-    Some((*time, format!("{node} restarted at {time} without its locks and without a delay")))
+    Some((*time, format!("{node} restarted at {time} and served requests at once, without its earlier locks")))
 }
 
 fn describe_overlap((earlier, later): (Tenure, Tenure)) -> Finding {

@@ -1,4 +1,5 @@
-//! The clocks that time leases. Nodes report clock readings as facts, so that checks can compare the clocks with true time.
+//! The clocks that measure leases. Nodes report their clock readings, so that checks can compare each clock with true
+//! (simulated) time.
 
 use super::node::Ctx;
 use quorate::prelude::*;
@@ -6,19 +7,19 @@ use quorate_engine::time::format_duration;
 use std::ops::Range;
 
 pub(super) const MILLION: u64 = 1_000_000;
-/// Clocks show whole nanoseconds, so the difference of two readings may be off by this much.
+/// Clock readings are whole nanoseconds, so the difference of two readings may be off by this much.
 const ROUNDING_ERROR_NS: i128 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Choice)]
 pub enum Clock {
     /// The elapsed (monotonic) clock, which may drift but never jumps.
     Elapsed,
-    /// The wall clock, as in Redis. A jump forwards ends leases early.
+    /// The wall clock, as in Redis. A forward jump ends leases early.
     Wall,
 }
 
 impl Clock {
-    /// Returns the current reading in ns.
+    /// Returns the current reading in nanoseconds.
     pub(super) fn read(self, ctx: &mut Ctx<'_>) -> i64 {
         match self {
             Clock::Elapsed => ctx.elapsed().cast_signed(),
@@ -27,7 +28,7 @@ impl Clock {
     }
 }
 
-/// The readings of all clocks in a run, each with its true time, in order.
+/// The readings of all clocks in a run, as (true time, reading) in chronological order.
 #[derive(Default)]
 pub(super) struct ClockReadings {
     by_clock: BTreeMap<(NodeId, Clock), Vec<(Time, i64)>>,
@@ -42,8 +43,8 @@ impl ClockReadings {
         self.by_clock.get(&(node, clock)).map_or(&[], Vec::as_slice)
     }
 
-    /// The true time at which a node's monotonic clock showed `target`, interpolated between two readings. After the last
-    /// reading, this is the earliest time at which a clock that gains at most `drift_ppm_max` can show it.
+    /// The true time at which a node's monotonic clock showed `target`, interpolated between two readings. Beyond the last
+    /// reading, returns the earliest time at which a clock that gains at most `drift_ppm_max` could show `target`.
     pub(super) fn to_true_time(&self, node: NodeId, target: i64, drift_ppm_max: impl FnOnce() -> u64) -> Time {
         let readings = self.readings_of(node, Clock::Elapsed);
         let (earlier, later) = readings.split_at(readings.partition_point(|(_, reading)| *reading < target));
@@ -95,7 +96,7 @@ fn intervals(readings: &[(Time, i64)]) -> impl Iterator<Item = Interval> {
 }
 
 impl Interval {
-    /// How much more than true time the clock measured. Negative for a slow clock.
+    /// How far the clock ran ahead of true time in this interval. Negative for a slow clock.
     fn gain_ns(&self) -> i128 {
         i128::from(self.measured_ns) - i128::from(self.to - self.from)
     }
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn only_fast_servers_and_slow_holders_break_the_bound() {
+    fn only_fast_servers_and_slow_holders_violate_the_drift_bound() {
         for (last, is_fast, is_slow) in [
             (2_010_000, false, false),
             (1_990_000, false, false),

@@ -1,4 +1,5 @@
-//! The four services as protocols. They share one actor, and differ in their options, checks and planted mistakes.
+//! Declares the four lock services as protocols. They share one actor, and differ in their options, checks and planted mistakes
+//! (deliberate bugs that the checks must catch).
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::node::Node;
@@ -31,7 +32,7 @@ macro_rules! common_declaration_items {
 
 #[derive(Clone, Options)]
 pub(super) struct LeaseLock {
-    /// How the resource protects itself against a holder whose lease has ended.
+    /// How the resource protects itself against a lock holder whose lease has expired.
     #[option(default = Guard::Fencing)]
     guard: Guard,
     #[option(group)]
@@ -42,7 +43,7 @@ impl Declaration for LeaseLock {
     common_declaration_items!();
 
     const NAME: &'static str = "lease-lock";
-    const SUMMARY: &'static str = "one server grants leases with ascending fencing tokens, and logs each grant";
+    const SUMMARY: &'static str = "one server grants leases with increasing fencing tokens, and logs each grant";
     const SOURCE: &'static str = "Gray and Cheriton 1989; Kleppmann, How to do distributed locking, 2016";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const VARIANTS: &'static [registry::Variant] = &[
@@ -71,10 +72,10 @@ impl Declaration for LeaseLock {
 
 #[derive(Clone, Options)]
 pub(super) struct ReplicatedLock {
-    /// How many nodes, from the first on, are lock servers; at most all but the last node, which is the resource.
+    /// Number of lock servers, which are the first nodes. Capped so that the last node remains the resource.
     #[option(name = "servers", default = 2, range = 1..=1_000)]
     server_count: u32,
-    /// How the resource protects itself against a holder whose lease has ended.
+    /// How the resource protects itself against a lock holder whose lease has expired.
     #[option(default = Guard::CheckAndSet)]
     guard: Guard,
     #[option(group)]
@@ -107,10 +108,10 @@ impl Declaration for ReplicatedLock {
 
 #[derive(Clone, Options)]
 pub(super) struct RaftLock {
-    /// How many nodes, from the first on, are lock servers; at most all but the last node, which is the resource.
+    /// Number of lock servers, which are the first nodes. Capped so that the last node remains the resource.
     #[option(name = "servers", default = 3, range = 1..=1_000)]
     server_count: u32,
-    /// How the resource protects itself against a holder whose lease has ended.
+    /// How the resource protects itself against a lock holder whose lease has expired.
     #[option(default = Guard::Fencing)]
     guard: Guard,
     #[option(group)]
@@ -123,7 +124,7 @@ impl Declaration for RaftLock {
     common_declaration_items!();
 
     const NAME: &'static str = "raft-lock";
-    const SUMMARY: &'static str = "a Raft cluster commits each lease, so fencing tokens ascend across changes of the leader";
+    const SUMMARY: &'static str = "a Raft cluster commits each lease, so fencing tokens keep increasing across leader changes";
     const SOURCE: &'static str = "Burrows, The Chubby lock service, 2006; Ongaro and Ousterhout 2014";
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const VARIANTS: &'static [registry::Variant] =
@@ -139,15 +140,15 @@ impl Declaration for RaftLock {
 
 #[derive(Clone, Options)]
 pub(super) struct Redlock {
-    /// How many nodes, from the first on, are lock servers; at most all but the last node, which is the resource.
+    /// Number of lock servers, which are the first nodes. Capped so that the last node remains the resource.
     #[option(name = "servers", default = 5, range = 1..=1_000)]
     server_count: u32,
-    /// How the resource protects itself against a holder whose lease has ended.
+    /// How the resource protects itself against a lock holder whose lease has expired.
     #[option(default = Guard::CheckAndSet)]
     guard: Guard,
     #[option(group)]
     common: Options,
-    /// What a server does after a crash, in which it has forgotten its locks.
+    /// When a server resumes granting locks after a crash, which erases its locks.
     #[option(default = RestartPolicy::Delayed)]
     restart: RestartPolicy,
 }

@@ -1,41 +1,41 @@
-//! The facts that holders, lock servers and the resource state. Checks and metrics come from them.
+//! The facts (events) that lock holders, lock servers and the resource report. The checks and metrics are computed from them.
 
 use super::clocks::Clock;
 use super::message::{Access, Lease};
 use quorate::prelude::*;
 
-/// `elapsed` is the reading of the node's elapsed clock, in ns. Checks compare such readings with true time.
+/// `elapsed` is the reading of the node's monotonic clock, in nanoseconds. Checks compare such readings with true time.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A node asked for a lock.
+    /// A node requested a lock.
     Requested { key: u32, elapsed: u64 },
     /// A server granted a lease.
     Granted(Lease),
     /// A node acquired a lock.
     Acquired {
         lease: Lease,
-        /// The end of the lease on the holder's elapsed clock, in ns.
+        /// The end of the lease on the holder's monotonic clock, in nanoseconds.
         valid_until: u64,
     },
-    /// A node found its lease valid, and began the work between its read and its write.
+    /// A lock holder checked that its lease was valid, and began the work between its read and its write.
     Working { elapsed: u64 },
     /// A node released its lock.
     Released { elapsed: u64 },
-    /// A node accepted a read or a write as the resource, and has it on disk.
+    /// The resource accepted a read or a write and made it durable.
     Accepted(Access),
-    /// A node rejected a read or a write as the resource.
+    /// The resource rejected a read or a write.
     Rejected(Lease),
     /// A server became the leader or the primary.
     #[fact(leads = 0)]
     Elected(u64),
-    /// A server no longer leads.
+    /// A server stopped being the leader or the primary.
     #[fact(unnamed, steps_down)]
     Deposed,
     /// A node restarted after a crash.
     #[fact(unnamed)]
     Restarted { elapsed: u64 },
-    /// A node found this access in its log after a restart.
-    // A crash may have come between the forced write and `Accepted`.
+    /// The resource found this access in its log after a restart.
+    // Needed because the node may have crashed after the access became durable but before it reported `Accepted`.
     #[fact(unnamed)]
     Recovered { index: usize, access: Access },
     /// A server read its clock at the start or the end of a lease.

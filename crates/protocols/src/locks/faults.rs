@@ -5,7 +5,7 @@ use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::Outcome;
 
-/// The faults of one run that changed a node, each with its time.
+/// The relevant faults that took effect in one run, in chronological order.
 pub(super) struct NodeFaults(Vec<(Time, Fault)>);
 
 impl NodeFaults {
@@ -34,7 +34,7 @@ impl NodeFaults {
         self.affecting(node).find(|(_, fault)| matches!(fault, Fault::Corrupt(..))).map(|(at, _)| *at)
     }
 
-    /// How fast the node's clock may have run: `drift-ppm`, unless the scenario gives the clock a higher drift.
+    /// The most that the node's clock may have gained: the option `drift-ppm`, or the scenario's drift for this clock if higher.
     pub(super) fn drift_ppm_max(&self, run: &RunView<'_, Node>, node: NodeId) -> u64 {
         let injected_drifts_ppb =
             self.affecting(node).filter_map(|(_, fault)| if let Fault::Drift(_, ppb) = fault { Some(*ppb) } else { None });

@@ -11,7 +11,7 @@ use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 use std::collections::VecDeque;
 
-/// A client's update.
+/// A client's update, which adds `amount` to the counter under `key`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Increment {
     pub(super) operation: OpId,
@@ -34,7 +34,7 @@ enum Phase {
     Idle,
     Acquiring(Attempt),
     BackingOff,
-    /// `valid_until` is in ns on the monotonic clock.
+    /// `valid_until` is in nanoseconds on the monotonic clock.
     Holding {
         lease: Lease,
         valid_until: u64,
@@ -46,7 +46,7 @@ enum Phase {
 struct Attempt {
     /// The requested lease. Its token is a random value, which only Redlock uses; other services assign their own.
     lease: Lease,
-    /// In ns on the monotonic clock. No server can have started the lease before this time.
+    /// In nanoseconds on the monotonic clock. No server can have started the lease before this time.
     requested_at: u64,
     granted_by: Vec<NodeId>,
     refused_by: BTreeSet<NodeId>,
@@ -96,7 +96,7 @@ impl Holder {
             return ctx.cancel_timer(Timer::Holder);
         };
         let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.lease_numbers.next(ctx) }, ctx.elapsed());
-        // A hash replaces Redlock's random value, because an exhaustive search would branch on every result of `Context::choose`.
+        // A hash stands in for Redlock's random value, because exhaustive exploration would branch on every random choice.
         let lease = Lease { key, id, token: (id, requested_at).wire_digest() };
         self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: BTreeSet::new() });
         ctx.add_cause(operation);
@@ -155,7 +155,7 @@ impl Holder {
         if lease.id != id {
             return;
         }
-        // This is the last check of the lease. No check can be late enough, because a pause may always follow it.
+        // This is the last check of the lease. A later check would not be safe either, because a pause can follow any check.
         let elapsed = ctx.elapsed();
         if elapsed + ctx.options().work_duration >= *valid_until {
             return self.release_and_retry(ctx);
@@ -206,7 +206,7 @@ impl Holder {
         }
     }
 
-    /// Step 5: releases the lock, which a minority of Redlock's servers may have granted even if their replies were lost.
+    /// Step 5: backs off. Redlock first releases the lock on all servers, since some may have granted it unnoticed.
     fn abandon_attempt(&mut self, ctx: &mut Ctx<'_>) {
         if let Phase::Acquiring(attempt) = &self.phase
             && is_redlock(ctx.options())
@@ -263,8 +263,8 @@ impl Holder {
     pub(super) fn summary(&self) -> StateSummary {
         let (role, token) = match self.phase {
             Phase::Idle => return StateSummary::default(),
-            Phase::Acquiring(_) | Phase::BackingOff => ("waits for the lock", None),
-            Phase::Holding { lease, .. } => ("holds the lock", Some(("token", lease.token))),
+            Phase::Acquiring(_) | Phase::BackingOff => ("waiting for the lock", None),
+            Phase::Holding { lease, .. } => ("holding the lock", Some(("token", lease.token))),
         };
         StateSummary { role, is_highlighted: token.is_some(), values: [token.unwrap_or_default(), ("", 0), ("", 0)] }
     }

@@ -18,7 +18,7 @@ pub struct Lease {
     pub token: u64,
 }
 
-/// The state of a lock at a server, without the time of its grant: clocks of different servers are not comparable.
+/// The state of a lock at a server. It omits the time of the grant, because clocks of different servers are not comparable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct Lock {
     /// `None` after a release.
@@ -57,11 +57,11 @@ pub enum Message {
     Read(Lease),
     /// Resource to holder: the result of a read.
     Value { id: LeaseId, value: i64 },
-    /// Holder to resource. The resource applies one write for each operation of a client.
+    /// Holder to resource: writes the counter. The resource applies at most one write per client operation.
     Write { lease: Lease, operation: OpId, value: i64 },
     /// Resource to holder: the write is durable.
     Written(LeaseId),
-    /// Resource to holder: the guard has refused a read or a write.
+    /// Resource to holder: the guard (fencing or check-and-set) has refused a read or a write.
     Rejected(LeaseId),
 }
 
@@ -88,8 +88,8 @@ pub enum Timer {
     Raft(raft::Timer),
     /// Ends the holder's current wait: for an answer, for its work, or for its next attempt.
     Holder,
-    /// The primary sends its state.
+    /// The primary sends its state to the backups.
     Heartbeat,
-    /// A backup takes over.
+    /// The primary has been silent for too long, so this backup takes over.
     Failover,
 }

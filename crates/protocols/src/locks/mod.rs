@@ -34,7 +34,8 @@ pub const REPLICATED_LOCK: Protocol = Protocol::erased::<declarations::Replicate
 pub const RAFT_LOCK: Protocol = Protocol::erased::<declarations::RaftLock>();
 pub const REDLOCK: Protocol = without_elected_fact(Protocol::erased::<declarations::Redlock>());
 
-/// Removes the fact `elected` from a service that has no elections. Reports would otherwise measure time without a leader.
+/// Removes `elected` from the facts that a service without elections declares. Otherwise its reports would measure the time
+/// without a leader.
 const fn without_elected_fact(protocol: Protocol) -> Protocol {
     let (facts, last) = protocol.facts.split_at(protocol.facts.len() - 1);
     assert!(last[0].leads, "`Elected` must be the last named fact");

@@ -1,4 +1,5 @@
-//! The actor of all four services: passes each event to the node's holder, or to its server or resource.
+//! The actor of all four lock services. Every node can act as a lock holder, and may also be a lock server or the protected
+//! resource. The actor dispatches each event to the right part.
 
 use super::fact::Fact;
 use super::holder::{Holder, Increment};
@@ -20,7 +21,7 @@ pub struct Node {
     role: Role,
 }
 
-/// The node's role in addition to being a holder. Only the role writes to the node's log.
+/// The node's role in addition to being a holder. The holder has no durable state, so the log belongs to this role.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Role {
     HolderOnly,
@@ -113,7 +114,7 @@ impl Actor for Node {
         }
     }
 
-    /// An update takes the lock. A read is a single access, so it goes to the resource without one.
+    /// An update needs the lock. A read is a single atomic access, so it goes straight to the resource.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         let resource_id = resource_node(ctx.nodes());
         match (request, &mut self.role) {

@@ -1,4 +1,5 @@
-//! Reconstructs from the facts of a run when holders had valid leases, and in which order the resource accepted accesses.
+//! Reconstructs, from the events that nodes reported in a run (facts), when lock holders had valid leases and in which order the
+//! resource accepted reads and writes.
 
 use super::clocks::{Clock, ClockReadings};
 use super::fact::Fact;
@@ -14,7 +15,7 @@ pub(super) struct Tenure {
     pub(super) lease: Lease,
     pub(super) requested_at: Time,
     pub(super) acquired_at: Time,
-    /// The release, the holder's crash, or the end of the validity on the holder's clock, whichever came first.
+    /// The earliest of: the release, the holder's crash, and the expiry of the lease on the holder's clock.
     pub(super) ended_at: Time,
 }
 
@@ -183,7 +184,7 @@ mod tests {
     #[test]
     fn interleavings_and_lost_updates_follow_from_the_order_of_accesses() {
         // A lower-case letter is a holder's read, and the upper-case letter is its write.
-        for (order, interleavings, lost) in
+        for (order, interleavings, lost_updates) in
             [("aAbB", 0, 0), ("abB", 0, 0), ("abA", 1, 0), ("abAB", 2, 1), ("abBA", 1, 1), ("abBcCA", 1, 2), ("abBcAC", 2, 1)]
         {
             let access = |letter: char| {
@@ -191,7 +192,7 @@ mod tests {
                 (Time::ZERO, Access { lease: lease(letter.to_ascii_lowercase().into(), 0), write })
             };
             let history = KeyHistory { tenures: Vec::new(), accesses: order.chars().map(access).collect() };
-            assert_eq!((history.interleavings().len(), history.lost_update_count()), (interleavings, lost), "{order}");
+            assert_eq!((history.interleavings().len(), history.lost_update_count()), (interleavings, lost_updates), "{order}");
         }
     }
 

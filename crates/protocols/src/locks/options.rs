@@ -1,4 +1,4 @@
-//! Options and planted mistakes of the lock services.
+//! Options and planted mistakes (deliberate bugs that the checks must catch) of the lock services.
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::clocks::{Clock, MILLION};
@@ -12,23 +12,22 @@ use quorate_engine::time::format_duration;
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::validate)]
 pub struct Options {
-    /// How long a server keeps a lock for its holder, on the server's clock.
+    /// How long a server keeps a lock for its holder, measured on the server's clock.
     #[option(name = "lease", default = "1s")]
     pub lease_duration: Nanos,
-    /// How long a holder works between its read and its write. It checks its lease before the work, not after it.
+    /// How long a lock holder works between its read and its write. It checks its lease before the work, but not afterwards.
     #[option(name = "hold", default = "10ms")]
     pub work_duration: Nanos,
-    /// How long a holder waits for an answer. Then it gives up its attempt to acquire, or asks the resource again.
+    /// How long a lock holder waits for a reply before it abandons an attempt to acquire, or resends to the resource.
     #[option(name = "timeout", default = "200ms")]
     pub reply_timeout: Nanos,
-    /// Longest wait of a holder between two attempts to acquire. Each wait is drawn between half of it and all of it.
+    /// Maximum delay between attempts to acquire a lock. Each delay is random, between 50% and 100% of this value.
     #[option(name = "backoff", default = "100ms")]
     pub backoff_max: Nanos,
-    /// Largest deviation of any clock's rate from real time, in parts per million. Holders shorten their leases by about twice as
-    /// much.
+    /// Assumed bound on clock drift, in parts per million. Lock holders shorten their leases by about twice this fraction.
     #[option(default = 10_000, range = 0..=500_000)]
     pub drift_ppm: u64,
-    /// The clock on which servers let leases expire. Holders use their elapsed clocks.
+    /// The clock that servers use to expire leases. Lock holders always use their elapsed (monotonic) clocks.
     #[option(name = "clock", default = Clock::Elapsed)]
     pub expiry_clock: Clock,
     #[option(computed, default = Guard::Fencing)]
@@ -51,38 +50,38 @@ pub enum Service {
     Redlock(RestartPolicy),
 }
 
-/// How the resource protects itself against a holder whose lease has ended.
+/// How the resource protects itself against a lock holder whose lease has expired.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum Guard {
     /// The resource accepts every read and write.
     None,
-    /// The resource rejects a read or a write whose token is lower than one that it has accepted (Kleppmann).
+    /// The resource rejects a read or a write whose token is lower than one that it has already accepted (Kleppmann).
     Fencing,
-    /// A read marks the value with its lease, and the resource rejects a write if the mark has changed (Sanfilippo).
+    /// A read marks the value with its lease, and the resource rejects a write if another lease has marked it since (Sanfilippo).
     CheckAndSet,
 }
 
-/// What a Redlock server does after a crash, in which it has forgotten its locks.
+/// When a Redlock server resumes granting locks after a crash, which erases its locks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum RestartPolicy {
-    /// It grants nothing for the time of a lease.
+    /// A restarted server waits for one lease duration before it grants locks.
     Delayed,
-    /// It grants locks at once.
+    /// A restarted server grants locks at once.
     Immediate,
 }
 
 #[derive(Clone, Copy, Debug, Options)]
 #[options(complete = FailoverOptions::validate)]
 pub struct FailoverOptions {
-    /// Time between two heartbeats of the primary. Each contains all locks.
+    /// Interval between the primary's heartbeats. Each heartbeat contains all locks.
     #[option(name = "heartbeat", default = "50ms")]
     pub heartbeat_interval: Nanos,
-    /// How long the next backup waits for a silent primary before it takes over. The backup after it waits twice as long.
+    /// How long the first backup in line waits for a silent primary before it takes over. The second waits twice as long.
     #[option(name = "failover-timeout", default = "300ms")]
     pub failover_timeout: Nanos,
 }
 
-/// The options of the embedded Raft. Scenarios set its timeouts only.
+/// The options of the embedded Raft. A scenario can set only its timeouts.
 #[derive(Clone, Debug)]
 pub struct RaftOptions(pub raft::Options);
 
@@ -92,40 +91,40 @@ pub enum Mistake {
     /// value.
     #[variant(caught_by = SECTIONS_DISJOINT.name)]
     NoFencing,
-    /// The resource checks and records the tokens of writes only, so an old holder can write after the new holder has read.
+    /// The resource checks and records tokens only on writes, so an old holder can write after the new holder has read.
     #[variant(caught_by = SECTIONS_DISJOINT.name)]
     UnfencedReads,
     /// The resource forgets the highest token in a crash.
     #[variant(caught_by = SECTIONS_DISJOINT.name)]
     ResourceForgetsToken,
-    /// The resource executes a duplicate of a read again, which restores the mark of an old holder.
+    /// The resource re-executes a duplicated read, which restores an old holder's check-and-set mark.
     #[variant("duplicate-read-marks", caught_by = SECTIONS_DISJOINT.name)]
     ReexecutesDuplicateRead,
-    /// A holder counts its lease from the arrival of the grant, not from its request.
+    /// A holder counts its lease from when the grant arrives instead of from when it sent the request.
     #[variant(caught_by = MUTUAL_EXCLUSION.name)]
     ValidityFromGrant,
-    /// A holder relies on the full length of its lease, however clocks drift.
+    /// A holder relies on the full length of its lease, with no margin for clock drift.
     #[variant(caught_by = MUTUAL_EXCLUSION.name)]
     NoDriftAllowance,
-    /// A release frees the lock whoever holds it, so a late release ends the next holder's lease.
+    /// A release frees the lock regardless of who holds it, so a late release ends the next holder's lease.
     #[variant("release-any", caught_by = MUTUAL_EXCLUSION.name)]
     ReleaseIgnoresOwner,
     /// The server answers before the grant is on disk, and issues the same token again after a crash.
     #[variant(caught_by = FENCING_TOKENS.name)]
     GrantBeforeSync,
-    /// A backup grants locks from its own copy.
+    /// A backup grants locks from its own copy instead of redirecting to the primary.
     #[variant(caught_by = MUTUAL_EXCLUSION.name)]
     BackupGrants,
-    /// The leader answers before the grant is committed, so that the next leader may issue the same token.
+    /// The leader answers before the grant is committed, so the next leader may issue the same token.
     #[variant(caught_by = FENCING_TOKENS.name)]
     GrantBeforeCommit,
     /// A new leader treats the leases of its predecessors as expired.
     #[variant("new-leader-expires", caught_by = MUTUAL_EXCLUSION.name)]
     NewLeaderIgnoresLeases,
-    /// A holder counts grants instead of the servers that sent them, so duplicates complete a majority.
+    /// A holder counts grants instead of distinct servers, so duplicated messages can complete a majority.
     #[variant(caught_by = MUTUAL_EXCLUSION.name)]
     CountsDuplicates,
-    /// A server counts the delay of its restart from the start of its clock, not from the restart.
+    /// A server counts its restart delay from time zero on its clock instead of from the restart.
     #[variant(caught_by = MUTUAL_EXCLUSION.name)]
     DelayFromBoot,
 }
@@ -135,30 +134,30 @@ impl Options {
         self.mistake == Some(mistake)
     }
 
-    /// How long a holder may rely on a lease, in ns on its own clock, from its request.
+    /// How long a holder may rely on a lease, in nanoseconds on its own clock, counted from when it sent the request.
     pub fn usable_lease_duration(&self) -> Nanos {
         if self.has_mistake(Mistake::NoDriftAllowance) {
             return self.lease_duration;
         }
-        // The server's clock may be fast by the drift, and the holder's slow by as much.
+        // In the worst case, the server's clock is fast and the holder's clock is slow, each by `drift_ppm`.
         (u128::from(self.lease_duration) * u128::from(MILLION - self.drift_ppm) / u128::from(MILLION + self.drift_ppm)) as Nanos
     }
 
     fn validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         if job.setup.nodes < 2 {
-            let message = "a lease needs a node for the server and another for the resource; set nodes to at least 2".into();
+            let message = "the lock server and the resource each need a node; set `nodes` to at least 2".into();
             return Err(OptionError { field: "lease", message });
         }
         if self.work_duration >= self.usable_lease_duration() {
             let validity = format_duration(self.usable_lease_duration());
-            let message = format!("a holder can rely on its lease for only {validity}; make hold shorter, or lease longer");
+            let message = format!("a holder can rely on its lease for only {validity}; shorten `hold` or lengthen `lease`");
             return Err(OptionError { field: "hold", message });
         }
         Ok(())
     }
 }
 
-/// Limits the option `servers` so that the last node is no server. That node is the resource, which cannot share its log.
+/// Caps the option `servers` so that the last node is not a server. That node is the resource, which needs the log to itself.
 pub(super) fn limit_server_count(requested: u32, job: &Job<'_>) -> u32 {
     requested.min(job.setup.nodes - 1)
 }
@@ -166,7 +165,7 @@ pub(super) fn limit_server_count(requested: u32, job: &Job<'_>) -> u32 {
 impl FailoverOptions {
     fn validate(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         if self.heartbeat_interval >= self.failover_timeout {
-            let message = "it is not below failover-timeout, so backups would replace a primary that is well; make it shorter";
+            let message = "backups would replace a healthy primary; make `heartbeat` shorter than `failover-timeout`";
             return Err(OptionError { field: "heartbeat", message: message.into() });
         }
         Ok(())

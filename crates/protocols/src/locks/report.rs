@@ -12,21 +12,21 @@ use serde_json::{Map, Value, json};
 const LEASE_OVERLAPS: MetricInfo = MetricInfo::count("lock.overlaps", "leases that began while another holder's lease was valid");
 const INTERLEAVINGS: MetricInfo = MetricInfo::count(
     "lock.interleavings",
-    "writes that the resource accepted although another lease had accessed the key since their read",
+    "accepted writes whose key was accessed under another lease between the holder's read and its write",
 );
-const LOST_UPDATES: MetricInfo = MetricInfo::count("lock.lost_updates", "accepted writes that the final values do not contain");
+const LOST_UPDATES: MetricInfo = MetricInfo::count("lock.lost_updates", "accepted writes that are missing from the final values");
 const REJECTED_ACCESSES: MetricInfo = MetricInfo::count("lock.rejected", "reads and writes that the resource's guard rejected");
-const ACCEPTED_WRITES: MetricInfo = MetricInfo::count("lock.writes", "writes that the resource accepted, one for each update");
-const ACQUISITIONS: MetricInfo = MetricInfo::count("lock.acquisitions", "attempts in which a holder got the lock");
+const ACCEPTED_WRITES: MetricInfo = MetricInfo::count("lock.writes", "writes that the resource accepted, at most one per update");
+const ACQUISITIONS: MetricInfo = MetricInfo::count("lock.acquisitions", "successful attempts to acquire a lock");
 const TOKEN_REGRESSIONS: MetricInfo =
-    MetricInfo::count("lock.token_regressions", "leases whose token was not above that of an earlier lease");
+    MetricInfo::count("lock.token_regressions", "leases whose token was not higher than that of an earlier lease");
 const UNFINISHED_UPDATES: MetricInfo =
-    MetricInfo::count("lock.waiting", "updates that live holders have not finished at the end");
+    MetricInfo::count("lock.waiting", "updates still pending at live holders when the run ends");
 const MEAN_ACQUIRE_TIME: MetricInfo =
-    MetricInfo::seconds("lock.acquire_time", "mean time from the request of a successful attempt until the holder has the lock");
+    MetricInfo::seconds("lock.acquire_time", "mean time from request to acquisition, over successful attempts");
 const MESSAGES_PER_ACQUISITION: MetricInfo = MetricInfo::count(
     "lock.messages_per_acquisition",
-    "messages of the lock service per acquisition, with releases and failed attempts, without heartbeats and elections",
+    "lock messages per acquisition, including releases and failed attempts, excluding heartbeats and elections",
 );
 
 pub(super) const METRICS: &[MetricInfo] = &[
@@ -48,7 +48,7 @@ const LOCK_MESSAGE_KINDS: [&str; 9] =
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     if run.facts.len() >= FACTS_KEPT_MAX {
-        let reason = format!("the run has more than {FACTS_KEPT_MAX} facts, and only those are kept; make it shorter");
+        let reason = format!("the run reached the limit of {FACTS_KEPT_MAX} recorded facts; make it shorter");
         let unknown = |info: &CheckInfo| Check { name: info.name, verdict: Verdict::Unknown(reason.clone()) };
         return report.checks.extend(checks_for(&run.options.service).iter().map(unknown));
     }

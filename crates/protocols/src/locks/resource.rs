@@ -1,5 +1,5 @@
-//! The protected resource: one counter per key, which holders read and write in separate messages. The resource does not track
-//! lease expiry. Its [`Guard`] decides which accesses to accept, and it replies only once an access is durable.
+//! The resource that the locks protect: one counter per key, which lock holders read and write in separate messages. The resource
+//! does not track lease expiry. Its [`Guard`] decides which accesses to accept, and it replies only once an access is durable.
 
 use super::fact::Fact;
 use super::message::{Access, Lease, LeaseId, Message, Record};
@@ -86,7 +86,7 @@ impl Resource {
         Some(if is_accepted { Message::Value { id, value: self.counter(lease.key).value } } else { Message::Rejected(id) })
     }
 
-    /// Returns the reply. A write for an operation that was applied before succeeds without effect.
+    /// Returns the reply. A repeated write for the same operation succeeds without being applied again.
     fn handle_write(&mut self, ctx: &mut Ctx<'_>, lease: Lease, operation: OpId, value: i64) -> Message {
         let access = Access { lease, write: Some((operation, value)) };
         let is_applied = self.applied_operations.contains(&operation) || self.try_access(ctx, access);
@@ -162,7 +162,7 @@ impl Resource {
         self.journal.force(ctx);
     }
 
-    /// Diagrams show the sum of all counters. It is lower than the number of writes if increments by 1 were lost.
+    /// Diagrams show the sum of all counters. With increments of 1, a sum below the number of writes reveals lost updates.
     pub(super) fn summary(&self) -> StateSummary {
         let sum = self.counters.values().fold(0, |sum: i64, counter| sum.wrapping_add(counter.value));
         let value = u64::try_from(sum).map_or(("", 0), |sum| ("value", sum));

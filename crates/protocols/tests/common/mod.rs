@@ -1,5 +1,5 @@
 //! Shared fixtures for the tests that run every protocol of the registry. A [`World`] is a fault schedule with a workload. Both
-//! depend only on the seed, so a correct protocol and its planted variants face the same conditions.
+//! depend only on the seed, so a correct protocol and its deliberately broken variants face the same conditions.
 
 #![allow(dead_code, reason = "each test binary uses only some of these fixtures")]
 
@@ -43,7 +43,7 @@ impl World {
             verify: true,
             ..Setup::plain(seed, NODES, 20 * SECOND, latency.clone())
         };
-        let five_percent = Probability::from_f64(0.05).expect("a probability");
+        let five_percent = Probability::from_f64(0.05).expect("0.05 is a valid probability");
         let lossy = Network::mesh(Link { loss: five_percent, duplication: five_percent, ..Link::faultless(latency) });
         match self {
             World::Calm => plain,
@@ -63,6 +63,7 @@ impl World {
         }
     }
 
+    /// Runs `variant` of `protocol` in this world. If the option `object` is "lock", locking clients replace the workload.
     pub(crate) fn run(self, protocol: &Protocol, seed: u64, values: &Values, variant: &str) -> Report {
         let (mut setup, mut workload) = (self.setup(seed), self.workload(seed));
         if values.iter().any(|(name, value)| name == "object" && *value == Value::Choice("lock")) {
@@ -242,7 +243,7 @@ pub(crate) fn needs_other_options(protocol: &Protocol, check: &str) -> bool {
         || (["commit", "crdt"].contains(&protocol.family) && check == "linearizable")
 }
 
-/// The protocol's defaults, except for 200 ms rounds, automatic failover, and timeouts that are shorter than the run.
+/// The protocol's defaults, except for 200 ms rounds, automatic failover, and timeouts short enough to fire during the run.
 pub(crate) fn default_options(protocol: &Protocol) -> Values {
     let mut values = Values::defaults(protocol.options);
     let has_option = |name: &str| protocol.options.iter().any(|field| field.name == name);
@@ -278,7 +279,7 @@ pub(crate) fn all_settings(protocol: &Protocol) -> Vec<Values> {
                 continue;
             }
             let mut setting = defaults.clone();
-            // Only the central form of commitment supports other presumptions.
+            // Only centralised two-phase commit supports a presumption other than "remember".
             if field.name == "form" && value != Value::Choice("central") {
                 setting.set("presumption", Value::Choice("remember"));
             }

@@ -1,4 +1,4 @@
-//! The tree of blocks, and the decided branch in it.
+//! The tree of HotStuff blocks that a replica has stored, and its decided (committed) branch.
 
 use super::message::{Block, GENESIS};
 use crate::byzantine::vote::Digest;
@@ -35,7 +35,7 @@ impl BlockTree {
         successors(self.blocks.get(&tip), |(_, block)| self.blocks.get(&block.parent))
     }
 
-    /// The part of [`BlockTree::branch`] that is not decided.
+    /// Like [`BlockTree::branch`], but stops before the first decided block.
     pub(super) fn undecided_branch(&self, tip: Digest) -> impl Iterator<Item = &(u32, Block)> {
         self.branch(tip).take_while(|(height, block)| self.decided_digests.get(*height as usize - 1) != Some(&Digest::of(block)))
     }

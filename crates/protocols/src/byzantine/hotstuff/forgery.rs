@@ -1,5 +1,5 @@
 //! Messages forged by a byzantine HotStuff replica. A byzantine leader proposes a conflicting (rival) block, and then tries to
-//! build a QC from the votes for that block.
+//! build a quorum certificate (QC) from the votes for that block.
 
 use super::message::*;
 use crate::byzantine::forgery::{forge_vote, is_recipient_byzantine, select_forgery, tamper_with_batch, tamper_with_requests};
@@ -7,7 +7,7 @@ use crate::byzantine::options::quorum;
 use crate::byzantine::vote::{Digest, Phase, Vote, empty_batch};
 use quorate::prelude::{Forger, NodeId};
 
-/// The number of views that a forged timeout or status adds to the real view.
+/// How far a forged timeout or status runs ahead of the real view.
 const VIEWS_AHEAD: u32 = 100;
 
 /// Returns a forged replacement for `message`, or `None` to send it unchanged.
@@ -27,7 +27,7 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
             Message::Status(Status { view: status.view + VIEWS_AHEAD, high_qc: Qc(None), ..status.clone() })
         }
         Message::Requests(requests) => Message::Requests(tamper_with_requests(requests, forger)),
-        Message::Again(message) => Message::Again(Box::new(forge(message, choice, forger)?)),
+        Message::Retransmitted(message) => Message::Retransmitted(Box::new(forge(message, choice, forger)?)),
         Message::Chain { qc, blocks } => match forge_rival_qc(qc, forger) {
             Some(qc) => Message::Chain { qc, blocks: Vec::new() },
             None => {
@@ -50,7 +50,7 @@ fn forge_proposal(original: &Proposal, forger: &Forger<'_>) -> Proposal {
     Proposal { vote: forger.sign_as(forger.sender(), vote_for_block(Phase::Proposal, &block)), block, justify }
 }
 
-/// Another block for which some replica voted in the same view.
+/// Returns the digest of a different block for which some replica voted in the same view.
 fn find_rival_block(original: &Vote, forger: &Forger<'_>) -> Option<Digest> {
     let is_rival = |vote: &&Vote| vote.view == original.view && vote.digest != original.digest;
     forger.overheard::<Vote>().find(is_rival).map(|vote| vote.digest)

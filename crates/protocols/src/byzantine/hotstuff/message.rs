@@ -1,4 +1,4 @@
-//! Messages, certificates and records of HotStuff.
+//! Messages, certificates and log records of HotStuff (Yin et al. 2019).
 
 use crate::byzantine::vote::{Batch, Digest, Phase, SignedRequest, Vote};
 use quorate::prelude::*;
@@ -12,26 +12,26 @@ pub enum Message {
         view: u32,
         high_qc: Qc,
     },
-    /// The paper's `prepare` message, or its `generic` message in the chained form.
+    /// The paper's `prepare` message, or its `generic` message in chained HotStuff.
     Propose(Proposal),
     Vote(Signed<Vote>),
-    /// The QC of one phase starts the next. Only in the basic form.
+    /// The leader broadcasts the QC of one phase to start the next phase. Basic HotStuff only.
     #[kind("decide")]
     #[kind("pre-commit", 0: qc, if qc.phase() == Phase::Prepare)]
     #[kind("commit", 0: qc, if qc.phase() == Phase::PreCommit)]
     Certified(Qc),
-    /// The sender asks for this view or a later one.
+    /// The sender has timed out and asks to move to view `wish` or a later one.
     Timeout {
         wish: u32,
     },
     #[kind(heartbeat)]
     Status(Status),
-    /// Client requests that have been pending for a whole status interval, which the receiver may lack.
+    /// Forwards client requests that have been pending for a whole status interval, in case the receiver lacks them.
     #[kind(retry)]
     Requests(Vec<SignedRequest>),
     /// Retransmits a message that the receiver's status showed to be missing.
-    #[kind(retry)]
-    Again(Box<Message>),
+    #[kind("again", retry)]
+    Retransmitted(Box<Message>),
     /// The block that `qc` certifies and its ancestors, newest first.
     #[kind(recovery)]
     Chain {
@@ -49,7 +49,7 @@ pub struct BlockContent {
     pub batch: Batch,
 }
 
-/// The root of all blocks. It has view 0 and needs no votes.
+/// The digest of the genesis block, the root of the block tree. It has view 0 and needs no votes.
 pub const GENESIS: Digest = Digest(0);
 
 /// A quorum certificate. `None` certifies [`GENESIS`].
@@ -76,7 +76,7 @@ impl Qc {
     }
 }
 
-/// A leader's new block. `vote` is the leader's signature on it.
+/// A leader's proposal of a new block. `vote` is the leader's signature on the block.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Proposal {
     pub vote: Signed<Vote>,
@@ -110,7 +110,7 @@ pub struct HardState {
     pub wish: u32,
     /// The latest view in which the replica has proposed a block.
     pub proposed_view: u32,
-    /// The view and the phase of the last vote. Later votes must exceed it.
+    /// The view and phase of the last vote. Each new vote must have a greater (view, phase).
     pub voted: (u32, Phase),
     /// The view of the paper's *lockedQC*.
     pub locked_view: u32,

@@ -6,13 +6,13 @@
 //! | votes in a view | prepare, pre-commit, commit | one, sent to the leader of the next view |
 //! | a replica locks on a block | at its pre-commit QC | at the QC of its child |
 //! | a block is decided | at its commit QC | at the QC of its grandchild, if the three have consecutive views |
-//! | a leader has | one view | four views |
+//! | a leader stays for | one view | four views |
 //!
 //! A block's parent is always the block that its QC certifies, and consecutive views take the place of the paper's direct
-//! parents. Blocks are kept for ever, so a replica catches up by fetching them.
+//! parents. Blocks are kept forever, so a replica catches up by fetching them.
 //!
-//! The paper leaves the pacemaker open. Here replicas broadcast their timeouts, so a failed view costs a quadratic number of
-//! messages.
+//! The paper does not specify the pacemaker, which synchronises views. Here replicas broadcast their timeouts, so a failed view
+//! costs O(n²) messages.
 
 mod blocks;
 mod forgery;

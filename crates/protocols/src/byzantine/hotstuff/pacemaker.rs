@@ -1,6 +1,6 @@
-//! The pacemaker synchronises the views of honest replicas. On a timeout, a replica broadcasts a request (a wish) for the next
-//! leader's view. A replica echoes a wish of f+1 replicas, and enters a view that 2f+1 replicas have asked for. Byzantine
-//! replicas can therefore neither force a view change nor split the honest replicas.
+//! The pacemaker synchronises the views of honest replicas. On a timeout, a replica broadcasts a *wish*: a request to move to
+//! the next leader's view. A replica joins in once f+1 replicas have wished for a view, and enters the view once 2f+1 have.
+//! Byzantine replicas can therefore neither force a view change nor split the honest replicas.
 
 use super::message::{Message, Qc};
 use super::replica::{Ctx, Replica};
@@ -20,15 +20,15 @@ impl Replica {
         self.hard_state.view.next_multiple_of(self.views_per_leader) + 1
     }
 
-    /// Runs the view timer once in each view, while a request is pending.
+    /// Restarts the view timer in each new view, and cancels it while no request is pending.
     pub(super) fn update_view_timer(&mut self, ctx: &mut Ctx<'_>) {
         let view = (!self.service.pending_requests.is_empty()).then_some(self.hard_state.view);
         match view {
-            _ if view == self.view_of_timer => {}
+            _ if view == self.timer_view => {}
             Some(_) => ctx.set_timer(Timer::View, ctx.options().view_timeout_after(self.failed_view_count)),
             None => ctx.cancel_timer(Timer::View),
         }
-        self.view_of_timer = view;
+        self.timer_view = view;
     }
 
     /// Broadcasts a wish for `view`, unless this replica has already asked for that view or a later one.
@@ -66,7 +66,7 @@ impl Replica {
         }
     }
 
-    /// Reports the highest QC to the leader of the current view.
+    /// Sends this replica's highest quorum certificate (QC) to the leader of the current view.
     pub(super) fn send_new_view(&mut self, ctx: &mut Ctx<'_>) {
         let (view, high_qc) = (self.hard_state.view, self.hard_state.high_qc.clone());
         if self.leader_of(view) != self.id {
@@ -89,8 +89,9 @@ impl Replica {
         is_valid
     }
 
-    /// Whether no honest replica can be locked above the leader's highest QC. A lock implies that f+1 honest replicas have its
-    /// QC, so any quorum reports it. In the chained form, the QC of the previous view is the highest possible.
+    /// Whether this leader can be sure that no honest replica is locked on a QC higher than its own. A lock implies that f+1
+    /// honest replicas have that QC, so the reports of any quorum include it. In chained HotStuff, a QC of the previous view also
+    /// suffices, because no higher QC can exist yet.
     pub(super) fn knows_highest_qc(&self, ctx: &mut Ctx<'_>) -> bool {
         let view = self.hard_state.view;
         (self.is_chained && self.hard_state.high_qc.view() + 1 == view)

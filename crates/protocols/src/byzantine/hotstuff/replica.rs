@@ -1,4 +1,4 @@
-//! A replica's state, its recovery from the log, and event dispatch.
+//! A HotStuff replica: its state, recovery from the log, and event dispatch. QC stands for quorum certificate.
 
 use super::blocks::BlockTree;
 use super::message::*;
@@ -29,12 +29,12 @@ pub struct Replica {
     pub(super) block_tree: BlockTree,
     /// The QC that proves the latest decision to other replicas.
     pub(super) decision_qc: Qc,
-    /// The view of the last QC that decided a request.
+    /// The view of the last QC that decided a non-empty block.
     pub(super) last_deciding_view: Option<u32>,
     /// Valid proposals that wait for their view or for their parent, by view.
     pub(super) buffered_proposals: BTreeMap<u32, Proposal>,
     pub(super) votes: VoteTable,
-    /// This replica's last proposal and last vote are kept for retransmission.
+    /// This replica's last proposal and last vote, kept for retransmission.
     pub(super) last_proposal: Option<Proposal>,
     pub(super) last_vote: Option<Signed<Vote>>,
     /// The latest view that each replica is known to have entered, indexed by node.
@@ -42,8 +42,8 @@ pub struct Replica {
     /// The latest view that each replica has asked for in a `Timeout`, indexed by node.
     pub(super) wished_views: Vec<u32>,
     /// The view for which the view timer was set.
-    pub(super) view_of_timer: Option<u32>,
-    /// Views that ended by timeouts since the last decision.
+    pub(super) timer_view: Option<u32>,
+    /// The number of views that have timed out since the last decision.
     pub(super) failed_view_count: u32,
 }
 
@@ -67,12 +67,12 @@ impl Replica {
             Message::Timeout { wish } => self.handle_timeout(ctx, from, wish),
             Message::Status(status) => self.handle_status(ctx, from, &status),
             Message::Requests(requests) => _ = self.service.verify_and_enqueue(ctx, &requests),
-            Message::Again(message) => self.handle_message(ctx, from, *message),
+            Message::Retransmitted(message) => self.handle_message(ctx, from, *message),
             Message::Chain { qc, blocks } => self.handle_chain(ctx, &qc, &blocks),
         }
     }
 
-    /// Runs after a handler, which may have changed the view, the highest QC, the blocks or the pending requests.
+    /// Takes the steps that a handler may have enabled by changing the view, the highest QC, the blocks or the pending requests.
     fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         self.vote_on_proposals(ctx);
         self.vote_on_qc(ctx);
@@ -128,7 +128,7 @@ impl Actor for Replica {
             last_vote: None,
             entered_views: vec![1; node_count as usize],
             wished_views: vec![1; node_count as usize],
-            view_of_timer: None,
+            timer_view: None,
             failed_view_count: 0,
         }
     }

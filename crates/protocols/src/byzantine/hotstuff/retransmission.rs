@@ -1,5 +1,5 @@
-//! Retransmission, and the transfer of blocks. A QC vouches for its block, and each block for its parent, so the receiver need
-//! not trust the sender.
+//! Retransmission and block transfer in HotStuff. A quorum certificate (QC) authenticates its block, and each block contains its
+//! parent's digest, so the receiver need not trust the sender.
 
 use super::message::{Block, Message, Qc, Status};
 use super::replica::{Ctx, Replica};
@@ -17,7 +17,7 @@ impl Replica {
         }
     }
 
-    /// If the block that `qc` certifies is missing, sends `from` a status, to which it replies with the block.
+    /// If the block that `qc` certifies is missing, sends a status to `from`, which replies with the block.
     pub(super) fn fetch_if_missing(&mut self, ctx: &mut Ctx<'_>, from: NodeId, qc: &Qc) {
         if !self.block_tree.contains(qc.block()) {
             self.service.outbox.send(ctx, from, Message::Status(self.status()));
@@ -47,7 +47,7 @@ impl Replica {
         let wish =
             (self.hard_state.wish > status.view && self.hard_state.wish > high_qc.view() + 1).then_some(self.hard_state.wish);
         let missed = [proposal.map(Message::Propose), vote.map(Message::Vote), wish.map(|wish| Message::Timeout { wish })];
-        replies.extend(missed.into_iter().flatten().map(|message| Message::Again(Box::new(message))));
+        replies.extend(missed.into_iter().flatten().map(|message| Message::Retransmitted(Box::new(message))));
         replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));
     }
 
@@ -57,7 +57,7 @@ impl Replica {
         Message::Chain { qc: qc.clone(), blocks: branch.take_while(|block| block.view > after_view).cloned().collect() }
     }
 
-    /// Stores a branch of blocks, newest first, if `qc` is valid and each block's digest matches its child's parent.
+    /// Stores `blocks` (given newest first) if `qc` is valid and they form a chain of parent digests from the certified block.
     pub(super) fn handle_chain(&mut self, ctx: &mut Ctx<'_>, qc: &Qc, blocks: &[Block]) {
         let expected_digests = std::iter::once(qc.block()).chain(blocks.iter().map(|block| block.parent));
         let is_linked = blocks.iter().zip(expected_digests).all(|(block, digest)| Digest::of(block) == digest);

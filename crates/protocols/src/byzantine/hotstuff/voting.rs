@@ -1,4 +1,4 @@
-//! Proposals, votes and QCs: the rules that make HotStuff safe.
+//! Proposals, votes and quorum certificates (QCs): the rules that make HotStuff (Yin et al. 2019) safe.
 
 use super::message::{Block, BlockContent, Message, Proposal, Qc, Record, vote_for_block};
 use super::replica::{Ctx, Replica};
@@ -17,7 +17,7 @@ impl Replica {
         }
         let undecided_batches = || self.block_tree.undecided_branch(parent).map(|(_, block)| &block.batch);
         let batch = self.service.next_batch(ctx.options().batch_size_max, undecided_batches());
-        // In the chained form, replicas learn of a QC only from the next block, so a decision needs one more proposal.
+        // In chained HotStuff, replicas learn of a QC only from the next block, so a decision needs one more proposal.
         let must_announce_decision = self.is_chained && self.last_deciding_view == Some(self.hard_state.high_qc.view());
         if batch.is_empty() && !must_announce_decision && undecided_batches().all(|batch| batch.is_empty()) {
             return;
@@ -77,7 +77,7 @@ impl Replica {
         self.buffered_proposals.remove(&view)
     }
 
-    /// In the basic form, a QC of the current view starts the next phase.
+    /// In basic HotStuff, a QC of the current view starts the next phase.
     pub(super) fn vote_on_qc(&mut self, ctx: &mut Ctx<'_>) {
         let qc = &self.hard_state.high_qc;
         if !self.is_chained && qc.view() == self.hard_state.view {
@@ -97,7 +97,7 @@ impl Replica {
         }
     }
 
-    /// The replica that aggregates the votes of `view`: its leader or, in the chained form, the leader of the next view.
+    /// The replica that aggregates the votes of `view`: its leader or, in chained HotStuff, the leader of the next view.
     pub(super) fn vote_collector_of(&self, view: u32) -> NodeId {
         self.leader_of(view + u32::from(self.is_chained))
     }
@@ -155,12 +155,12 @@ impl Replica {
         }
     }
 
-    /// Applies the locking rule and the commit rule to a valid QC. See the table in [`super`] for both forms.
+    /// Applies the locking rule and the commit rule to a valid QC. See the table in [`super`] for basic and chained HotStuff.
     pub(super) fn lock_and_decide(&mut self, ctx: &mut Ctx<'_>, qc: &Qc) {
         let (locked_view, decided_block) = if self.is_chained {
             let mut branch = self.block_tree.branch(qc.block()).map(|(_, block)| block);
             let (_, parent, grandparent) = (branch.next(), branch.next(), branch.next());
-            // Views increase along a branch, so the parent's view lies between the other two.
+            // Views increase along a branch, so a difference of two means that the three views are consecutive.
             let three_chain = grandparent.filter(|block| block.view + 2 == qc.view()).map(Digest::of);
             (
                 parent.map(|block| block.view),
@@ -175,7 +175,7 @@ impl Replica {
         }
     }
 
-    /// Executes a block and its undecided ancestors, the oldest first.
+    /// Decides and executes the block `tip` and its undecided ancestors, oldest first.
     fn decide(&mut self, ctx: &mut Ctx<'_>, tip: Digest, qc: &Qc) {
         let blocks: Vec<(u32, Block)> = self.block_tree.undecided_branch(tip).cloned().collect();
         if blocks.is_empty() {

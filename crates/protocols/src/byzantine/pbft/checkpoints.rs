@@ -1,5 +1,5 @@
-//! Checkpoints. Once a quorum has signed the digest of a state, the log up to that state can be discarded, and a lagging replica
-//! can fetch the state from any peer.
+//! PBFT checkpoints. A checkpoint is stable once a quorum has signed the digest of its state. The log up to that state can then
+//! be discarded, and a lagging replica can fetch the state from any peer.
 
 use super::message::{CheckpointProof, Record, Snapshot, StableCheckpoint};
 use super::replica::{Ctx, Replica};
@@ -24,7 +24,7 @@ impl Replica {
         self.slot_mut(self.last_executed).snapshot = Some(snapshot);
     }
 
-    /// Makes this replica's checkpoint stable if a quorum has the same one.
+    /// Makes this replica's checkpoint at `sequence` stable if a quorum has voted for the same digest.
     pub(super) fn try_stabilise_checkpoint(&mut self, ctx: &mut Ctx<'_>, sequence: u32) {
         let slot = self.slot_mut(sequence);
         let Some(snapshot) = slot.snapshot.clone() else { return };

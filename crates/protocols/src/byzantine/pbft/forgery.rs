@@ -1,5 +1,5 @@
-//! Messages forged by a byzantine PBFT replica. Most forgeries replace the batch with the null request, so that forgeries by
-//! different replicas have matching digests.
+//! Messages forged by a byzantine PBFT replica. Most forgeries replace the batch with the null request (an empty batch), so that
+//! forgeries by different replicas have matching digests.
 
 use super::message::*;
 use crate::byzantine::forgery::{forge_vote, is_recipient_byzantine, select_forgery, tamper_with_batch, tamper_with_requests};
@@ -31,7 +31,7 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
         }
         Message::Status(status) => Message::Status(Status { view: status.view + 1, ..*status }),
         Message::Requests(requests) => Message::Requests(tamper_with_requests(requests, forger)),
-        Message::Again(message) => Message::Again(Box::new(forge(message, choice, forger)?)),
+        Message::Retransmitted(message) => Message::Retransmitted(Box::new(forge(message, choice, forger)?)),
         Message::Decisions(decisions) => {
             Message::Decisions(decisions.iter().map(|original| forge_decision(original, forger)).collect())
         }
@@ -49,7 +49,7 @@ fn replace_batch(PrePrepare { vote, .. }: &PrePrepare, batch: Batch, forger: &Fo
 }
 
 /// Returns `signature_count` signatures on `vote`, none by `excluded_signer`. Uses the valid signatures that the adversary has,
-/// and fills up with counterfeits.
+/// and pads them with counterfeits, which fail verification.
 fn forge_certificate(
     vote: Vote,
     signature_count: u32,

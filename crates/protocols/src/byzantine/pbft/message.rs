@@ -1,4 +1,4 @@
-//! Messages, certificates and records of PBFT.
+//! Messages, certificates and log records of PBFT.
 
 use crate::byzantine::vote::{Batch, Digest, Phase, SignedRequest, Vote};
 use crate::replication::machine::Machine;
@@ -17,13 +17,13 @@ pub enum Message {
     NewView(Signed<NewView>),
     #[kind(heartbeat)]
     Status(Status),
-    /// Client requests that have been pending for a whole status interval, which the receiver may lack.
+    /// Forwards client requests that have been pending for a whole status interval, in case the receiver lacks them.
     #[kind(retry)]
     Requests(Vec<SignedRequest>),
     /// Retransmits a message that the receiver's status showed to be missing.
-    #[kind(retry)]
-    Again(Box<Message>),
-    /// Decisions that the receiver has not executed, each with its proof.
+    #[kind("again", retry)]
+    Retransmitted(Box<Message>),
+    /// Decisions that the receiver has not executed, each with its commit certificate.
     #[kind(recovery)]
     Decisions(Vec<Committed>),
     /// State transfer to a replica whose stable checkpoint is older.
@@ -56,7 +56,7 @@ pub struct Committed {
 
 pub type Snapshot = SharedContent<Machine>;
 
-/// 2f+1 matching checkpoint votes; none for the initial state.
+/// 2f+1 matching checkpoint votes. `votes` is empty for the initial state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct CheckpointProof {
     pub sequence: u32,
@@ -70,16 +70,16 @@ pub struct StableCheckpoint {
     pub snapshot: Snapshot,
 }
 
-/// Asks to move to `view`, and reports everything that may have committed in earlier views.
+/// A request to move to `view`. It reports every batch that may have committed in an earlier view.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct ViewChange {
     pub view: u32,
     pub checkpoint: CheckpointProof,
-    /// For each sequence number above the checkpoint, the certificate of the latest view.
+    /// For each sequence number above the checkpoint, the prepared certificate with the highest view.
     pub prepared: Vec<Prepared>,
 }
 
-/// The new primary's proof that a quorum wants `view`, with the proposals that carry over from earlier views.
+/// The new primary's proof that a quorum has asked for `view`, with the proposals that carry over from earlier views.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct NewView {
     pub view: u32,
@@ -106,8 +106,8 @@ pub enum Record {
     Prepared(Prepared),
     Committed(Committed),
     Stable(SharedContent<StableCheckpoint>),
-    /// The replica has stopped participating in all views before this one.
-    LeftFor(u32),
+    /// The replica has asked for this view, and no longer takes part in earlier views.
+    ViewChangeStarted(u32),
     /// The replica has entered the view that this message starts.
-    Entered(Signed<NewView>),
+    ViewEntered(Signed<NewView>),
 }

@@ -1,4 +1,4 @@
-//! PBFT (Castro and Liskov, "Practical Byzantine fault tolerance", OSDI 1999), in the form with signatures.
+//! PBFT (Castro and Liskov, "Practical Byzantine fault tolerance", OSDI 1999), using signatures rather than MACs.
 //!
 //! | module | part |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! The normal case: pre-prepare and prepare order requests within a view, and commit makes that order survive view changes.
+//! PBFT's normal case: pre-prepare and prepare order requests within a view, and commit makes that order survive view changes.
 
 use super::message::{Committed, Message, PrePrepare, Prepared, Record};
 use super::replica::{Ctx, Replica};
@@ -18,14 +18,14 @@ impl Replica {
         sequence > low_water_mark && sequence - low_water_mark <= WINDOW_IN_CHECKPOINTS * ctx.options().checkpoint_interval
     }
 
-    /// The pre-prepares of the current view for sequence numbers that are not executed.
+    /// The current view's pre-prepares that have not been executed yet.
     pub(super) fn unexecuted_pre_prepares(&self) -> impl DoubleEndedIterator<Item = &PrePrepare> {
         let accepted = self.slots.range(self.last_executed + 1..).filter_map(|(_, slot)| slot.pre_prepare.as_ref());
         accepted.filter(|pre_prepare| pre_prepare.vote.view == self.view)
     }
 
-    /// The primary assigns sequence numbers to its pending requests. It uses only half of the window, because the stable
-    /// checkpoints of backups may lag.
+    /// As primary, assigns sequence numbers to pending requests. Uses only half of the window between the water marks, because
+    /// the backups' stable checkpoints may lag.
     pub(super) fn propose(&mut self, ctx: &mut Ctx<'_>) {
         while self.is_primary() && !self.service.pending_requests.is_empty() {
             let last_assigned = self.unexecuted_pre_prepares().next_back().map_or(self.last_executed, |last| last.vote.sequence);

@@ -1,4 +1,4 @@
-//! A replica's state, its recovery from the log, and event dispatch.
+//! A PBFT replica: its state, recovery from the log, and event dispatch.
 
 use super::message::*;
 use super::view_change::highest_reproposed_sequence;
@@ -22,7 +22,7 @@ pub struct Replica {
     pub(super) view: u32,
     /// False during a view change: from sending the view-change message until accepting the new-view message.
     pub(super) is_view_active: bool,
-    /// The message with which the last active view began; `None` in view 0.
+    /// The new-view message that started the last active view; `None` in view 0.
     pub(super) new_view: Option<Signed<NewView>>,
     /// The highest sequence number that the new-view message covers. Later pre-prepares must use higher numbers.
     pub(super) new_view_max_sequence: u32,
@@ -35,7 +35,7 @@ pub struct Replica {
     pub(super) view_changes: BTreeMap<NodeId, Signed<ViewChange>>,
     /// What the view timer is waiting for; `None` if it is not running.
     pub(super) view_timer_purpose: Option<TimerPurpose>,
-    /// View changes since a request was last executed in time.
+    /// The number of view changes since a request was last executed before the view timer fired.
     pub(super) failed_view_count: u32,
 }
 
@@ -50,7 +50,7 @@ pub(super) enum TimerPurpose {
 /// The protocol state of one sequence number.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Slot {
-    /// The accepted pre-prepare of the latest view that had one.
+    /// The accepted pre-prepare with the highest view.
     pub(super) pre_prepare: Option<PrePrepare>,
     pub(super) votes: VoteTable,
     pub(super) prepared: Option<Prepared>,
@@ -77,7 +77,7 @@ impl Replica {
         self.slots.entry(sequence).or_default()
     }
 
-    /// Appends a record and applies it. Later messages wait until it is durable.
+    /// Appends a record to the log and applies it. The outbox holds back later messages until the record is durable.
     pub(super) fn log_and_apply(&mut self, ctx: &mut Ctx<'_>, record: Record) {
         self.service.outbox.append(ctx, record.clone());
         self.apply_record(record);
@@ -98,8 +98,8 @@ impl Replica {
                 self.slots = self.slots.split_off(&(checkpoint.proof.sequence + 1));
                 self.stable_checkpoint = checkpoint;
             }
-            Record::LeftFor(view) => (self.view, self.is_view_active) = (view, false),
-            Record::Entered(new_view) => {
+            Record::ViewChangeStarted(view) => (self.view, self.is_view_active) = (view, false),
+            Record::ViewEntered(new_view) => {
                 (self.view, self.is_view_active) = (new_view.view, true);
                 self.new_view_max_sequence = highest_reproposed_sequence(&new_view.view_changes);
                 new_view.pre_prepares.iter().for_each(|pre_prepare| self.store_pre_prepare(pre_prepare.clone()));
@@ -124,13 +124,13 @@ impl Replica {
             Message::NewView(new_view) => self.handle_new_view(ctx, new_view),
             Message::Status(status) => self.handle_status(ctx, from, status),
             Message::Requests(requests) => _ = self.service.verify_and_enqueue(ctx, &requests),
-            Message::Again(message) => self.handle_message(ctx, from, *message),
+            Message::Retransmitted(message) => self.handle_message(ctx, from, *message),
             Message::Decisions(decisions) => self.handle_decisions(ctx, decisions),
             Message::State(checkpoint) => self.handle_state_transfer(ctx, checkpoint),
         }
     }
 
-    /// Runs after a handler, which may have added or executed requests, or moved the water marks.
+    /// Takes the steps that a handler may have enabled by adding or executing requests, or by moving the water marks.
     fn make_progress(&mut self, ctx: &mut Ctx<'_>) {
         self.propose(ctx);
         self.update_view_timer(ctx);

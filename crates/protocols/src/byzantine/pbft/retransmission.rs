@@ -1,4 +1,5 @@
-//! Retransmission. Every forwarded message is signed, so the receiver need not trust the forwarder.
+//! Retransmission in PBFT. Replicas exchange status messages, and resend what a peer's status shows to be missing. Everything
+//! that they forward is signed, so the receiver need not trust the forwarder.
 
 use super::message::{Committed, Message, Status};
 use super::replica::{Ctx, Replica};
@@ -10,15 +11,15 @@ impl Replica {
         Status { view: self.view, is_active: self.is_view_active, stable: self.stable_sequence(), executed: self.last_executed }
     }
 
-    /// Sends a peer what its status shows to be missing: the stable checkpoint, decisions, and undecided messages.
+    /// Sends a peer what it lacks: the stable checkpoint, decisions, and the messages for undecided sequence numbers.
     pub(super) fn handle_status(&mut self, ctx: &mut Ctx<'_>, from: NodeId, status: Status) {
         let mut replies = Vec::new();
         replies.extend((status.stable < self.stable_sequence()).then(|| Message::State(self.stable_checkpoint.clone())));
         let unexecuted = self.slots.range(status.executed.saturating_add(1)..);
         let decisions: Vec<Committed> = unexecuted.filter_map(|(_, slot)| slot.committed.clone()).collect();
         replies.extend((!decisions.is_empty()).then_some(Message::Decisions(decisions)));
-        replies.extend(self.missed_messages(status).into_iter().map(|message| Message::Again(Box::new(message))));
-        replies.into_iter().for_each(|answer| self.service.outbox.send(ctx, from, answer));
+        replies.extend(self.missed_messages(status).into_iter().map(|message| Message::Retransmitted(Box::new(message))));
+        replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));
     }
 
     /// The messages that a replica with this status may still need.
@@ -41,7 +42,7 @@ impl Replica {
         missed
     }
 
-    /// Adopts the decisions of a peer that come with a valid commit certificate.
+    /// Adopts each decision from a peer that is new and has a valid commit certificate.
     pub(super) fn handle_decisions(&mut self, ctx: &mut Ctx<'_>, decisions: Vec<Committed>) {
         for committed in decisions {
             let Committed { view, sequence, .. } = committed;

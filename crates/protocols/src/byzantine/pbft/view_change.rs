@@ -1,5 +1,5 @@
-//! View changes. A batch that committed anywhere is prepared at f+1 honest replicas, so any quorum of view-change messages
-//! contains it, and the new primary must propose it again under the same sequence number.
+//! PBFT view changes (Castro and Liskov 1999). A batch that committed anywhere is prepared at f+1 honest replicas, so any quorum
+//! of view-change messages contains it, and the new primary must propose it again under the same sequence number.
 
 use super::checkpoints::verify_checkpoint;
 use super::message::{Message, NewView, PrePrepare, Prepared, Record, ViewChange};
@@ -37,7 +37,7 @@ impl Replica {
     /// Stops participating in the current view, and asks all replicas to move to `view`.
     pub(super) fn start_view_change(&mut self, ctx: &mut Ctx<'_>, view: u32) {
         ctx.fact(Fact::Suspects { view });
-        self.log_and_apply(ctx, Record::LeftFor(view));
+        self.log_and_apply(ctx, Record::ViewChangeStarted(view));
         self.failed_view_count += 1;
         self.set_view_timer(ctx, None);
         self.send_view_change(ctx);
@@ -49,7 +49,7 @@ impl Replica {
         self.service.broadcast_including_self(ctx, &Message::ViewChange(view_change));
     }
 
-    /// Checks the signature, the checkpoint proof and every prepared certificate. A stored message was checked before.
+    /// Checks the signature, the checkpoint proof and every prepared certificate. A stored message is not checked again.
     fn verify_view_change(&self, ctx: &mut Ctx<'_>, view_change: &Signed<ViewChange>) -> bool {
         let verify_prepared = |ctx: &mut Ctx<'_>, Prepared { pre_prepare, prepares }: &Prepared| {
             let proposal = &pre_prepare.vote;
@@ -76,7 +76,7 @@ impl Replica {
         let [weak_quorum_view, quorum_view] =
             [ctx.options().weak_quorum(), ctx.options().quorum()].map(|count| highest_view_reached_by(views(), count));
         if weak_quorum_view > self.view {
-            // The replica's own message comes back to this handler.
+            // This replica also sends the view-change message to itself, which runs this handler again.
             return self.start_view_change(ctx, weak_quorum_view);
         }
         // The timer starts only once a quorum wants the view change, so a lone replica cannot run ahead of the others.
@@ -90,7 +90,7 @@ impl Replica {
         }
     }
 
-    /// Whether this replica has not been active in `view` or in a later view.
+    /// Whether `view` is still ahead: this replica has neither been active in it nor moved past it.
     fn can_enter(&self, view: u32) -> bool {
         view > self.view || (view == self.view && !self.is_view_active)
     }
@@ -109,7 +109,7 @@ impl Replica {
         }
     }
 
-    /// Enters the view if its primary has a quorum of view-change messages and proposes exactly what they require.
+    /// Enters the view if the message contains a quorum of valid view-change messages and exactly the proposals that they imply.
     pub(super) fn handle_new_view(&mut self, ctx: &mut Ctx<'_>, new_view: Signed<NewView>) {
         let NewView { view, view_changes, pre_prepares } = &*new_view;
         let senders: BTreeSet<NodeId> = view_changes.iter().map(Signed::signer).collect();
@@ -128,7 +128,7 @@ impl Replica {
 
     fn enter_view(&mut self, ctx: &mut Ctx<'_>, new_view: Signed<NewView>) {
         ctx.fact(Fact::ViewChanged { view: new_view.view });
-        self.log_and_apply(ctx, Record::Entered(new_view));
+        self.log_and_apply(ctx, Record::ViewEntered(new_view));
         self.set_view_timer(ctx, None);
         self.resume_view(ctx);
     }
@@ -164,7 +164,8 @@ pub(super) fn highest_reproposed_sequence(view_changes: &[Signed<ViewChange>]) -
         .fold(latest_checkpoint(view_changes), u32::max)
 }
 
-/// For each sequence number above the latest checkpoint: the batch that was prepared in the latest view, or the null request.
+/// Returns the batch to propose again for each sequence number above the latest checkpoint: the one prepared in the highest view,
+/// or else the null request.
 fn reproposals(options: &Options, view_changes: &[Signed<ViewChange>]) -> Vec<(u32, Batch)> {
     let repropose = |sequence: u32| {
         let candidates = prepared_pre_prepares(view_changes).filter(|pre_prepare| pre_prepare.vote.sequence == sequence);

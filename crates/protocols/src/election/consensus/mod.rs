@@ -1,10 +1,9 @@
 //! Election by consensus: one instance of Paxos (Lamport, "Paxos made simple", 2001) chooses the leader of each epoch.
 //!
 //! A node that suspects the leader of epoch e proposes itself for epoch e + 1. Safety needs neither clocks nor timeouts. However,
-//! a partitioned leader does not know that its epoch has ended, so its commands must carry the epoch as a fencing token. A
-//! leader's term is its epoch.
+//! a partitioned leader does not know that its epoch has ended, so its commands must carry the epoch as a fencing token.
 //!
-//! An acceptor's promise covers all epochs. A node that has lost its disk only follows, because it may have promised any ballot.
+//! An acceptor's promise covers all epochs. A node that has lost its disk may have promised any ballot, so it never votes again.
 
 mod monitor;
 
@@ -28,7 +27,7 @@ const BACKOFF_EXPONENT_MAX: u32 = 2;
 pub struct Options {
     #[option(group)]
     timing: TimingOptions,
-    /// A node waits a random time up to this before it starts a ballot, so that proposers rarely preempt each other.
+    /// Maximum random delay before a node starts a ballot, so that proposers rarely preempt each other.
     #[option(default = "200ms")]
     jitter: Nanos,
     #[option(mistake)]
@@ -37,13 +36,13 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// A candidate proposes itself, although an acceptor has reported a proposal for the epoch.
+    /// A candidate proposes itself even if an acceptor has reported an accepted proposal for the epoch.
     #[variant(caught_by = ONE_LEADER_PER_EPOCH.name)]
     ProposesItself,
-    /// A restart forgets promises, accepted proposals and decisions.
+    /// A node forgets its promises, accepted proposals and decisions when it restarts.
     #[variant(caught_by = ONE_LEADER_PER_EPOCH.name)]
     AcceptorAmnesia,
-    /// A leader ignores the decisions of later epochs, so it stays after a partition has healed.
+    /// A leader ignores the decisions of later epochs, so it keeps leading after a partition heals.
     #[variant(caught_by = LEADER_AGREED.name)]
     IgnoresRival,
 }
@@ -65,7 +64,7 @@ pub enum Message {
     Accepted {
         ballot: Ballot,
     },
-    /// The acceptor has promised this higher ballot.
+    /// Rejects a `Prepare` or `Accept`, because the acceptor has promised the higher ballot `promised`.
     Refuse {
         promised: Ballot,
     },
@@ -82,18 +81,18 @@ pub enum Message {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
     Promised(Ballot),
-    /// The node has accepted this proposal for this epoch.
+    /// (epoch, accepted proposal)
     Accepted(u64, Proposal<NodeId>),
-    /// This epoch has this leader.
+    /// (epoch, chosen leader)
     Decided(u64, NodeId),
-    /// The node has lost its disk.
-    Abstains,
+    /// The node has lost its disk, and must not vote or propose from now on.
+    DiskLost,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// The leader is silent, or a ballot has no result.
+    /// The leader has been silent for too long, or a ballot has timed out.
     Suspect,
 }
 
@@ -116,9 +115,9 @@ pub struct ConsensusNode {
     acceptor: Acceptor<u64, NodeId>,
     ballot: Ballot,
     phase: Phase,
-    /// The highest round of a ballot that has preempted this node.
+    /// The highest round among the ballots that have preempted this node's ballots.
     preempting_round: u64,
-    /// The ballots that this node has started since it last knew a leader, up to [`BACKOFF_EXPONENT_MAX`].
+    /// The number of ballots that this node has started since it last knew a leader, capped at [`BACKOFF_EXPONENT_MAX`].
     backoff_exponent: u32,
     /// A node that has lost its disk neither votes nor proposes.
     has_lost_disk: bool,
@@ -221,8 +220,8 @@ impl ConsensusNode {
         }
     }
 
-    /// Records a decision. Requests for this or an earlier epoch are now answered with the decision, so their proposals are not
-    /// needed.
+    /// Records a decision and discards the accepted proposals up to its epoch, since requests for those epochs are now answered
+    /// with the decision.
     fn store_decision(&mut self, epoch: u64, leader: NodeId) {
         self.latest_decision = Some((epoch, leader));
         self.acceptor.remove_below(epoch + 1);
@@ -241,7 +240,7 @@ impl ConsensusNode {
     }
 }
 
-/// Starts a ballot at a random time after `delay`.
+/// Sets the timer that starts a ballot after `delay` plus a random jitter.
 fn schedule_candidacy(ctx: &mut Ctx<'_>, delay: Nanos) {
     ctx.set_timer_within(Timer::Suspect, delay, delay + ctx.options().jitter);
 }
@@ -270,12 +269,12 @@ impl Actor for ConsensusNode {
                 Record::Promised(ballot) => _ = self.acceptor.prepare(*ballot),
                 Record::Accepted(epoch, proposal) => _ = self.acceptor.accept(*epoch, proposal.clone(), 0, None),
                 Record::Decided(epoch, leader) => self.store_decision(*epoch, *leader),
-                Record::Abstains => self.has_lost_disk = true,
+                Record::DiskLost => self.has_lost_disk = true,
             }
         }
         if !self.has_lost_disk && is_disk_lost(ctx) {
             self.has_lost_disk = true;
-            self.outbox.append(ctx, Record::Abstains);
+            self.outbox.append(ctx, Record::DiskLost);
         }
         schedule_candidacy(ctx, ctx.options().timing.leader_timeout);
     }
@@ -314,7 +313,7 @@ impl Actor for ConsensusNode {
         self.outbox.synced(ctx, upto);
     }
 
-    /// The node stops without an injected fault, so it must report the stop as a fact.
+    /// The timeline learns of crashes from injected faults. This halt has no such fault, so the node must report it.
     fn disk_full(&mut self, ctx: &mut Ctx<'_>, _: u64) {
         ctx.fact(Fact::Stopped);
         ctx.halt();

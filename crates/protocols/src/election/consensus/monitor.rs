@@ -1,4 +1,4 @@
-//! Checks at every step that all nodes agree on the leader of each epoch.
+//! A monitor that checks, during the run, that all nodes agree on the leader of each epoch.
 
 use super::{ConsensusNode, Options};
 use crate::election::role::Fact;
@@ -7,7 +7,7 @@ use quorate::prelude::*;
 pub(super) const ONE_LEADER_PER_EPOCH: CheckInfo =
     CheckInfo::new("one-leader-per-epoch", "all nodes agree on the leader of each epoch");
 
-/// Maps each epoch to (leader, first node that reported this leader). The `term` of a fact is its epoch.
+/// Maps each epoch to (leader, first node that reported this leader). Nodes report the epoch in the `term` field of a `Fact`.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct EpochLeaderMonitor(BTreeMap<u64, (NodeId, NodeId)>);
 

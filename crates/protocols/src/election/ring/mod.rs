@@ -6,8 +6,8 @@
 //! a node skips a successor that does not acknowledge a message in time. Each side of a partition therefore closes a ring of its
 //! own, and elects a leader.
 //!
-//! If only crashed nodes are skipped, there is at most one leader. Let A's candidacy be greater than B's. Either A's candidacy
-//! passed through B and deposed B, or A was already a candidate when B's candidacy arrived, and dropped it.
+//! If only crashed nodes are skipped, there is at most one leader. Suppose that A's candidacy (epoch, id) is greater than B's.
+//! Either A's candidacy passed through B and deposed B, or A was already a candidate when B's arrived, and dropped it.
 
 mod options;
 
@@ -40,7 +40,7 @@ impl Candidacy {
     }
 }
 
-/// `hop` is a unique number for one transmission to a successor, which `Ack` echoes.
+/// `hop` uniquely identifies a message to a successor, and `Ack` echoes it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     Election {
@@ -65,9 +65,9 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
     Heartbeat,
-    /// The leader is silent, or an election has no result.
+    /// The leader has been silent for too long, or an election has timed out.
     Suspect,
-    /// The successor has not acknowledged.
+    /// The successor has not acknowledged in time, so the message goes to the node after it.
     Skip,
 }
 
@@ -85,7 +85,7 @@ pub struct RingNode {
     role: Role,
     /// The greatest candidacy seen since the node started. Invariant: a candidate or leader has its own candidacy here.
     highest_candidacy: Candidacy,
-    /// The last result that this node forwarded. Stops the announcement of a crashed leader from circulating for ever.
+    /// The last winner that this node announced. Stops the announcement of a crashed leader from circulating forever.
     last_announced: Candidacy,
     /// The last message to the successor, until it is acknowledged. It supersedes all earlier messages.
     unacked: Option<PendingMessage>,
@@ -129,8 +129,8 @@ impl RingNode {
 
     /// Follows `leader` unless a greater candidacy is known. Returns whether the leader was accepted.
     fn follow_leader(&mut self, ctx: &mut Ctx<'_>, leader: NodeId, candidacy: Candidacy) -> bool {
-        let is_ignored = self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
-        if candidacy < self.highest_candidacy || leader == ctx.node() || is_ignored {
+        let ignores_rival = self.role.is_leader() && ctx.options().mistake == Some(Mistake::IgnoresRival);
+        if candidacy < self.highest_candidacy || leader == ctx.node() || ignores_rival {
             return false;
         }
         self.highest_candidacy = candidacy;
@@ -229,7 +229,7 @@ impl Declaration for RingNode {
     const NAME: &'static str = "ring-election";
     const FAMILY: &'static str = super::FAMILY;
     const SUMMARY: &'static str =
-        "ids travel round a ring, and the node whose id returns leads; each side of a partition elects its own";
+        "ids travel around a ring, and the node whose id returns leads; each side of a partition elects its own";
     const SOURCE: &'static str = "Chang and Roberts, \"An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes\", 1979";
     const CHECKS: &'static [CheckInfo] = &[ONE_LEADER_IF_SYNCHRONOUS, LEADER_AGREED];
     const METRICS: &'static [MetricInfo] = report::METRICS;

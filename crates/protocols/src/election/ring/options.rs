@@ -12,7 +12,7 @@ use quorate_engine::random::{StreamKey, mix};
 pub struct Options {
     #[option(group)]
     pub timing: TimingOptions,
-    /// The order of the ids along the ring, in the direction of the messages.
+    /// The order of the node ids around the ring, in the direction in which messages travel.
     #[option(name = "ids", default = IdOrder::Random)]
     id_order: IdOrder,
     #[option(mistake)]
@@ -24,23 +24,23 @@ pub struct Options {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 enum IdOrder {
-    /// The seed draws one of all orders.
+    /// A uniformly random order, determined by the seed.
     Random,
-    /// The best case: the next node discards every id but the highest.
+    /// The best case: every id except the highest is discarded after one hop.
     Ascending,
-    /// The worst case: every id travels until it reaches the highest.
+    /// The worst case: every id travels until it reaches the node with the highest id.
     Descending,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// Two nodes have each id, so a candidate takes the id of its twin for its own.
+    /// Pairs of nodes share an id, so a candidate mistakes the other node's id for its own and declares itself leader.
     #[variant(caught_by = ONE_LEADER.name)]
     DuplicateIds,
-    /// A node repeats a message to a silent successor instead of skipping it, so one crash breaks the ring.
+    /// A node keeps resending to a silent successor instead of skipping it, so one crash breaks the ring.
     #[variant(caught_by = LEADER_AGREED.name)]
     NoSkip,
-    /// A leader ignores the heartbeats of a later leader, so both stay after a partition has healed.
+    /// A leader ignores the heartbeats of a newer leader, so both keep leading after a partition heals.
     #[variant(caught_by = LEADER_AGREED.name)]
     IgnoresRival,
 }

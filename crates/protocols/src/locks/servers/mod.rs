@@ -1,4 +1,4 @@
-//! The lock servers of the four services.
+//! The servers of the four lock services, and the lease timing that they share.
 
 mod raft;
 mod redlock;
@@ -14,7 +14,7 @@ pub(super) use single::SingleServer;
 use super::fact::Fact;
 use super::node::Ctx;
 
-/// Returns the start time for a lease that begins now, in ns on the expiry clock. Reports the reading to the checks.
+/// Returns the start time for a lease that begins now, in nanoseconds on the expiry clock. Reports the reading to the checks.
 fn read_lease_start(ctx: &mut Ctx<'_>) -> i64 {
     let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);

@@ -1,8 +1,8 @@
 //! A server of `raft-lock`. Each lock is a register of the embedded [`Raft`], which the leader updates by compare-and-set.
 //! Updates by a deposed or stale leader therefore fail, and tokens increase regardless of clocks.
 //!
-//! The log contains no times. Each server times a lease from the moment at which it applies the grant, which is after the
-//! holder's request.
+//! The log contains no timestamps. Each server times a lease from the moment at which it applies the grant. That is after the
+//! holder's request, so the lease cannot expire at a server before it expires at the holder.
 
 use super::{has_expired, read_lease_start};
 use crate::consensus::raft::server::Raft;
@@ -55,7 +55,7 @@ pub(in crate::locks) struct RaftServer {
 struct LeaderState {
     term: u64,
     proposal_count: u32,
-    /// The proposed grants that are not applied yet, in the order of the log.
+    /// The proposed grants that are not applied yet, in log order.
     proposed_grants: BTreeMap<OpId, Lease>,
     /// Per key: the token of the latest proposed release. The next grant can follow that release in the log without waiting for
     /// its commit.
@@ -90,7 +90,7 @@ impl RaftServer {
         let Some(leader_state) = &mut self.leader_state else {
             return ctx.send(id.holder, Message::NotLeader { id, leader: self.raft.leader() });
         };
-        // A grant is already proposed, so a second compare-and-set would fail. A duplicate request is answered with the original.
+        // A grant is already proposed, so a second compare-and-set would fail. A duplicate of that request needs no extra reply.
         if let Some(proposed) = leader_state.proposed_grants.values().find(|lease| lease.key == key) {
             if proposed.id != id {
                 ctx.send(id.holder, Message::Busy(id));
@@ -237,7 +237,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn operation_ids_end_at_32_bits() {
+    fn operation_ids_run_out_instead_of_overflowing() {
         for (term, proposal_count, expected) in
             [(1, 0, Some(0x10_0001)), (4_095, 0xf_fffe, Some(u32::MAX)), (4_096, 0, None), (1, 0xf_ffff, None)]
         {

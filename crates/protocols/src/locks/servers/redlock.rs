@@ -1,4 +1,4 @@
-//! A server of `redlock`. It has no disk and knows no other server; the holder assembles the majority.
+//! A server of `redlock`. It has no disk and does not talk to other servers; the lock holder collects grants from a majority.
 
 use super::table::LockTable;
 use super::{has_expired, read_lease_start};
@@ -10,7 +10,7 @@ use quorate_engine::trace::StateSummary;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(in crate::locks) struct RedlockServer {
     table: LockTable,
-    /// The time of the last restart. `None` once any lease that the server may have forgotten must have expired.
+    /// The time of the last restart, while the restart delay lasts. `None` once all leases from before the crash have expired.
     restarted_at: Option<i64>,
 }
 
@@ -37,6 +37,6 @@ impl RedlockServer {
     }
 
     pub(in crate::locks) fn summary(&self) -> StateSummary {
-        self.table.summary(if self.restarted_at.is_some() { "delays its restart" } else { "lock server" })
+        self.table.summary(if self.restarted_at.is_some() { "in restart delay" } else { "lock server" })
     }
 }

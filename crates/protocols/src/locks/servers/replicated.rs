@@ -51,7 +51,7 @@ impl ReplicatedServer {
                     self.replicate(ctx, lease.key);
                 }
             }
-            // After a gap, the backup waits for the next heartbeat.
+            // A backup that has missed a change ignores later ones until the next heartbeat brings the full state.
             Message::Replicate { version, key, lock } if !self.is_primary && version == self.next_version() => {
                 self.version = version;
                 self.table.set(ctx, key, lock);

@@ -1,5 +1,5 @@
-//! The locks in the memory of one server. `acquire` is Redis's `SET key id NX PX lease` with a counter for tokens, and `release`
-//! deletes the key only if it still has the holder's id.
+//! The in-memory locks of one server. `acquire` is Redis's `SET key id NX PX lease` plus a counter for fencing tokens, and
+//! `release` frees the lock only if it still belongs to that lease.
 
 use super::{has_expired, read_lease_start};
 use crate::locks::fact::Fact;
@@ -49,7 +49,7 @@ impl LockTable {
         AcquireOutcome::Granted(lease)
     }
 
-    /// Returns whether the lock has changed.
+    /// Frees the lock if `lease` still owns it. Returns whether the lock was freed.
     pub(super) fn release(&mut self, ctx: &Ctx<'_>, lease: Lease) -> bool {
         let Some((lock, _)) = self.by_key.get_mut(&lease.key) else { return false };
         lock.owner.take_if(|owner| *owner == lease.id || ctx.options().has_mistake(Mistake::ReleaseIgnoresOwner)).is_some()
