@@ -5,9 +5,10 @@ use crate::script::{assert_no_violation, drop_messages, fault_at, operation_at, 
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::outcome::OperationStatus;
+use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
 use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{ClientOperation, Job, ReportDetail, find};
+use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
 
 const NODE_COUNT: u32 = 5;
 /// When the client sends its write to node 0.
@@ -22,22 +23,24 @@ fn cut(faults: &mut Vec<ScheduledFault>, period_ms: [u64; 2], senders: &[u32], r
     }
 }
 
+fn run(protocol: &str, overrides: &[(&'static str, Value)], setup: &Setup, workload: &[ScheduledOperation]) -> Report {
+    let protocol = find(protocol).expect("the protocol must be registered");
+    let mut options = Values::defaults(protocol.options);
+    overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
+    let job = Job { setup, options: &options, variant: "right", workload, text: None, keep: ReportDetail::Evidence };
+    (protocol.run)(&job).expect("the job must be valid")
+}
+
 /// Makes node 0 the leader, and sends it a write at [`WRITE_MS`]. Asserts that the write succeeds by `deadline_ms` and that all
 /// checks hold.
 fn check(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<ScheduledFault>, deadline_ms: u64) {
     // At first, only node 0 can reach a majority.
     cut(&mut faults, [0, WRITE_MS - 500], &[1, 2, 3, 4], &[1, 2, 3, 4]);
-    let protocol = find(protocol).expect("the protocol must be registered");
-    let mut options = Values::defaults(protocol.options);
-    overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
     let mut write = operation_at(WRITE_MS, 0, ClientOperation::Update { key: 0, amount: 1 });
     write.timeout = Some((deadline_ms - WRITE_MS) * MILLISECOND);
     // A warm-up write makes the leader finish probing its followers' logs before the write under test.
     let workload = [operation_at(WRITE_MS - 200, 0, ClientOperation::Update { key: 1, amount: 1 }), write];
-    let setup = setup_with_faults(NODE_COUNT, faults);
-    let job =
-        Job { setup: &setup, options: &options, variant: "right", workload: &workload, text: None, keep: ReportDetail::Evidence };
-    let report = (protocol.run)(&job).expect("the job must be valid");
+    let report = run(protocol, overrides, &setup_with_faults(NODE_COUNT, faults), &workload);
     assert_eq!(report.outcome.operations[1].status, OperationStatus::Ok, "{overrides:?}");
     assert_no_violation(&report);
 }
@@ -74,4 +77,24 @@ fn a_deposed_paxos_leader_learns_the_outcome_from_its_peers() {
         let options = [("check-quorum", Value::Flag(true)), ("snapshot-every", Value::Integer(snapshot_every))];
         check("multi-paxos", &options, faults, 6_000);
     }
+}
+
+/// The leader and one follower accept a write, while a majority chooses another value for the same slot. A seventh node installs the
+/// majority's snapshot without promising its ballot, and later sends it to the old leader. The follower must not apply the write.
+#[test]
+fn a_paxos_leader_does_not_commit_its_own_proposals_by_installing_a_snapshot() {
+    let overrides = [("snapshot-every", Value::Integer(1))];
+    let update = |at_ms, node, key| operation_at(at_ms, node, ClientOperation::Update { key, amount: 1 });
+    let warm_up = || update(WRITE_MS - 200, 0, 1);
+    let leader = run("multi-paxos", &overrides, &setup_with_faults(7, Vec::new()), &[warm_up()]).outcome.operations[0].to.0;
+    let nodes: Vec<u32> = (leader..leader + 7).map(|node| node % 7).collect();
+    let (minority, majority, bridge) = (&nodes[..2], &nodes[2..6], &nodes[6..]);
+
+    let mut faults = Vec::new();
+    cut(&mut faults, [WRITE_MS - 1, 8_000], minority, majority);
+    cut(&mut faults, [WRITE_MS - 1, 8_000], majority, minority);
+    cut(&mut faults, [WRITE_MS - 1, 5_500], majority, bridge);
+    cut(&mut faults, [WRITE_MS - 1, 6_000], bridge, minority);
+    let workload = [warm_up(), update(WRITE_MS, leader, 0), update(5_000, majority[0], 2)];
+    assert_no_violation(&run("multi-paxos", &overrides, &setup_with_faults(7, faults), &workload));
 }

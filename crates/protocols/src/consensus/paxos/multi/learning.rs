@@ -173,8 +173,16 @@ impl MultiPaxos {
         snapshot: SharedContent<Snapshot>,
     ) {
         if snapshot.last > self.chosen_upto {
+            // The snapshot may hold values that a higher ballot chose instead of this leader's proposals. Followers would apply
+            // those proposals if the leader announced the snapshot's commit index in the same ballot, so it needs a new ballot.
+            let was_leader = matches!(self.role, Role::Leader(_));
+            if was_leader {
+                self.become_follower(ctx, None);
+            }
             self.restore_snapshot(ctx, snapshot);
-            self.handle_commit_advanced(ctx);
+            if was_leader {
+                self.start_election(ctx);
+            }
         }
         ctx.send(from, Message::Heard { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: true });
     }
@@ -204,9 +212,6 @@ impl MultiPaxos {
             self.unanswered_operations.iter().copied().filter(|operation| self.machine.answer(*operation).is_some()).collect();
         for operation in answered {
             self.unanswered_operations.remove(&operation);
-            if let Role::Leader(leader) = &mut self.role {
-                leader.pending_operations.remove(&operation);
-            }
             if let Some(answer) = self.machine.answer(operation) {
                 ctx.reply(operation, answer.clone());
             }

@@ -91,7 +91,7 @@ impl MultiPaxos {
     }
 
     /// Called when the commit index advances: drops the decided proposals, proposes queued commands, and answers reads.
-    pub(super) fn handle_commit_advanced(&mut self, ctx: Ctx<'_, '_>) {
+    fn handle_commit_advanced(&mut self, ctx: Ctx<'_, '_>) {
         let chosen_upto = self.chosen_upto;
         if let Role::Leader(leader) = &mut self.role {
             leader.drop_chosen(chosen_upto);
