@@ -173,7 +173,11 @@ impl Raft {
             // Send a last heartbeat, so that the node learns that its removal is committed.
             self.send_heartbeat(ctx, node, &SharedContent::new(Entries::default()));
             let Role::Leader(leader) = &mut self.role else { return Vec::new() };
-            leader.followers.remove(node);
+            // A lagging node that was never sent the new configuration would otherwise consider itself a member until its
+            // election timeout.
+            if leader.followers.remove(node).is_some_and(|progress| progress.next_index <= self.configuration_index) {
+                self.notify_if_removed(ctx, node);
+            }
         }
         added
     }

@@ -58,3 +58,18 @@ fn a_removed_server_forgets_a_leader_that_late_messages_name() {
         assert_eq!(cluster.server(3).leader(), None, "server 1 may be gone by now");
     }
 }
+
+#[test]
+fn a_server_that_lags_when_it_is_removed_learns_of_its_removal_at_once() {
+    let options = Options { pipeline_max: 1, ..test_options(1..=3, []) };
+    let mut cluster = Cluster::new(&options, vec![State::default(); 3]);
+    cluster.campaign(1);
+    cluster.stabilize();
+    // The command fills the pipeline to server 3, so the removal commits before the leader can send it there.
+    cluster.propose(1);
+    cluster.send_admin_command(1, AdminCommand::RemoveMembers(node_set(&[3])));
+    cluster.deliver(|_, to, _| to != 3);
+    cluster.stabilize();
+    assert_eq!(cluster.log_terms(3).len() + 1, cluster.log_terms(1).len(), "server 3 must lack the new configuration");
+    assert!(!cluster.server(3).is_member);
+}
