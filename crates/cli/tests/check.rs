@@ -229,7 +229,7 @@ fn diff_compares_runs_with_equal_seeds() {
     // A run that never converges has no convergence time, and a missing value counts as a regression.
     let short = diff("a", "short", &["--metric", "convergence.time,failed"]);
     assert_eq!(short.status, 1, "{}", short.stdout);
-    assert!(short.stdout.contains("runs have it only before"), "{}", short.stdout);
+    assert!(short.stdout.contains("runs with a value only before"), "{}", short.stdout);
     for (before, after, extra_args, message) in [
         ("a", "other", &[][..], "no common seed"),
         ("a", "nowhere", &[], "cannot read nowhere"),

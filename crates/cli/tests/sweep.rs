@@ -159,7 +159,7 @@ fn merge_rejects_unrelated_parts() {
     for (from, to, message) in [
         (version.as_str(), "\"quorate\": \"0.0.9\"", "made by quorate 0.0.9"),
         ("\"format\": 1", "\"format\": 2", "format 2"),
-        ("\"rows\": 4000", "\"rows\": 4001", "contradict each other"),
+        ("\"rows\": 4000", "\"rows\": 4001", "are inconsistent"),
         ("\"seeds\"", "\"sedes\"", "does not describe a sweep"),
         ("{", "", "damaged"),
     ] {
@@ -219,7 +219,7 @@ fn the_whole_grid_is_checked_before_anything_runs() {
         (&["protocol.gossip.fanout=1,-1"], "--vary protocol.gossip.fanout=1,-1: -1: "),
         (&["nodes=3,3"], "the value 3 appears twice"),
         (&["nodes=3", "nodes=4"], "nodes is varied twice"),
-        (&["seed=1,2"], "use --seeds for their number"),
+        (&["seed=1,2"], "use --seeds for the number of seeds"),
         (&["nodes"], "write --vary KEY=VALUE"),
     ] {
         let mut args = vec!["sweep", "three.toml", "--seeds", "10", "--out", "out"];

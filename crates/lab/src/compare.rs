@@ -1,6 +1,6 @@
-//! Compares two results metric by metric. Both results use the same seeds, so runs are compared in pairs and the variation
-//! between seeds cancels out (common random numbers). A Bonferroni correction makes all intervals hold jointly at the reported
-//! level; without it, a comparison of fifty unchanged metrics would often report a regression.
+//! Compares two sets of runs, from before and after a change, metric by metric. Both sets use the same seeds, so runs are
+//! compared in pairs and the variation between seeds cancels out (common random numbers). A Bonferroni correction makes all
+//! intervals hold jointly at [`LEVEL`]; without it, comparing fifty unchanged metrics would often report a regression.
 
 use crate::metrics::{self, Direction, Unit};
 use crate::report::text::numbers::format_value;
@@ -34,7 +34,7 @@ pub enum Finding {
     /// The difference may be due to chance.
     NotSignificant,
     Better,
-    /// The change is significant, but the metric has no known better direction.
+    /// The change is significant, but it is not known whether higher or lower is better.
     Changed,
     /// Significantly worse, but possibly within the margin.
     Worse,
@@ -70,7 +70,7 @@ pub struct MetricComparison {
     /// Number of seeds that have a value only after the change.
     pub gained: u64,
     /// Set if there are too few pairs for a reliable interval; holds the number of pairs needed.
-    pub doubtful_below: Option<u64>,
+    pub pairs_needed: Option<u64>,
     pub finding: Finding,
 }
 
@@ -86,7 +86,7 @@ impl ComparisonRules {
     /// # Panics
     /// If the lists have different lengths.
     pub fn compare(&self, name: &str, before: &[Option<f64>], after: &[Option<f64>]) -> MetricComparison {
-        assert_eq!(before.len(), after.len(), "both lists need a value or `None` for each run");
+        assert_eq!(before.len(), after.len(), "both lists must have one entry per run");
         let pairs: Vec<(f64, f64)> =
             before.iter().zip(after).filter_map(|(before, after)| Some(((*before)?, (*after)?))).collect();
         let count_only_in = |values: &[Option<f64>], others: &[Option<f64>]| {
@@ -101,7 +101,7 @@ impl ComparisonRules {
         });
         let is_share = match metrics::unit_of(self.registry.iter(), name) {
             Some(unit) => unit == Unit::Ratio,
-            // The pseudo-metric for failed runs is not in the registry.
+            // The pseudo-metric that is 1 for a failed run and 0 otherwise is not in the registry.
             None => pairs.iter().all(|(before, after)| is_binary(*before) && is_binary(*after)),
         };
         let change =
@@ -112,7 +112,7 @@ impl ComparisonRules {
             None => Finding::Identical,
         };
         // A missing value of a censored metric, as in a run that never converges, is worse than any measured value. Use a sign
-        // test: among the seeds with a value on one side only, does the share of lost values differ from one half?
+        // test: among the seeds with a value on one side only, does the share with a value only before differ from one half?
         let presence_finding = match lost + gained {
             0 => Finding::Identical,
             differing_runs => {
@@ -129,7 +129,7 @@ impl ComparisonRules {
             change,
             lost,
             gained,
-            doubtful_below: if differences.len() > 1 && !is_share { Moments::of(&differences).values_needed() } else { None },
+            pairs_needed: if differences.len() > 1 && !is_share { Moments::of(&differences).values_needed() } else { None },
             finding: value_finding.max(presence_finding),
         }
     }
@@ -167,8 +167,8 @@ fn interval_of_change(pairs: &[(f64, f64)], differences: &[f64], is_share: bool,
     if is_share && pairs.iter().all(|(before, after)| is_binary(*before) && is_binary(*after)) {
         return interval_of_binary_change(differences, level);
     }
-    let is_skewed = moments.all_equal() || moments.values_needed().is_some();
-    if is_share && count > 1 && is_skewed && moments.min >= -1.0 && moments.max <= 1.0 {
+    let is_skewed_or_constant = moments.all_equal() || moments.values_needed().is_some();
+    if is_share && count > 1 && is_skewed_or_constant && moments.min >= -1.0 && moments.max <= 1.0 {
         // Hoeffding's bound needs values in [0, 1], so rescale the differences from [-1, 1] and back.
         let Interval { low, high } = hoeffding_interval((moments.mean + 1.0) / 2.0, count, level);
         return Interval { low: 2.0 * low - 1.0, high: 2.0 * high - 1.0 };
@@ -219,10 +219,10 @@ impl MetricComparison {
             }
         };
         if self.lost + self.gained > 0 {
-            text += &format!("; {} runs have it only before, {} only after", self.lost, self.gained);
+            text += &format!("; runs with a value only before: {}, only after: {}", self.lost, self.gained);
         }
-        if let (Some(needed), false) = (self.doubtful_below, self.finding == Finding::Identical) {
-            text += &format!("; the values are so skewed that the interval is unreliable below {needed} pairs");
+        if let (Some(needed), false) = (self.pairs_needed, self.finding == Finding::Identical) {
+            text += &format!("; the values are skewed, so a reliable interval needs {needed} pairs");
         }
         text
     }
@@ -238,7 +238,7 @@ impl MetricComparison {
             "change": [finite(self.change.low), finite(self.change.high)],
             "lost": self.lost,
             "gained": self.gained,
-            "doubtful_below": self.doubtful_below,
+            "doubtful_below": self.pairs_needed,
         })
     }
 }

@@ -17,10 +17,10 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// The unit of a registry entry.
+    /// Parses the unit with which a metric was declared.
     ///
     /// # Panics
-    /// If the entry has an unknown unit, which is a bug in the registry.
+    /// If the unit is unknown, which is a bug in the metric's declaration.
     pub fn of_metric(metric: &MetricInfo) -> Unit {
         match metric.unit {
             "s" => Unit::Seconds,
@@ -40,18 +40,18 @@ const fn metric(name: &'static str, unit: &'static str, summary: &'static str) -
 #[rustfmt::skip]
 pub const COMMON: &[MetricInfo] = &[
     metric("convergence.time", "s",
-        "Time from the last update until all live, correct replicas agree for good and hold every acknowledged update that the protocol promises to keep"),
+        "Time from the last update until all live, correct replicas agree permanently and have every acknowledged update that the protocol promises to keep"),
     metric("convergence.after_heal", "s",
         "Time from the last heal, restart or resume until all live, correct replicas agree, as for convergence.time"),
     metric("convergence.rounds", "", "Rounds from the last update until convergence"),
     metric("convergence.coverage", "ratio",
-        "Share of the required copies of updates that live replicas hold at the end of the run"),
+        "Share of live replicas that have an update at the end of the run, averaged over the updates that all should have"),
     metric("messages.total", "",
         "Messages sent between replicas, including those lost or dropped by full queues, but not copies made by the network"),
     metric("messages.delivered", "", "Messages delivered between replicas, including copies made by the network"),
     metric("messages.dropped", "", "Messages between replicas that were never delivered, for any reason"),
     metric("messages.duplicated", "", "Copies of messages made by the network"),
-    metric("messages.relayed", "", "Messages that a replica forwarded for another one; messages.total includes them"),
+    metric("messages.relayed", "", "Messages that a replica forwarded for another replica; messages.total includes them"),
     metric("messages.client", "", "Messages between clients and replicas"),
     metric("messages.per_op", "", "Messages between replicas per answered operation"),
     metric("messages.to_convergence", "", "Messages sent between replicas until convergence"),
@@ -60,15 +60,15 @@ pub const COMMON: &[MetricInfo] = &[
         "Size of all messages between replicas, including packet headers on links that split messages into packets"),
     metric("bytes.per_op", "bytes", "Size of the messages between replicas per answered operation"),
     metric("links.wait_mean", "s",
-        "Mean time that a message spent waiting for network interfaces and links with a limited rate, in total"),
-    metric("links.wait_max", "s", "Longest time that a message waited for one network interface or link with a limited rate"),
+        "Mean total time that a message was queued at rate-limited network interfaces and links"),
+    metric("links.wait_max", "s", "Longest time that a message was queued at one rate-limited network interface or link"),
     metric("hosts.wait_mean", "s", "Mean time that a message or request waited in the inbox of a host with a processing time"),
     metric("hosts.wait_max", "s", "Longest time that a message or request waited in the inbox of a host with a processing time"),
     metric("hosts.overrun", "", "Number of times that a host crashed because its inbox was full"),
     metric("hosts.busy_max", "ratio", "Share of the run during which the busiest host was processing"),
     metric("disk.forced_writes", "", "Forced writes (fsync) to disk"),
-    metric("disk.wait_mean", "s", "Mean time that a forced write waited for earlier ones, on disks with a write time"),
-    metric("disk.wait_max", "s", "Longest time that a forced write waited for earlier ones, on a disk with a write time"),
+    metric("disk.wait_mean", "s", "Mean time that a forced write queued behind earlier writes, on disks with a write time"),
+    metric("disk.wait_max", "s", "Longest time that a forced write queued behind earlier writes, on a disk with a write time"),
     metric("disk.records", "", "Records appended to disks"),
     metric("disk.bytes", "bytes", "Size of the records appended to disks, including a header of 12 bytes each"),
     metric("disk.refused", "", "Records rejected because the disk was full"),
@@ -80,11 +80,11 @@ pub const COMMON: &[MetricInfo] = &[
     metric("op.latency_p99", "s",
         "99th percentile of the time from request to response, over the answered operations of the run"),
     metric("op.latency_max", "s", "Longest time from request to response, over the answered operations of the run"),
-    metric("op.delays", "", "Mean length of the longest chain of messages between request and response"),
+    metric("op.delays", "", "Mean message delays per operation: the longest chain of messages from request to response"),
     metric("ops.ok", "", "Operations that succeeded"),
     metric("ops.refused", "", "Operations that were refused and had no effect"),
     metric("ops.unknown", "", "Operations whose client never learned the result"),
-    metric("ops.retries", "", "Repeated attempts, over all operations"),
+    metric("ops.retries", "", "Retries, over all operations"),
     metric("ops.redirects", "", "Redirects that clients followed, over all operations"),
     metric("ops.throughput", "", "Successful operations per second of the run"),
     metric("availability", "ratio", "Share of the requested operations that succeeded"),
@@ -102,13 +102,13 @@ pub const COMMON: &[MetricInfo] = &[
         "Like availability.longest_gap, for reads only. Also written availability.longest_gap(reads)"),
     metric("reads.recovery", "s", "Like availability.recovery, for reads only. Also written availability.recovery(reads)"),
     metric("writes.availability", "ratio",
-        "Share of the requested writes that succeeded; everything that may change the state or takes a lock is a write. Also written availability(writes)"),
+        "Share of the requested writes that succeeded; any operation that may change the state or takes a lock counts as a write. Also written availability(writes)"),
     metric("writes.longest_gap", "s",
         "Like availability.longest_gap, for writes only. Also written availability.longest_gap(writes)"),
     metric("writes.recovery", "s", "Like availability.recovery, for writes only. Also written availability.recovery(writes)"),
-    metric("events.total", "", "Message deliveries and timers that fired"),
+    metric("events.total", "", "Number of message deliveries and timer expirations"),
     metric("updates.lost", "",
-        "Acknowledged updates that some live replica lacks at the end. Updates that vanished with the only replicas that held them count if the protocol promises to keep them"),
+        "Acknowledged updates that some live replica lacks at the end. An update whose only copies were lost counts if the protocol promises to keep it"),
 ];
 
 /// Metrics of protocols whose replicas report who the leader is.
@@ -117,7 +117,7 @@ pub const LEADERS: &[MetricInfo] = &[
     metric("leader.longest_gap", "s", "Longest time without a leader, including the time before the first one"),
     metric("leader.total_gap", "s", "Total time without a leader, including the time before the first one"),
     metric("leader.recovery", "s",
-        "Time from the last loss of a leader (by a crash, pause, partition or resignation) until a replica led again; 0 if no leader was lost"),
+        "Time from the last loss of a leader (by a crash, pause, partition or resignation) until there was a leader again; 0 if no leader was lost"),
 ];
 
 /// Returns [`LEADERS`] if the protocol reports leaders, otherwise an empty list.
@@ -158,7 +158,7 @@ pub fn direction(name: &str) -> Direction {
     if neutral.contains(&name) || !is_common(name) { Direction::Neutral } else { Direction::LowerIsBetter }
 }
 
-/// Whether the metric is shared by protocols. Filtered message counts, such as `messages(kind = append)`, count as shared.
+/// Whether the metric is common to all protocols. This includes filtered message counts, such as `messages(kind = append)`.
 fn is_common(name: &str) -> bool {
     COMMON.iter().chain(LEADERS).any(|metric| metric.name == name) || name.starts_with("messages(") || name.starts_with("bytes(")
 }

@@ -4,7 +4,7 @@
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::report::fault_text::describe_planned;
 use crate::run::RunFailure;
-use crate::schedule::{WrittenPart, rebuild, write_out};
+use crate::schedule::{ScheduleScope, rebuild, write_out};
 use crate::shrink::{failing_property, fails_in};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::time::{Nanos, Time};
@@ -12,14 +12,15 @@ use serde_json::{Value, json};
 
 /// A leave-one-out experiment: one scenario with all faults and one without each fault, each run with every seed.
 #[derive(Clone, Debug)]
-pub struct Removals {
+pub struct LeaveOneOut {
     property: String,
     seed: u64,
     /// Number of seeds to run in addition to the failing seed.
     other_seed_count: u64,
+    /// The scenario with every fault of the failing run listed explicitly.
     all_faults: Plan,
     /// Each fault, paired with the scenario that omits it. The scenario is `None` if another fault depends on the omitted fault.
-    leave_one_out: Vec<(FaultEntry, Option<Plan>)>,
+    reduced_plans: Vec<(FaultEntry, Option<Plan>)>,
 }
 
 /// How often the property fails with a set of faults.
@@ -53,28 +54,28 @@ pub struct Influences {
     pub faults: Vec<Influence>,
 }
 
-impl Removals {
+impl LeaveOneOut {
     /// Prepares the experiment for a failing seed. `property` names the failing check or expectation and defaults to the first
     /// failure. The `other_seed_count` additional seeds vary only what is still random: messages, timers and disks.
     ///
     /// # Errors
     /// Fails if the run cannot finish, or if the property holds in it.
-    pub fn new(plan: &Plan, seed: u64, property: Option<&str>, other_seed_count: u64) -> Result<Removals, RunFailure> {
+    pub fn new(plan: &Plan, seed: u64, property: Option<&str>, other_seed_count: u64) -> Result<LeaveOneOut, RunFailure> {
         let property = failing_property(plan, seed, property)?;
-        let mut all_faults = write_out(plan, seed, WrittenPart::Plan)?;
+        let mut all_faults = write_out(plan, seed, ScheduleScope::Plan)?;
         all_faults.faults.sort_by_key(|entry| entry.at);
         let omit_fault = |index: usize| {
             let mut reduced_plan = all_faults.clone();
             let removed = reduced_plan.faults.remove(index);
             (removed, rebuild(&reduced_plan).ok())
         };
-        let leave_one_out = (0..all_faults.faults.len()).map(omit_fault).collect();
-        Ok(Removals { property, seed, other_seed_count, all_faults, leave_one_out })
+        let reduced_plans = (0..all_faults.faults.len()).map(omit_fault).collect();
+        Ok(LeaveOneOut { property, seed, other_seed_count, all_faults, reduced_plans })
     }
 
     /// Returns the total number of runs in the experiment.
     pub fn len(&self) -> u64 {
-        (self.leave_one_out.len() as u64 + 1) * (self.other_seed_count + 1)
+        (self.reduced_plans.len() as u64 + 1) * (self.other_seed_count + 1)
     }
 
     /// Always false, because the run with all faults always exists.
@@ -82,27 +83,27 @@ impl Removals {
         false
     }
 
-    /// Executes the run at `index`, which must be below [`Removals::len`], and returns whether the property fails. Runs are
+    /// Executes the run at `index`, which must be below [`LeaveOneOut::len`], and returns whether the property fails. Runs are
     /// ordered by scenario, starting with all faults, and then by seed, starting with the failing seed.
     pub fn fails(&self, index: u64) -> bool {
         let (scenario_index, seed_index) = (index / (self.other_seed_count + 1), index % (self.other_seed_count + 1));
         let plan = match scenario_index.checked_sub(1) {
             None => Some(&self.all_faults),
-            Some(fault_index) => self.leave_one_out[fault_index as usize].1.as_ref(),
+            Some(fault_index) => self.reduced_plans[fault_index as usize].1.as_ref(),
         };
         let seed = if seed_index == 0 { self.seed } else { self.seed.wrapping_add(seed_index) };
         plan.is_some_and(|plan| fails_in(plan, seed, &self.property))
     }
 
-    /// Summarises the experiment. `results` must hold the result of [`Removals::fails`] for every index, in order.
+    /// Summarises the experiment. `results` must hold the result of [`LeaveOneOut::fails`] for every index, in order.
     pub fn finish(self, results: &[bool]) -> Influences {
         let mut failures_by_scenario = results.chunks(self.other_seed_count as usize + 1).map(|results| Failures {
             in_seed: results[0],
             in_others: results[1..].iter().filter(|fails| **fails).count() as u64,
         });
-        let failures = failures_by_scenario.next().expect("the first runs have all faults");
+        let failures = failures_by_scenario.next().expect("the results start with the scenario that has all faults");
         let facts = self.all_faults.protocol.facts;
-        let faults = self.leave_one_out.into_iter().zip(failures_by_scenario).map(|((entry, plan), failures)| Influence {
+        let faults = self.reduced_plans.into_iter().zip(failures_by_scenario).map(|((entry, plan), failures)| Influence {
             at: entry.at,
             duration: entry.duration,
             fault: describe_planned(&to_scheduled_fault(&entry), facts),

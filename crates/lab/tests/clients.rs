@@ -1,4 +1,4 @@
-//! Tests `[[workload.clients]]`: parsing, rejection of unsupported operations, and operation counts in reports.
+//! Tests `[[workload.clients]]` (client populations): parsing, unsupported operations, and operation counts in reports.
 
 use crate::common::{assert_round_trips, parse_scenario, parse_valid};
 use quorate_engine::explore::SearchBounds;
@@ -135,7 +135,7 @@ fn the_id_of_a_named_population_is_independent_of_other_entries() {
     let numbers_of_both = numbers(&(entry("") + &entry("name = \"readers\"")));
     assert_eq!(numbers_of_both[0], 0);
     assert_eq!(numbers(&entry("name = \"readers\"")), numbers_of_both[1..]);
-    assert!(numbers_of_both[1] >= 1 << 31, "the number of a named population may collide with the index of an unnamed one");
+    assert!(numbers_of_both[1] >= 1 << 31, "the number of a named population must not collide with the index of an unnamed one");
 }
 
 #[test]

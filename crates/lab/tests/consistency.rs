@@ -1,9 +1,8 @@
 //! Tests that the checks, metrics, JSON fields and text of a report never contradict each other. Each protocol runs one scenario,
-//! with a few seeds for the correct variant and one seed for each planted bug.
+//! with a few seeds for the correct variant and one seed for each variant with a deliberate bug.
 
-use crate::common::{parse_with_files, read_included_files, scenarios_folder};
+use crate::common::load_variant;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{RunReport, Verify, run_seed};
 use quorate_protocols::registry::{Protocol, protocols};
@@ -21,17 +20,10 @@ const REGRESSION_SCENARIOS: [&str; 5] = [
     "patterns/coordination-crash.toml",
 ];
 
-/// Prefers the protocol's swarm scenario, which has the most faults, and falls back to its first scenario.
+/// Prefers the protocol's swarm scenario, which draws many random faults, and falls back to its first scenario.
 fn pick_scenario(protocol: &Protocol) -> &'static str {
     let swarm = protocol.scenarios.iter().find(|name| name.ends_with("swarm.toml"));
     swarm.or(protocol.scenarios.first()).expect("every protocol has a scenario")
-}
-
-fn load_plan(name: &str, variant: &str) -> Plan {
-    let path = scenarios_folder().join(name);
-    let text = std::fs::read(&path).unwrap();
-    let files = read_included_files(&text, path.parent().unwrap());
-    parse_with_files(&text, &[&format!("variant={variant}")], &files).unwrap_or_else(|errors| panic!("{name}: {errors}"))
 }
 
 /// Cross-checks the parts of a report, and returns a description of each contradiction.
@@ -50,24 +42,24 @@ fn contradictions(run: &RunReport<'_>) -> Vec<String> {
     let mut require = |is_consistent: bool, problem: &str| problems.extend((!is_consistent).then(|| problem.to_string()));
     require(metric("convergence.time").is_null() != has_converged, "convergence.time does not match convergence");
     require(metric("messages.to_convergence").is_null() != has_converged, "messages.to_convergence does not match convergence");
-    require(verdict("converges") != Some("ok") || has_converged, "the check converges holds, the run did not converge");
-    require(verdict("converges") != Some("violation") || !has_converged, "the check converges failed, the run converged");
+    require(verdict("converges") != Some("ok") || has_converged, "check `converges` held, but the run did not converge");
+    require(verdict("converges") != Some("violation") || !has_converged, "check `converges` failed, but the run converged");
     require(
         unwrapped_text.contains(" Convergence never") != (has_converged || convergence["replicated"] == false),
-        "the section on convergence is wrong",
+        "the text's convergence section contradicts the JSON",
     );
     let headline = text.split("\n\n").next().unwrap();
-    require(!headline.contains("converged ") || has_converged, "the headline says that the run converged");
+    require(!headline.contains("converged ") || has_converged, "the headline says that the run converged, but it did not");
     require(lost_updates == convergence["missing"].as_u64().unwrap(), "updates.lost differs from the missing updates");
     require(
         !has_converged || lost_updates == 0 || unwrapped_text.contains("which the protocol may lose"),
-        "converged without acknowledged updates",
+        "the run converged although acknowledged updates were lost",
     );
     require(
         lost_updates > 0 || matches!(metric("convergence.coverage").as_f64(), None | Some(1.0)),
         "nothing is lost, but coverage is not 1",
     );
-    require(verdict("nothing-lost") != Some("ok") || lost_updates == 0, "the check nothing-lost holds, updates.lost is above 0");
+    require(verdict("nothing-lost") != Some("ok") || lost_updates == 0, "check `nothing-lost` held, but updates.lost is above 0");
     for expectation in json["expectations"].as_array().unwrap() {
         let expected = match verdict(expectation["text"].as_str().unwrap()) {
             None => continue,
@@ -79,19 +71,22 @@ fn contradictions(run: &RunReport<'_>) -> Vec<String> {
     }
     let evidence = &json["evidence"];
     let has_claim = |path: &str| evidence.pointer(path).is_some_and(|value| !matches!(value, Value::Null | Value::Bool(false)));
-    let is_refuted = |checks: &[&str]| checks.iter().any(|check| verdict(check) == Some("violation"));
+    let is_violated = |checks: &[&str]| checks.iter().any(|check| verdict(check) == Some("violation"));
     require(
-        !(has_claim("/convergence_evidence/deterministic") && is_refuted(&["strongly-converges", "converges"])),
-        "the evidence says deterministic",
+        !(has_claim("/convergence_evidence/deterministic") && is_violated(&["strongly-converges", "converges"])),
+        "the evidence claims deterministic convergence, but a convergence check failed",
     );
     for path in ["/propagation_guarantee", "/gossip/propagation_guarantee"] {
-        require(!has_claim(path) || has_converged, "the evidence claims that updates propagate");
+        require(!has_claim(path) || has_converged, "the evidence claims that updates propagate, but the run did not converge");
     }
-    require(!(has_claim("/slow_path/consistency") && is_refuted(&["linearizable"])), "the evidence says linearizable");
+    require(
+        !(has_claim("/slow_path/consistency") && is_violated(&["linearizable"])),
+        "the evidence claims linearizability, but the check failed",
+    );
     let has_waiting_nodes = evidence["waiting_at_end_since_sec"].as_object().is_some_and(|nodes| !nodes.is_empty());
     let is_served = verdict("served") == Some("ok");
     let had_crash = evidence["crashed_and_out"].as_array().is_some_and(|nodes| !nodes.is_empty());
-    require(!(has_waiting_nodes && had_crash && is_served), "the check served holds, but nodes wait for one that crashed");
+    require(!(has_waiting_nodes && had_crash && is_served), "check `served` held, but nodes are waiting for a crashed node");
     problems
 }
 
@@ -99,7 +94,7 @@ fn contradictions(run: &RunReport<'_>) -> Vec<String> {
 fn reports_have_no_contradictions() {
     let mut problems = String::new();
     let mut check = |name: &str, variant: &str, seed_count: u64| {
-        let plan = load_plan(name, variant);
+        let plan = load_variant(name, variant);
         for seed in 1..=seed_count {
             let run = run_seed(&plan, seed, Verify::IfExpected).unwrap_or_else(|error| panic!("{name}: {error}"));
             for contradiction in contradictions(&run) {
@@ -119,7 +114,7 @@ fn reports_have_no_contradictions() {
 
 #[test]
 fn a_report_counts_the_nodes_blocked_by_a_crashed_node() {
-    let plan = load_plan("order/mutex-lamport-crash.toml", "right");
+    let plan = load_variant("order/mutex-lamport-crash.toml", "right");
     let text = run_seed(&plan, 1, Verify::IfExpected).unwrap().to_text(Style::Plain, "replay");
     let unwrapped_text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(unwrapped_text.contains("as n5 did; 5 nodes wait at the end"), "{text}");
@@ -127,7 +122,7 @@ fn a_report_counts_the_nodes_blocked_by_a_crashed_node() {
 
 #[test]
 fn the_headline_names_a_planted_variant_that_no_check_caught() {
-    let plan = load_plan("raft/leader-crash.toml", "commit-earlier-term");
+    let plan = load_variant("raft/leader-crash.toml", "commit-earlier-term");
     let text = run_seed(&plan, 1, Verify::IfExpected).unwrap().to_text(Style::Plain, "replay");
     let headline = text.split_whitespace().take(20).collect::<Vec<_>>().join(" ");
     assert!(headline.starts_with("HELD") && headline.contains("the planted variant commit-earlier-term ran"), "{headline}");

@@ -152,5 +152,5 @@ fn every_key_occurs_in_a_tested_scenario() {
         remove_used(&Value::Table(table), SCENARIO, &mut unused);
     }
     let missing: Vec<&String> = paths.iter().filter(|(id, _)| unused.contains(id)).map(|(_, path)| path).collect();
-    assert!(missing.is_empty(), "no tested scenario has {missing:?}");
+    assert!(missing.is_empty(), "no tested scenario uses the keys {missing:?}");
 }

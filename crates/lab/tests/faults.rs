@@ -1,4 +1,5 @@
-//! Tests how `[[faults]]` entries expand into a timeline, including durations, triggers and dynamic targets.
+//! Tests how `[[faults]]` entries expand into a timeline, including durations, triggers and dynamic targets (nodes, such as
+//! the leader, that are looked up during the run).
 
 use crate::common::{DISK_FAULTS, FAULTS, assert_round_trips, check_errors, parse_scenario, parse_valid};
 use quorate_engine::fault::{DynamicTarget, Fault, Partition, ScheduledFault, TargetSelector, Trigger, TriggerEvent};
@@ -67,7 +68,7 @@ fn partition_shorthands_expand_to_groups() {
     }
 }
 
-/// `X` is a placeholder for the dynamic target. The expected faults assume that the target resolves to node 2 of ten.
+/// `X` is a placeholder for the dynamic target. The expected faults assume that the target resolves to node 2 of 10 nodes.
 #[test]
 fn every_set_of_nodes_can_have_a_dynamic_target() {
     for (fault, expected) in [
@@ -250,7 +251,7 @@ fn every_fault_parses_and_round_trips() {
     // In a ring of seven nodes, each node reaches two neighbours on either side, so it belongs to three groups.
     let groups = ring_groups.unwrap();
     let membership_count = |node: u32| groups.iter().filter(|group| group.contains(NodeId(node))).count();
-    assert!((groups.len(), (0..7).all(|node| membership_count(node) == 3)) == (7, true), "{groups:?}");
+    assert!(groups.len() == 7 && (0..7).all(|node| membership_count(node) == 3), "{groups:?}");
     let behaviours = plan.timeline.iter().filter_map(|scheduled| match &scheduled.fault {
         Fault::Byzantine(_, behaviour) => Some(behaviour.name()),
         _ => None,

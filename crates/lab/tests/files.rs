@@ -208,7 +208,7 @@ fn an_edge_list_can_number_nodes_from_one() {
 }
 
 #[test]
-fn nodes_without_links_give_a_warning() {
+fn nodes_without_links_cause_a_warning() {
     let incomplete_lists = ["1 2\n2 3\n3 4\n", "4 3\n1 2\n1 3\n1 4\n", "0 1\n1 2\n"];
     // `check_errors` expects errors, so turn the warning into one.
     let warning =

@@ -50,14 +50,14 @@ const TOKENS: &[&str] = &[
     "overflow = \"crash\"", "bound = \"18446744073709551615ns\"",
 ];
 
-/// A random edit of a file. Byte positions and indices into [`TOKENS`] wrap around. See [`apply`] for the meaning of the fields.
+/// A random edit of a file. Byte positions (`at`) and indices into [`TOKENS`] (`token`) wrap around.
 #[derive(Clone, Debug)]
 enum Mutation {
-    Delete(usize, usize),
-    Insert(usize, u8),
-    Replace(usize, u8),
-    InsertToken(usize, usize),
-    ReplaceWithToken(usize, usize, usize),
+    Delete { at: usize, length: usize },
+    Insert { at: usize, byte: u8 },
+    Replace { at: usize, byte: u8 },
+    InsertToken { at: usize, token: usize },
+    ReplaceWithToken { at: usize, length: usize, token: usize },
     SwapWords(usize, usize),
     SwapLines(usize, usize),
 }
@@ -65,11 +65,11 @@ enum Mutation {
 fn mutation() -> impl Strategy<Value = Mutation> {
     let position = any::<usize>;
     prop_oneof![
-        (position(), 1..40usize).prop_map(|(at, length)| Mutation::Delete(at, length)),
-        (position(), any::<u8>()).prop_map(|(at, byte)| Mutation::Insert(at, byte)),
-        (position(), any::<u8>()).prop_map(|(at, byte)| Mutation::Replace(at, byte)),
-        (position(), position()).prop_map(|(at, token)| Mutation::InsertToken(at, token)),
-        (position(), 1..20usize, position()).prop_map(|(at, length, token)| Mutation::ReplaceWithToken(at, length, token)),
+        (position(), 1..40usize).prop_map(|(at, length)| Mutation::Delete { at, length }),
+        (position(), any::<u8>()).prop_map(|(at, byte)| Mutation::Insert { at, byte }),
+        (position(), any::<u8>()).prop_map(|(at, byte)| Mutation::Replace { at, byte }),
+        (position(), position()).prop_map(|(at, token)| Mutation::InsertToken { at, token }),
+        (position(), 1..20usize, position()).prop_map(|(at, length, token)| Mutation::ReplaceWithToken { at, length, token }),
         (position(), position()).prop_map(|(first, second)| Mutation::SwapWords(first, second)),
         (position(), position()).prop_map(|(first, second)| Mutation::SwapLines(first, second)),
     ]
@@ -78,11 +78,11 @@ fn mutation() -> impl Strategy<Value = Mutation> {
 fn apply(bytes: &mut Vec<u8>, mutation: &Mutation) {
     let size = bytes.len().max(1);
     match *mutation {
-        Mutation::Delete(at, length) => drop(bytes.drain(at % size..(at % size + length).min(bytes.len()))),
-        Mutation::Insert(at, byte) => bytes.insert(at % size, byte),
-        Mutation::Replace(at, byte) => bytes[at % size] = byte,
-        Mutation::InsertToken(at, token) => drop(bytes.splice(at % size..at % size, TOKENS[token % TOKENS.len()].bytes())),
-        Mutation::ReplaceWithToken(at, length, token) => {
+        Mutation::Delete { at, length } => drop(bytes.drain(at % size..(at % size + length).min(bytes.len()))),
+        Mutation::Insert { at, byte } => bytes.insert(at % size, byte),
+        Mutation::Replace { at, byte } => bytes[at % size] = byte,
+        Mutation::InsertToken { at, token } => drop(bytes.splice(at % size..at % size, TOKENS[token % TOKENS.len()].bytes())),
+        Mutation::ReplaceWithToken { at, length, token } => {
             let end = (at % size + length).min(bytes.len());
             drop(bytes.splice(at % size..end, TOKENS[token % TOKENS.len()].bytes()));
         }
@@ -220,5 +220,5 @@ fn parsing_never_panics_for_any_key_and_token() {
             }
         }
     }
-    assert!(accepted > 20, "only {accepted} of the changed files were accepted, so the test covers little");
+    assert!(accepted > 20, "only {accepted} mutated files were accepted, too few for useful coverage");
 }

@@ -1,4 +1,5 @@
-//! Tests `[nemesis]`: parsing, the generated faults, and error messages.
+//! Tests `[nemesis]`, the random fault injector: parsing, the generated faults, and error messages. A *pattern* is one kind of
+//! random fault. A *dynamic target* is a node, such as the leader, that is looked up during the run.
 
 use crate::common::{Case, NEMESIS, assert_round_trips, check_error_cases, check_errors, parse_scenario, parse_valid};
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
@@ -52,7 +53,7 @@ fn a_run_combines_scheduled_and_nemesis_faults() {
 
 #[test]
 fn removing_a_pattern_does_not_change_the_faults_of_the_others() {
-    // Turn off `spare`, the only option through which one pattern influences another.
+    // Turn off `spare` (the limit on unavailable nodes), the only option through which one pattern influences another.
     let text = NEMESIS.replace("spare = \"minority\"", "spare = \"none\"");
     let text_without_pause = text.lines().filter(|line| !line.starts_with("pause")).collect::<Vec<_>>().join("\n");
     let faults = |text: &str, name: &str| {

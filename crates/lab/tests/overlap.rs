@@ -21,7 +21,7 @@ fn a_repeated_fault_ends_each_time() {
     let (_, faults) = run("protocol = \"gossip\"\n[[faults]]\nwhen = { fact = \"wrote\", nth = \"every\" }\nfor = \"2s\"\n\
                             crash = \"fact:wrote\"\n[[workload.updates]]\nat = \"3s\"\nfrom = 0\n[[workload.updates]]\nat = \"4s\"\n\
                             from = 1\n[[workload.updates]]\nat = \"20s\"\nfrom = 2\ncount = 2\nevery = \"10s\"\n");
-    // A restarted node states the fact again while it replays its log, which triggers another crash.
+    // A restarted node reports the "wrote" event again while it replays its log, which triggers another crash.
     let (crashes, restarts) = (&faults[0], &faults[1]);
     assert!(crashes.1 >= 4 && restarts.1 >= 3, "{faults:?}");
     assert!(crashes.0.starts_with(&[3, 4]) && restarts.0.starts_with(&[5, 6]), "{faults:?}");

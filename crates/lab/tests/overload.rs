@@ -19,13 +19,13 @@ fn crashes_and_availability(rate: u32, seed: u64, flags: &[&str]) -> (f64, f64) 
 }
 
 #[test]
-fn servers_crash_exactly_if_they_cannot_handle_twice_their_load() {
+fn servers_crash_if_and_only_if_they_cannot_handle_twice_their_load() {
     for seed in 1..=3 {
         for rate in [200, 300, 400, 440, 560, 600, 700, 800] {
             let (crashed, availability) = crashes_and_availability(rate, seed, &CRASH_ON_OVERFLOW);
             let is_expected =
                 if 2 * rate <= 5 * 200 { crashed == 0.0 && availability > 0.99 } else { crashed == 4.0 && availability < 0.9 };
-            assert!(is_expected, "{rate}/s, seed {seed}: {crashed} crashed, {availability} answered");
+            assert!(is_expected, "{rate}/s, seed {seed}: {crashed} crashed, availability {availability}");
         }
     }
 }
@@ -34,11 +34,11 @@ fn servers_crash_exactly_if_they_cannot_handle_twice_their_load() {
 fn servers_that_shed_load_do_not_crash() {
     for rate in [400, 560, 700] {
         let (crashed, availability) = crashes_and_availability(rate, 1, &[]);
-        assert!(crashed == 0.0 && availability > 0.99, "{rate}/s: {crashed} crashed, {availability} answered");
+        assert!(crashed == 0.0 && availability > 0.99, "{rate}/s: {crashed} crashed, availability {availability}");
     }
     // This load exceeds the capacity of all five servers together. They drop requests, but none crashes.
     let (crashed, availability) = crashes_and_availability(1_500, 1, &[]);
-    assert!(crashed == 0.0 && availability > 0.4, "{crashed} crashed, {availability} answered");
+    assert!(crashed == 0.0 && availability > 0.4, "{crashed} crashed, availability {availability}");
 }
 
 #[test]

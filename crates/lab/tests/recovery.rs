@@ -39,10 +39,10 @@ fn recovery_does_not_depend_on_the_restart_of_the_leader() {
         assert!((0.1..2.0).contains(&leaderless), "an election starts at least 150 ms after the last heartbeat: {leaderless}");
         assert!(
             recovery > leaderless && recovery < leaderless + 0.2,
-            "{recovery} after the crash, {leaderless} without a leader"
+            "recovered after {recovery} s, leaderless for {leaderless} s"
         );
-        assert!((recovery - longest_gap).abs() < 0.02, "{recovery} from the crash, {longest_gap} from the last answer");
-        assert!(after_heal.unwrap() < 0.05, "the restart interrupts nothing: {after_heal:?}");
+        assert!((recovery - longest_gap).abs() < 0.02, "recovered after {recovery} s, longest gap {longest_gap} s");
+        assert!(after_heal.unwrap() < 0.05, "the restart must not interrupt the service: {after_heal:?}");
     }
 }
 
@@ -66,7 +66,7 @@ fn a_paused_or_isolated_leader_does_not_count_as_leader() {
             ["leader.longest_gap", "leader.total_gap", "leader.recovery"].map(|name| metric(&report, name).unwrap());
         assert!(
             (total_gap - initial_gap - expected_gap).abs() < 1e-9,
-            "{total_gap} without a leader, {initial_gap} before the first: {faults}"
+            "leaderless for {total_gap} s in total, {initial_gap} s initially: {faults}"
         );
         assert!(
             (recovery - expected_recovery).abs() < 1e-9 && longest_gap == initial_gap,

@@ -1,4 +1,4 @@
-//! Tests that regions, `[[network.links]]` and moves assign the expected link to each pair of nodes.
+//! Tests that regions, `[[network.links]]` and moves between regions assign the expected link to each pair of nodes.
 
 use crate::common::{parse_valid, parse_with_files, single_file};
 use quorate_engine::id::NodeId;

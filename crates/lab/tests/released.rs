@@ -1,4 +1,4 @@
-//! A program written for version 0.1 must still compile and work.
+//! Tests backward compatibility: a program that uses the API names of version 0.1 must still compile and work.
 
 use quorate_lab::expect::Standing;
 use quorate_lab::run::{Keep, Verify, run_briefly, run_seed, run_seed_keeping};

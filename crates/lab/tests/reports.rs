@@ -62,7 +62,7 @@ fn faults_without_effect_are_listed_with_the_reason() {
     ] {
         assert!(without_effect.contains(line), "{line} is not in {without_effect}");
     }
-    assert_eq!(without_effect.matches(": ").count(), 3, "ends of faults without effect are not listed: {without_effect}");
+    assert_eq!(without_effect.matches(": ").count(), 3, "ends of such faults must not be listed: {without_effect}");
     let crash = json["faults_by_kind"].as_array().unwrap().iter().find(|kind| kind["fault"] == "crash").unwrap();
     let expected = json!({
         "fault": "crash", "planned": 2, "never": 1, "times": 1, "first": 2, "last": 2,
@@ -90,11 +90,11 @@ fn a_dynamic_target_is_shown_with_the_node_that_it_resolved_to() {
         let line = format!("partition {writer} | {node} (the last to state \"wrote\": {writer}): 2 nodes affected");
         assert!(injected.contains(&line), "{line} is not in {injected}");
     }
-    assert_eq!(injected.matches("heal").count(), 1, "all end at the same time: {injected}");
+    assert_eq!(injected.matches("heal").count(), 1, "simultaneous heals must share one line: {injected}");
 }
 
-/// Returns one line per period, with `answered/asked` for each side. Also returns the totals as `[majority answered, majority
-/// asked, minority answered, minority asked]`.
+/// Returns one line per period, with the operations `answered/sent` on each side. Also returns the totals as `[majority answered,
+/// majority sent, minority answered, minority sent]`.
 fn availability_by_side(json: &Value) -> (Vec<String>, [u64; 4]) {
     let format_side = |side: &Value| {
         let text = |key: &str| side[key].as_str().unwrap_or_default().to_string();

@@ -1,27 +1,17 @@
-//! Tests that a recorded schedule reproduces its run, independently of the seed.
+//! Tests that a schedule (a scenario that lists every random decision of a run) reproduces that run, whatever the seed.
 
-use crate::common::{
-    Case, assert_round_trips, check_error_cases, parse_valid, parse_with_files, read_included_files, scenario_paths,
-    scenarios_folder,
-};
+use crate::common::{Case, assert_round_trips, check_error_cases, load_plan, parse_valid, scenario_paths, scenarios_folder};
 use quorate_engine::outcome::Outcome;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{check_with_protocol, simulate};
-use quorate_lab::schedule::{WrittenPart, write_out};
-use std::path::Path;
+use quorate_lab::schedule::{ScheduleScope, write_out};
 
 const SCHEDULE: &str = include_str!("data/schedule.toml");
 
-fn load_plan(path: &Path) -> Plan {
-    let text = std::fs::read(path).unwrap();
-    let files = read_included_files(&text, path.parent().unwrap());
-    parse_with_files(&text, &[], &files).unwrap_or_else(|errors| panic!("{}: {errors}", path.display()))
-}
-
-/// Loads every swarm scenario, because these have the widest range of faults and clients.
+/// Loads every swarm scenario. These draw faults and options at random, so they cover the most faults and clients.
 fn swarm_plans() -> Vec<Plan> {
     let paths = scenario_paths(&scenarios_folder()).into_iter().filter(|path| path.to_string_lossy().ends_with("swarm.toml"));
-    paths.map(|path| load_plan(&path)).collect()
+    paths.map(|path| load_plan(&path, &[])).collect()
 }
 
 #[test]
@@ -29,9 +19,9 @@ fn a_schedule_reproduces_the_recorded_run() {
     for plan in swarm_plans() {
         for seed in 1..3 {
             let digest = simulate(&plan, seed).unwrap().digest;
-            for part in [WrittenPart::Plan, WrittenPart::Run] {
-                let schedule = write_out(&plan, seed, part).unwrap();
-                assert_eq!(simulate(&schedule, seed).unwrap().digest, digest, "{}, seed {seed}, {part:?}", plan.name);
+            for scope in [ScheduleScope::Plan, ScheduleScope::Run] {
+                let schedule = write_out(&plan, seed, scope).unwrap();
+                assert_eq!(simulate(&schedule, seed).unwrap().digest, digest, "{}, seed {seed}, {scope:?}", plan.name);
             }
         }
     }
@@ -44,10 +34,14 @@ fn fingerprint(outcome: &Outcome) -> (u64, Vec<String>) {
 
 #[test]
 fn a_schedule_does_not_depend_on_the_seed() {
-    let plan = load_plan(&scenarios_folder().join("raft/steady.toml"));
-    let schedule = write_out(&plan, 1, WrittenPart::Run).unwrap();
+    let plan = load_plan(&scenarios_folder().join("raft/steady.toml"), &[]);
+    let schedule = write_out(&plan, 1, ScheduleScope::Run).unwrap();
     let recorded = fingerprint(&simulate(&plan, 1).unwrap());
-    assert_ne!(fingerprint(&simulate(&plan, 2).unwrap()), recorded, "without a schedule, another seed must give another run");
+    assert_ne!(
+        fingerprint(&simulate(&plan, 2).unwrap()),
+        recorded,
+        "without a schedule, a different seed must give a different run"
+    );
     for seed in 2..6 {
         assert_eq!(fingerprint(&simulate(&schedule, seed).unwrap()), recorded, "seed {seed}");
     }

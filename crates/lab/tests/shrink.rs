@@ -1,20 +1,12 @@
 //! Tests that shrinking preserves the violated property, and reaches the known minimal schedules.
 
-use crate::common::{parse_scenario, parse_with_files, read_included_files, scenarios_folder};
-use quorate_lab::plan::Plan;
+use crate::common::{load_variant, parse_scenario};
 use quorate_lab::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_lab::shrink::{RUNS_MAX, Shrunk, shrink};
 
-fn load_plan(name: &str, variant: &str) -> Plan {
-    let path = scenarios_folder().join(name);
-    let text = std::fs::read(&path).unwrap();
-    let files = read_included_files(&text, path.parent().unwrap());
-    parse_with_files(&text, &[&format!("variant={variant}")], &files).unwrap()
-}
-
 /// Shrinks a failing seed, and asserts that the resulting scenario file violates the same property.
 fn shrink_seed(name: &str, variant: &str, seed: u64, runs_max: u64) -> Shrunk {
-    let shrunk = shrink(&load_plan(name, variant), seed, None, runs_max).unwrap();
+    let shrunk = shrink(&load_variant(name, variant), seed, None, runs_max).unwrap();
     let plan = parse_scenario(shrunk.scenario(), &[]).unwrap();
     let report = run_seed_with_detail(&plan, plan.seed, Verify::IfExpected, ReportDetail::Metrics).unwrap();
     let is_violated = report.outcome.violations.iter().any(|violation| violation.broken.property == shrunk.property);
@@ -23,7 +15,7 @@ fn shrink_seed(name: &str, variant: &str, seed: u64, runs_max: u64) -> Shrunk {
 }
 
 #[test]
-fn figure_8_of_the_raft_paper_has_its_published_shape() {
+fn the_raft_figure_8_bug_shrinks_to_the_scenario_in_the_paper() {
     let shrunk = shrink_seed("museum/raft-fig8.toml", "commit-earlier-term", 1, RUNS_MAX);
     assert_eq!(shrunk.property, "leader-completeness");
     // S1 is partitioned away with an entry that no other server has. S3 becomes leader, appends a different entry, and is
@@ -42,7 +34,7 @@ fn the_paxos_promise_bug_shrinks_to_a_few_delayed_messages() {
 
 #[test]
 fn shrinking_respects_the_run_budget_and_the_chosen_property() {
-    let plan = load_plan("museum/raft-fig8.toml", "commit-earlier-term");
+    let plan = load_variant("museum/raft-fig8.toml", "commit-earlier-term");
     for runs_max in [1, 100, 1_000] {
         let shrunk = shrink(&plan, 1, Some("state-machine-safety"), runs_max).unwrap();
         assert_eq!(shrunk.property, "state-machine-safety");
@@ -50,6 +42,9 @@ fn shrinking_respects_the_run_budget_and_the_chosen_property() {
     }
     assert!(shrink(&plan, 1, Some("election-safety"), 10).unwrap_err().message.contains("does not fail"));
     assert!(
-        shrink(&load_plan("museum/raft-fig8.toml", "right"), 1, None, 10).unwrap_err().message.contains("choose a failing seed")
+        shrink(&load_variant("museum/raft-fig8.toml", "right"), 1, None, 10)
+            .unwrap_err()
+            .message
+            .contains("choose a failing seed")
     );
 }

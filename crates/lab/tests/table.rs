@@ -1,4 +1,5 @@
-//! Tests that parsing and planning a table file returns a table or errors with valid positions, and never panics.
+//! Tests that parsing and planning a table file returns a table or errors with valid positions, and never panics. A table file
+//! compares published values with measurements, and each of its cells runs a scenario.
 
 use crate::common::scenarios_folder;
 use quorate_lab::plan::Plan;
@@ -76,7 +77,7 @@ faults = 3
 "#;
 
 /// Parses [`SCENARIO`], which every cell runs, with a cell's overrides.
-fn plan_of(overrides: &[Override]) -> Result<Plan, Errors> {
+fn parse_cell_scenario(overrides: &[Override]) -> Result<Plan, Errors> {
     parse(&Source { name: "small.toml".to_string(), bytes: SCENARIO.as_bytes() }, overrides, &Files::default())
 }
 
@@ -88,24 +89,24 @@ fn parse_table(text: &[u8]) -> Result<TableScenarios, Errors> {
 
 /// Returns whether a table parses and can be planned. Panics if an error has a span outside the file.
 fn is_valid(text: &[u8]) -> bool {
-    let check_positions = |errors: Errors| {
+    let assert_valid_spans = |errors: Errors| {
         assert!(!errors.problems.is_empty());
         let is_inside =
             |problem: &Problem| problem.span.as_ref().is_none_or(|span| span.start <= span.end && span.end <= text.len());
         assert!(errors.problems.iter().all(is_inside), "{errors:?}");
     };
-    let Ok(scenarios) = parse_table(text).map_err(check_positions) else { return false };
+    let Ok(scenarios) = parse_table(text).map_err(assert_valid_spans) else { return false };
     let mut plans = Vec::new();
     for scenario in scenarios.as_slice() {
-        match plan_of(&scenario.overrides) {
+        match parse_cell_scenario(&scenario.overrides) {
             Ok(plan) => plans.push(plan),
             Err(errors) => {
-                scenario.errors_in_table(&errors).into_iter().for_each(check_positions);
+                scenario.errors_in_table(&errors).into_iter().for_each(assert_valid_spans);
                 return false;
             }
         }
     }
-    scenarios.plan(plans).map(|_| ()).map_err(check_positions).is_ok()
+    scenarios.plan(plans).map(|_| ()).map_err(assert_valid_spans).is_ok()
 }
 
 #[test]
@@ -115,7 +116,7 @@ fn all_keys_are_accepted_and_cells_share_runs() {
     let override_and_seed_counts: Vec<(usize, u32)> =
         scenarios.as_slice().iter().map(|scenario| (scenario.overrides.len(), scenario.seeds)).collect();
     assert_eq!(override_and_seed_counts, [(2, 3), (4, 2), (2, 1), (4, 1)]);
-    let plans = scenarios.as_slice().iter().map(|scenario| plan_of(&scenario.overrides).unwrap()).collect();
+    let plans = scenarios.as_slice().iter().map(|scenario| parse_cell_scenario(&scenario.overrides).unwrap()).collect();
     let plan = scenarios.plan(plans).unwrap();
     assert_eq!(plan.jobs().len(), 7);
     let results: Vec<_> = plan.jobs().into_iter().map(|job| plan.run(job).unwrap()).collect();

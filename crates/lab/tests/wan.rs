@@ -149,7 +149,7 @@ fn commit_latencies(matrix: &str, rule: CommitRule) -> Vec<u64> {
 }
 
 /// Compares the measured latencies with the published ones. `leader` and `quorum` form the [`CommitRule`].
-fn check(matrix: &str, leader: Option<u32>, quorum: u32, published_ms: [f64; 5]) {
+fn check_commit_latencies(matrix: &str, leader: Option<u32>, quorum: u32, published_ms: [f64; 5]) {
     let rule = CommitRule { leader: leader.map(NodeId), quorum };
     // The published values are rounded to a tenth of a millisecond.
     let measured = commit_latencies(matrix, rule);
@@ -160,17 +160,17 @@ fn check(matrix: &str, leader: Option<u32>, quorum: u32, published_ms: [f64; 5])
 
 #[test]
 fn commit_latencies_match_those_published_in_2021() {
-    check(EC2_2021, None, 3, [135.9, 135.9, 175.7, 78.6, 173.2]);
+    check_commit_latencies(EC2_2021, None, 3, [135.9, 135.9, 175.7, 78.6, 173.2]);
     // The published values for a leader in Ireland match a quorum of two, not a majority.
-    check(EC2_2021, Some(0), 2, [72.2, 208.1, 248.0, 144.5, 252.8]);
+    check_commit_latencies(EC2_2021, Some(0), 2, [72.2, 208.1, 248.0, 144.5, 252.8]);
     // With a majority quorum, the same leader is slower.
-    check(EC2_2021, Some(0), 3, [135.9, 271.8, 311.6, 208.1, 316.5]);
+    check_commit_latencies(EC2_2021, Some(0), 3, [135.9, 271.8, 311.6, 208.1, 316.5]);
 }
 
 #[test]
 fn commit_latencies_match_those_published_in_2020() {
-    check(EC2_2020, None, 3, [70.5, 59.9, 72.5, 127.3, 111.7]);
-    check(EC2_2020, Some(1), 3, [119.8, 59.9, 81.0, 201.1, 171.6]);
+    check_commit_latencies(EC2_2020, None, 3, [70.5, 59.9, 72.5, 127.3, 111.7]);
+    check_commit_latencies(EC2_2020, Some(1), 3, [119.8, 59.9, 81.0, 201.1, 171.6]);
 }
 
 /// Runs `scenarios/raft/client-distance.toml`, modified by `edit`, with the leader at node `leader` and the client at node

@@ -22,7 +22,7 @@ use quorate_lab::report::text::Style;
 use quorate_lab::run::{
     ReportDetail, ResultColumns, RunFailure, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate, trace_seed,
 };
-use quorate_lab::schedule::{WrittenPart, write_out};
+use quorate_lab::schedule::{ScheduleScope, write_out};
 use quorate_lab::text::SOURCE_BYTES_MAX;
 use quorate_trace::divergence::first_difference;
 use std::path::Path;
@@ -64,7 +64,7 @@ fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style) -> Result<Sta
 /// Writes the run as a schedule, after checking that the schedule reproduces the run's digest.
 fn write_schedule(flags: &RunFlags, plan: &Plan, report: &RunReport<'_>, path: &Path) -> Result<(), CliError> {
     let to_cli_error = |failure| run_error(&flags.file, &flags.set, report.seed, &failure);
-    let schedule = write_out(plan, report.seed, WrittenPart::Run).map_err(to_cli_error)?;
+    let schedule = write_out(plan, report.seed, ScheduleScope::Run).map_err(to_cli_error)?;
     if simulate(&schedule, schedule.seed).map_err(to_cli_error)?.digest != report.outcome.digest {
         return Err(CliError::System(format!(
             "seed {} has faults that a schedule cannot express, so --record wrote nothing; replay it with --seed instead",

@@ -8,15 +8,15 @@ use crate::run::run_error;
 use crate::scenario_file;
 use quorate_engine::time::format_duration;
 use quorate_harness::registry::Registry;
-use quorate_lab::why::{Failures, Influences, Removals};
+use quorate_lab::why::{Failures, Influences, LeaveOneOut};
 
 pub(crate) fn explain_failure(registry: &Registry, flags: &WhyFlags) -> Result<Status, CliError> {
     let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
     let seed = flags.seed.unwrap_or(plan.seed);
-    let removals = Removals::new(&plan, seed, flags.property.as_deref(), flags.seeds.into())
+    let experiment = LeaveOneOut::new(&plan, seed, flags.property.as_deref(), flags.seeds.into())
         .map_err(|failure| run_error(&flags.file, &flags.set, seed, &failure))?;
-    let results = run_jobs(flags.threads, removals.len(), "runs", |index| Ok(removals.fails(index)))?;
-    let influences = removals.finish(&results);
+    let results = run_jobs(flags.threads, experiment.len(), "runs", |index| Ok(experiment.fails(index)))?;
+    let influences = experiment.finish(&results);
     print_as(flags.format, || to_text(&influences), || influences.to_json())
 }
 

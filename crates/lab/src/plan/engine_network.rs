@@ -7,7 +7,7 @@ use quorate_engine::setup::{Link, Network, NetworkChange, ScheduledChange};
 use quorate_engine::time::Time;
 use std::collections::BTreeMap;
 
-/// The link class of nodes that belong to no region. The ledger counts messages per link class.
+/// The link class of nodes that belong to no region. Message statistics are broken down by link class.
 pub(crate) const DEFAULT_CLASS: &str = "plain";
 /// The link classes of nodes in regions, from nearest to farthest.
 pub(crate) const REGION_CLASSES: [&str; 3] = ["in-zone", "in-region", "between-regions"];
@@ -113,7 +113,7 @@ struct Site {
 /// The division of the nodes into sites.
 struct SiteLayout<'a> {
     regions: &'a [Region],
-    /// The numbered nodes of the endpoint selections in `[[network.links]]`, flattened: one or two sets per entry.
+    /// The nodes that entries of `[[network.links]]` select by number rather than by region: one or two sets per entry.
     sets: Vec<&'a NodeSet>,
     /// For each entry of `[[network.links]]`, the index of its first set in `sets`.
     first_set_indices: Vec<usize>,
@@ -146,8 +146,8 @@ impl<'a> SiteLayout<'a> {
             let node = NodeId(pair[0]);
             members.entry((layout.initial_zone(node), layout.set_membership(node))).or_default().push((pair[0], pair[1]));
         }
-        let site = |((zone, in_sets), ranges)| Site { zone, in_sets, members: NodeSet::from_ranges(ranges) };
-        layout.sites = members.into_iter().map(site).collect();
+        let to_site = |((zone, in_sets), ranges)| Site { zone, in_sets, members: NodeSet::from_ranges(ranges) };
+        layout.sites = members.into_iter().map(to_site).collect();
         layout
     }
 
@@ -211,7 +211,7 @@ impl<'a> SiteLayout<'a> {
             class = &entry.name;
             entry.options.apply(&mut link);
         }
-        link.class = classes.iter().position(|name| name == class).expect("a class in the list") as u8;
+        link.class = classes.iter().position(|name| name == class).expect("every link class is in `classes`") as u8;
         link
     }
 }

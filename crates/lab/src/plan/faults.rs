@@ -9,7 +9,7 @@ pub struct FaultEntry {
     /// When the fault happens or, if it has a trigger, when the trigger is armed. Always before the end of the run.
     pub at: Time,
     pub trigger: Option<Trigger>,
-    /// Set if the fault ends automatically. The end is no later than the end of the run.
+    /// If set, the fault ends automatically after this time, and no later than the end of the run.
     pub duration: Option<Nanos>,
     /// A node, such as the leader, that is resolved during the run and added to the fault's node sets. The target's `number` is
     /// the index of this entry.
@@ -21,13 +21,13 @@ pub struct FaultEntry {
 
 /// The effect of an entry of `[[faults]]`.
 #[derive(Clone, PartialEq, Debug)]
-#[expect(clippy::large_enum_variant, reason = "a scenario has few of them, and they are read once")]
+#[expect(clippy::large_enum_variant, reason = "a scenario has few faults, and they are read once")]
 pub enum FaultAction {
-    /// A single fault. A partition or degradation is identified by the index of its entry.
+    /// A single fault. A partition or link degradation is identified by the index of its entry.
     Single(Fault),
     /// Ends all active partitions.
     HealAll,
-    /// Ends all active degradations.
+    /// Ends all active link degradations.
     MendAll,
 }
 

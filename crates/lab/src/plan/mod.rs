@@ -1,4 +1,7 @@
 //! Defines [`Plan`]: a validated scenario with all defaults filled in, as plain data. [`crate::text::parse`] creates plans.
+//!
+//! *Planned operations* are listed in the scenario with fixed times, whereas a *population* is a group of clients that generate
+//! their own operations. The *nemesis* injects random faults.
 
 mod engine_network;
 mod faults;
@@ -51,7 +54,7 @@ pub struct Plan {
     pub protocol: ProtocolRef,
     /// The protocol's options. Each is within its bounds; the protocol validates their combination when it starts.
     pub options: Values,
-    /// Options that each seed draws at random, with their candidate values (at least two). `options` holds the first candidate.
+    /// Options that are chosen at random for each seed, with their candidate values (at least two). `options` holds the first.
     pub random_options: Vec<(&'static str, Vec<Value>)>,
     /// `right` for the correct protocol, or the name of a variant with a planted mistake.
     pub variant: &'static str,
@@ -79,7 +82,6 @@ pub struct Plan {
     /// The faults for the engine, in ascending order of time. Derived from `faults`.
     pub timeline: Vec<ScheduledFault>,
     pub nemesis: Option<Nemesis>,
-    /// Groups of clients that generate their own operations.
     pub populations: Vec<PopulationEntry>,
     /// The entries of `[workload]` with planned operations.
     pub planned_operations: Vec<OperationEntry>,
@@ -90,7 +92,7 @@ pub struct Plan {
     /// Scripted outcomes that replace random draws.
     pub schedule: Schedule,
     pub expectations: Vec<Expectation>,
-    /// Filtered message counts that every run measures in addition to the registered metrics. Contains no duplicates.
+    /// Filtered message counts, such as `messages(kind = append)`, that every run measures as extra metrics. No duplicates.
     pub message_counts: Vec<MetricRef>,
     pub ci: Ci,
 }
@@ -112,6 +114,7 @@ pub struct OperationEntry {
     pub every: Option<Nanos>,
     /// Time after which a client gives up.
     pub timeout: Option<Nanos>,
+    /// The operation to request.
     pub ask: ClientOperation,
 }
 
@@ -125,7 +128,7 @@ pub struct SessionEntry {
     pub session: Arc<EditingSession>,
 }
 
-/// Compares only the recordings and ignores their origin.
+/// Compares only the recordings and ignores whether they came from a file.
 impl PartialEq for SessionEntry {
     fn eq(&self, other: &SessionEntry) -> bool {
         self.session == other.session
@@ -191,17 +194,17 @@ impl Plan {
 
     /// Returns the populations that the run with this seed includes. Each population is drawn independently.
     fn populations_of(&self, seed: u64) -> Vec<Population> {
-        self.existing_populations(seed).into_iter().map(|index| self.populations[index].population.clone()).collect()
+        self.included_population_indices(seed).into_iter().map(|index| self.populations[index].population.clone()).collect()
     }
 
     /// Returns the indices of the populations that the run with this seed includes.
-    pub(crate) fn existing_populations(&self, seed: u64) -> Vec<usize> {
+    pub(crate) fn included_population_indices(&self, seed: u64) -> Vec<usize> {
         if self.populations.is_empty() {
             return Vec::new();
         }
         let stream = RandomStreams::from_seed(seed).stream(Purpose::Options);
-        let exists = |entry: &PopulationEntry| entry.odds.happens(stream.draw(entry.population.number, 1));
-        (0..self.populations.len()).filter(|index| exists(&self.populations[*index])).collect()
+        let is_included = |entry: &PopulationEntry| entry.odds.happens(stream.draw(entry.population.number, 1));
+        (0..self.populations.len()).filter(|index| is_included(&self.populations[*index])).collect()
     }
 
     /// Merges the timeline with the nemesis's faults for this seed. The sort is stable, so timeline faults come first on ties.

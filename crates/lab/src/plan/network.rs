@@ -48,7 +48,7 @@ impl Region {
         name.split_once('/').map_or(name, |(region, _)| region)
     }
 
-    /// Merges zones into their regions and returns the nodes of each region, in order of first appearance.
+    /// Returns the nodes of each region, including those of its zones. Regions are in order of first appearance.
     pub fn with_zones(regions: &[Region]) -> Vec<NodeSet> {
         let mut merged: Vec<(&str, Vec<(u32, u32)>)> = Vec::new();
         for region in regions {
@@ -97,7 +97,7 @@ impl Matrix {
 /// An entry of `[[network.links]]`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LinkEntry {
-    /// Name under which the ledger counts the messages of these links.
+    /// The link class: the name under which message statistics list these links.
     pub name: String,
     pub ends: LinkSelection,
     pub options: LinkOptions,

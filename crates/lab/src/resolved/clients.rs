@@ -1,4 +1,4 @@
-//! Serializes `[[workload.clients]]` as JSON.
+//! Serializes the entries of `[[workload.clients]]` (client populations) as JSON, with all defaults filled in.
 
 use super::latency::random_duration_json;
 use super::{JsonTable, nodes_json};
@@ -71,7 +71,7 @@ fn listed_operation_json(listed: &ListedOperation) -> Value {
         ClientOperation::Administer(AdminCommand::AddMembers(nodes)) => table.with("join", first_node(nodes)),
         ClientOperation::Administer(AdminCommand::RemoveMembers(nodes)) => table.with("leave", first_node(nodes)),
         ClientOperation::Administer(AdminCommand::TransferLeadership(node)) => table.with("lead", node.0),
-        other => unreachable!("no list has {}", other.name()),
+        other => unreachable!("a list of operations cannot contain {}", other.name()),
     };
     table.into()
 }

@@ -1,4 +1,5 @@
-//! Serializes `[[faults]]` as JSON.
+//! Serializes `[[faults]]` as JSON. A fault may have a *dynamic target*: a node, such as the current leader, that is looked up
+//! during the run.
 
 use super::latency::random_duration_json;
 use super::network::{bursts_json, corruption_json, reordering_json};
@@ -62,13 +63,13 @@ fn action_json(entry: &FaultEntry, node_count: u32) -> Value {
         Fault::Drift(set, ppb) => json!({ "nodes": set_json(set), "ppm": ppm_json(*ppb) }),
         Fault::Byzantine(set, behaviour) => json!({ "nodes": set_json(set), "behaviour": behaviour_json(behaviour) }),
         Fault::Heal(_) | Fault::Mend(_) | Fault::RoomOnDisk(_) | Fault::Honest(_) | Fault::UsualDrift(_) => {
-            unreachable!("these faults only end others, so no entry has them")
+            unreachable!("this fault only ends another fault, so it cannot be an entry of [[faults]]")
         }
     }
 }
 
-/// Serializes one of the fault's node sets, together with its members relative to the dynamic target (`"fact:NAME+1"`). `index`
-/// is the position of the set within the fault.
+/// Serializes one of the fault's node sets, including nodes given as an offset from the dynamic target (`"fact:NAME+1"`).
+/// `index` is the position of the set within the fault.
 fn node_set_json(target: Option<&DynamicTarget>, index: usize, set: &NodeSet) -> Value {
     let Some((target, offsets)) = target.and_then(|target| Some((target, target.members.get(index)?))) else {
         return nodes_json(set);

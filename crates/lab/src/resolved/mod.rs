@@ -1,4 +1,4 @@
-//! Serializes a plan back to a scenario in JSON. Reports embed this scenario, so that their runs can be reproduced.
+//! Serializes a [`Plan`] back to a JSON scenario. Reports embed this scenario, so that their runs can be reproduced.
 
 mod clients;
 mod faults;
@@ -168,10 +168,10 @@ fn disks_json(disks: &DiskGroup) -> JsonTable {
 
 fn clocks_json(clocks: &ClockGroup) -> JsonTable {
     let duration_json = |ns| format_signed_duration(ns).into();
-    let wander = |wander: &Wander| {
+    let wander_json = |wander: &Wander| {
         JsonTable::default().with("ppm", ppm_json(wander.amplitude_ppb)).with("period", format_duration(wander.period))
     };
-    let jumps = |jumps: &ClockJumps| {
+    let jumps_json = |jumps: &ClockJumps| {
         JsonTable::default()
             .with("every", random_duration_json(&jumps.every))
             .with("by", spread_json(&jumps.by_ns, duration_json))
@@ -179,8 +179,8 @@ fn clocks_json(clocks: &ClockGroup) -> JsonTable {
     JsonTable::default()
         .with("offset", spread_json(&clocks.offset_ns, duration_json))
         .with("drift_ppm", spread_json(&clocks.drift_ppb, ppm_json))
-        .with_some("wander", clocks.wander.as_ref().map(wander))
-        .with_some("jumps", clocks.jumps.as_ref().map(jumps))
+        .with_some("wander", clocks.wander.as_ref().map(wander_json))
+        .with_some("jumps", clocks.jumps.as_ref().map(jumps_json))
         .with_some("bound", clocks.bound_ns.map(format_duration))
 }
 
@@ -242,7 +242,7 @@ fn operation_json(entry: &OperationEntry) -> Value {
         }
         ClientOperation::Read { key } | ClientOperation::Clear { key } => table.with("key", *key),
         ClientOperation::Edit { edits, .. } => {
-            let TextEdit { place, deleted, inserted } = edits.first().expect("an entry has one edit");
+            let TextEdit { place, deleted, inserted } = edits.first().expect("an entry of workload.edits has exactly one edit");
             table.with_some("place", *place).with("delete", *deleted).with("insert", inserted.as_str())
         }
         ClientOperation::Move { key, parent } => table.with("key", *key).with_some("parent", *parent),
@@ -263,7 +263,7 @@ fn operation_json(entry: &OperationEntry) -> Value {
         ClientOperation::Administer(AdminCommand::RemoveMembers(members)) => table.with("remove", nodes_json(members)),
         ClientOperation::Administer(AdminCommand::SetMembers(members)) => table.with("members", nodes_json(members)),
         ClientOperation::Administer(AdminCommand::TransferLeadership(leader)) => table.with("lead", leader.0),
-        _ => unreachable!("no entry of the workload has this operation"),
+        _ => unreachable!("[workload] has no syntax for this operation"),
     };
     table.with_some("timeout", entry.timeout.map(format_duration)).into()
 }

@@ -48,23 +48,21 @@ fn pattern_json(kind: &FaultKind) -> JsonTable {
         }
         Pattern::FlappingLink { down, up } => table.with("down", random_duration_json(down)).with("up", random_duration_json(up)),
         Pattern::Degrade(degradation) => with_link_effects(table.with("one-way", !degradation.both_ways), degradation),
-        Pattern::Crash(unsynced) => table.with("tail", tail_keyword(*unsynced)),
-        Pattern::CrashStorm { gap, down, tail: unsynced } => {
-            let table = table.with("gap", random_duration_json(gap)).with("down", random_duration_json(down));
-            table.with("tail", tail_keyword(*unsynced))
-        }
-        Pattern::RollingRestart { gap, tail: unsynced } => {
-            table.with("gap", random_duration_json(gap)).with("tail", tail_keyword(*unsynced))
-        }
-        Pattern::Outage { of_region, tail: unsynced } => {
-            table.with("of", if *of_region { "region" } else { "everything" }).with("tail", tail_keyword(*unsynced))
+        Pattern::Crash(tail) => table.with("tail", tail_keyword(*tail)),
+        Pattern::CrashStorm { gap, down, tail } => table
+            .with("gap", random_duration_json(gap))
+            .with("down", random_duration_json(down))
+            .with("tail", tail_keyword(*tail)),
+        Pattern::RollingRestart { gap, tail } => table.with("gap", random_duration_json(gap)).with("tail", tail_keyword(*tail)),
+        Pattern::Outage { of_region, tail } => {
+            table.with("of", if *of_region { "region" } else { "everything" }).with("tail", tail_keyword(*tail))
         }
         Pattern::Churn { up, away, how } => {
             let table = table.with("up", random_duration_json(up)).with("away", random_duration_json(away));
             match how {
                 Absence::Left => table.with("by", "leave"),
                 Absence::Paused => table.with("by", "pause"),
-                Absence::Crashed(unsynced) => table.with("by", "crash").with("tail", tail_keyword(*unsynced)),
+                Absence::Crashed(tail) => table.with("by", "crash").with("tail", tail_keyword(*tail)),
             }
         }
         Pattern::Pause | Pattern::FullDisk | Pattern::Wipe => table,

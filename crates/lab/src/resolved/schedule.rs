@@ -1,4 +1,4 @@
-//! Serializes `[schedule]` as JSON.
+//! Serializes `[schedule]` as JSON: scripted outcomes that replace random draws, such as a message's *fate* (its delay or loss).
 
 use super::JsonTable;
 use crate::plan::Schedule;

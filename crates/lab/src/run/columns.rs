@@ -11,8 +11,8 @@ use quorate_engine::outcome::Digest;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// A run shares its verdicts with an earlier run if they equal one of this many most recently stored lists.
-const CHECK_LISTS_COMPARED: usize = 16;
+/// How many of the most recently stored verdict lists to search for a duplicate before storing a new list.
+const DEDUP_WINDOW: usize = 16;
 
 /// The results of consecutive seeds of one plan.
 #[derive(Debug, Default)]
@@ -20,7 +20,9 @@ pub struct ResultColumns {
     first_seed: u64,
     digests: Vec<Digest>,
     metrics: Vec<(&'static str, Column)>,
+    /// Filtered message counts, such as `messages(kind = append)`.
     slices: Vec<(Arc<str>, Column)>,
+    /// The verdicts on all checks of a run. Runs with equal verdicts share a list.
     check_lists: Vec<Vec<(&'static str, Verdict)>>,
     /// For each run, the index of its verdicts in `check_lists`.
     check_list_indices: Vec<usize>,
@@ -77,11 +79,11 @@ impl ResultColumns {
         self.metrics.iter_mut().zip(run.metrics).for_each(|((_, column), (_, value))| column.push(length, value));
         self.slices.iter_mut().zip(run.slices).for_each(|((_, column), (_, value))| column.push(length, value));
         let list_count = self.check_lists.len();
-        let known_list = (0..list_count).rev().take(CHECK_LISTS_COMPARED).find(|index| self.check_lists[*index] == run.checks);
-        if known_list.is_none() {
+        let duplicate_index = (0..list_count).rev().take(DEDUP_WINDOW).find(|index| self.check_lists[*index] == run.checks);
+        if duplicate_index.is_none() {
             self.check_lists.push(run.checks);
         }
-        self.check_list_indices.push(known_list.unwrap_or(list_count));
+        self.check_list_indices.push(duplicate_index.unwrap_or(list_count));
         self.latencies.push(run.latencies);
     }
 

@@ -14,7 +14,7 @@ use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
 
-/// Computes every metric in registry order. `protocol_metrics` holds the protocol-specific values, which the protocol computed.
+/// Computes every metric, in the order of [`metrics::for_protocol`]. `protocol_metrics` holds the protocol's own values.
 pub(super) fn metrics(
     plan: &Plan,
     outcome: &Outcome,
@@ -30,8 +30,9 @@ pub(super) fn metrics(
 /// Intermediate results that several metrics share.
 struct SharedInputs {
     messages: MessageCounts,
+    /// Availability on the majority and minority sides of partitions.
     sides: Sides,
-    faults: Vec<Time>,
+    fault_times: Vec<Time>,
     all_operations: ServiceTimeline,
     reads: ServiceTimeline,
     writes: ServiceTimeline,
@@ -43,7 +44,7 @@ impl SharedInputs {
         SharedInputs {
             messages: outcome.ledger.between_replicas(),
             sides: Sides::of(plan.nodes, outcome),
-            faults: fault_times(outcome),
+            fault_times: fault_times(outcome),
             all_operations: ServiceTimeline::new(outcome.operations.iter(), outcome.ended),
             reads: service_of(Access::Read),
             writes: service_of(Access::Write),
@@ -53,7 +54,7 @@ impl SharedInputs {
 
 /// Computes a common or leader metric. Returns `None` for any other name, and `Some(None)` if this run has no value.
 fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option<Option<f64>> {
-    let SharedInputs { messages, sides, faults, all_operations: all, reads, writes } = inputs;
+    let SharedInputs { messages, sides, fault_times, all_operations: all, reads, writes } = inputs;
     let convergence = &outcome.convergence;
     // Without replicated state, convergence is undefined.
     let replicated = convergence.replicated.then_some(convergence);
@@ -114,9 +115,9 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
         "availability.longest_gap" => all.longest_gap().map(seconds),
         "reads.longest_gap" => reads.longest_gap().map(seconds),
         "writes.longest_gap" => writes.longest_gap().map(seconds),
-        "availability.recovery" => all.recovery(faults).map(seconds),
-        "reads.recovery" => reads.recovery(faults).map(seconds),
-        "writes.recovery" => writes.recovery(faults).map(seconds),
+        "availability.recovery" => all.recovery(fault_times).map(seconds),
+        "reads.recovery" => reads.recovery(fault_times).map(seconds),
+        "writes.recovery" => writes.recovery(fault_times).map(seconds),
         "availability.after_heal" => convergence.last_heal.and_then(|heal| all.time_to_next_success(heal)).map(seconds),
         "availability.majority" => sides.majority.availability(),
         "availability.minority" => sides.minority.availability(),
@@ -129,7 +130,7 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
     })
 }
 
-/// Computes a filtered message count. Returns `None` if `metric` is not one.
+/// Computes a filtered message count, such as `messages(kind = append)`. Returns `None` if `metric` is not one.
 pub(super) fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
     let MetricSource::Messages(filter) = &metric.of else { return None };
     let selected = outcome.ledger.by_kind().filter(|(kind, _)| {
@@ -141,7 +142,7 @@ pub(super) fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64
     if filter.per_op { per_operation(amount, outcome) } else { Some(amount as f64) }
 }
 
-/// Whether every live replica should hold this update. If it was superseded, its successor is required instead.
+/// Whether every live replica should hold this update. An update that a newer one overwrote is not required.
 fn is_required(update: &UpdateCoverage) -> bool {
     update.required && !update.gone && (update.lost || !update.superseded)
 }

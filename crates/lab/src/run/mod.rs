@@ -1,6 +1,9 @@
 //! Runs a plan with one seed ([`run_seed`]) and combines the results of many seeds ([`summarise`]). This module is
 //! single-threaded. Parallel callers distribute the seeds themselves and pass the results in seed order, so reports do not depend
 //! on the number of threads. [`crate::report`] formats the results.
+//!
+//! A *check* is a property that the protocol must always have, such as `linearizable`. An *expectation* is a bound that the
+//! scenario sets, such as `p99(op.latency) <= 50ms`.
 
 #![warn(missing_docs)]
 
@@ -42,7 +45,7 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-/// Whether to verify the digests that replicas publish, by recomputing them from the replicas' states.
+/// Whether to verify the state hashes that replicas report, by recomputing them from the replicas' actual states.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verify {
     /// Only if an expectation names the check `verified`.
@@ -64,9 +67,9 @@ pub struct RunReport<'p> {
     pub expectations: Vec<ExpectationVerdict>,
     /// The results of the checks.
     pub checks: Vec<Check>,
-    /// The value of each metric, in registry order; `None` if this run does not have it.
+    /// The value of each metric, in the order of [`crate::metrics::for_protocol`]; `None` if this run has no value for it.
     pub metrics: Vec<(&'static str, Option<f64>)>,
-    /// The value of each filtered message count, in the order of [`Plan::message_counts`].
+    /// The value of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::message_counts`].
     pub slices: Vec<(Arc<str>, Option<f64>)>,
     /// Everything that the engine recorded.
     pub outcome: Outcome,
@@ -81,13 +84,13 @@ pub struct RunReport<'p> {
 pub struct SeedResult {
     /// The seed of the run.
     pub seed: u64,
-    /// The digest of the run.
+    /// A hash of everything that happened in the run.
     pub digest: Digest,
     /// The overall verdict on the checks and on those expectations that a single run can decide.
     pub verdict: VerdictStatus,
     /// The verdict of each check.
     pub checks: Vec<(&'static str, Verdict)>,
-    /// The value of each metric, in registry order.
+    /// The value of each metric, in the order of [`crate::metrics::for_protocol`].
     pub metrics: Vec<(&'static str, Option<f64>)>,
     /// The value of each filtered message count, in the order of [`Plan::message_counts`].
     pub slices: Vec<(Arc<str>, Option<f64>)>,
@@ -99,7 +102,7 @@ pub struct SeedResult {
 /// to change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RunFailure {
-    /// The scenario key or the flag at fault, such as `protocol.gossip.fanout` or `--seed`. Empty if no single key is.
+    /// The scenario key or the flag at fault, such as `protocol.gossip.fanout` or `--seed`. Empty if there is none.
     pub path: String,
     /// What is wrong.
     pub message: String,
@@ -159,7 +162,7 @@ pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(
         trace = Some(recorded);
         Ok(report)
     })?;
-    Ok((add_verdicts(plan, run), trace.expect("a run that was recorded has a trace")))
+    Ok((add_verdicts(plan, run), trace.expect("a successful traced run sets the trace")))
 }
 
 /// Adds the verdicts on the expectations, and the overall verdict.
@@ -222,7 +225,7 @@ pub fn record_seed(plan: &Plan, seed: u64) -> Result<(Outcome, Record), RunFailu
     let setup = Setup { records: true, ..plan.setup(seed) };
     let report = run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &plan.options_of(seed))))?;
     let mut outcome = report.outcome;
-    let record = outcome.record.take().expect("the setup asks for a record");
+    let record = outcome.record.take().expect("recording is enabled in the setup");
     Ok((outcome, *record))
 }
 
@@ -326,7 +329,7 @@ fn has_expectation_on(plan: &Plan, check: &str) -> bool {
     plan.expectations.iter().any(|expectation| expectation.claim.check() == Some(check))
 }
 
-/// Maps a check's verdict to a status. A check that was skipped counts as held.
+/// Maps a check's verdict to a status. A check that does not apply to the run (`NotJudged`) counts as held.
 pub(crate) fn status_of_check(verdict: &Verdict) -> VerdictStatus {
     match verdict {
         Verdict::Ok => VerdictStatus::Held,
@@ -336,7 +339,7 @@ pub(crate) fn status_of_check(verdict: &Verdict) -> VerdictStatus {
     }
 }
 
-/// The worst status.
+/// Returns the worst of the statuses, or `Held` if there are none.
 fn combine_statuses(statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
     statuses.max().unwrap_or(VerdictStatus::Held)
 }
@@ -390,9 +393,9 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
             RunFailure::new(path, format!("operation for {} at {}: {message}", operation.to, operation.at))
         }
         JobError::Population(index, message) => {
-            RunFailure::new(format!("workload.clients[{index}]"), format!("operation of these clients: {message}"))
+            RunFailure::new(format!("workload.clients[{index}]"), format!("operation sent by these clients: {message}"))
         }
-        JobError::Unexplorable(reason) => RunFailure::new("protocol", format!("the exhaustive search cannot run it: {reason}")),
+        JobError::Unexplorable(reason) => RunFailure::new("protocol", format!("exhaustive search is not available: {reason}")),
         JobError::Run(error) => RunFailure::new("", error.to_string()),
     }
 }

@@ -1,4 +1,4 @@
-//! Combines the results of many seeds: summaries of the metrics, and how often each check and expectation failed.
+//! Combines the results of many seeds: summarises each metric, and counts how often each check and expectation failed.
 
 use super::{SeedResult, combine_statuses, status_of_check};
 use crate::expect::{Claim, ExpectationVerdict, MetricRef, RunResults, StoppingRule, VerdictStatus};
@@ -27,13 +27,13 @@ pub struct MultiRunReport<'p> {
     pub expectations: Vec<ExpectationVerdict>,
     /// The result of each check over all runs.
     pub checks: Vec<CheckSummary>,
-    /// The summary of each metric, in registry order; `None` if no run has it.
+    /// The summary of each metric, in the order of [`metrics::for_protocol`]; `None` if no run has a value for it.
     pub metrics: Vec<(&'static str, Option<Summary>)>,
-    /// The summary of each filtered message count, in the order of [`Plan::message_counts`].
+    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::message_counts`].
     pub slices: Vec<Option<Summary>>,
     /// Latencies of the operations of all runs; `None` if none was answered.
     pub operations: Option<OperationLatencies>,
-    /// The lowest seed that contributed to the overall failure of a check or an expectation.
+    /// The lowest seed whose run violates a check or an expectation that failed overall.
     pub first_failed_seed: Option<u64>,
 }
 
@@ -59,8 +59,8 @@ pub struct CheckSummary {
     pub failed: u64,
     /// Number of runs in which the check was undecided.
     pub undecided: u64,
-    /// Number of runs in which the check was skipped, because the protocol does not guarantee the property under their
-    /// conditions.
+    /// Number of runs in which the check was skipped, because the protocol does not guarantee the property under the faults
+    /// of that run.
     pub not_judged: u64,
     /// The first seed with a violation.
     pub first_failed_seed: Option<u64>,
@@ -71,14 +71,14 @@ pub struct CheckSummary {
     pub failures_below: Option<f64>,
 }
 
-/// The result of one seed, however it is stored.
+/// Read access to the result of one seed, whether it is stored as a [`SeedResult`] or as a row of [`super::ResultColumns`].
 pub(crate) trait NumberedRun: RunResults {
     fn seed(&self) -> u64;
     fn digest(&self) -> Digest;
     fn checks(&self) -> &[(&'static str, Verdict)];
-    /// `index` counts in registry order.
+    /// Returns the metric at this position in [`metrics::for_protocol`].
     fn metric_at(&self, index: usize) -> Option<f64>;
-    /// `index` counts in the order of [`Plan::message_counts`].
+    /// Returns the filtered message count at this position in [`Plan::message_counts`].
     fn slice_at(&self, index: usize) -> Option<f64>;
     fn stored_latencies(&self) -> &Latencies;
 }
@@ -118,10 +118,10 @@ pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) ->
 }
 
 pub(super) fn summarise_runs<'p>(plan: &'p Plan, runs: &[impl NumberedRun], rule: StoppingRule) -> MultiRunReport<'p> {
-    let first = runs.first().expect("the results of at least one run");
+    let first = runs.first().expect("there must be at least one run to summarise");
     let expectations: Vec<_> = plan.expectations.iter().map(|expectation| expectation.judge_many(runs, rule)).collect();
     let checks = summarise_checks(runs);
-    // If the scenario only bounds the rate of a check, an individual violation does not fail the scenario.
+    // If the scenario only bounds how often a check holds, an individual violation does not fail the scenario.
     let required_checks = || checks.iter().filter(|check| !has_only_rate_expectations(plan, check.name));
     let statuses = expectations.iter().map(|verdict| verdict.standing);
     let verdict = combine_statuses(statuses.chain(required_checks().map(|check| check.standing)));
@@ -153,7 +153,7 @@ pub(super) fn summarise_runs<'p>(plan: &'p Plan, runs: &[impl NumberedRun], rule
     }
 }
 
-/// Whether expectations bound the rate of the check but none requires it to hold in every run.
+/// Whether expectations bound how often the check holds, but none requires it to hold in every run.
 fn has_only_rate_expectations(plan: &Plan, check: &str) -> bool {
     let claims = plan.expectations.iter().map(|expectation| &expectation.claim);
     let mut claims = claims.filter(|claim| claim.check() == Some(check)).peekable();
@@ -200,7 +200,7 @@ pub(crate) fn summarise_checks(runs: &[impl NumberedRun]) -> Vec<CheckSummary> {
     check_names(runs).into_iter().map(|name| summarise_check(runs, name)).collect()
 }
 
-/// The names of the checks that appear in any run. Some checks are only reported where they failed.
+/// The names of the checks that appear in any run. Some checks are reported only by runs in which they failed.
 fn check_names(runs: &[impl NumberedRun]) -> Vec<&'static str> {
     let mut names: Vec<&'static str> = Vec::new();
     for (name, _) in runs.iter().flat_map(NumberedRun::checks) {
@@ -221,7 +221,7 @@ fn summarise_check(runs: &[impl NumberedRun], name: &'static str) -> CheckSummar
     let undecided = select(&|verdict| status_of_check(verdict) == VerdictStatus::Undecided);
     let not_judged = select(&|verdict| matches!(verdict, Verdict::NotJudged(_)));
     let judged_runs = (runs.len() - not_judged.len()) as u64;
-    let reported = failed.first().or(undecided.first()).or(not_judged.first().filter(|_| judged_runs == 0));
+    let evidence_run = failed.first().or(undecided.first()).or(not_judged.first().filter(|_| judged_runs == 0));
     CheckSummary {
         name,
         standing: combine_statuses(verdicts.iter().map(|(_, verdict)| status_of_check(verdict))),
@@ -229,7 +229,7 @@ fn summarise_check(runs: &[impl NumberedRun], name: &'static str) -> CheckSummar
         undecided: undecided.len() as u64,
         not_judged: not_judged.len() as u64,
         first_failed_seed: failed.first().map(|(seed, _)| *seed),
-        evidence: reported.map_or_else(String::new, |(_, verdict)| verdict.evidence().to_string()),
+        evidence: evidence_run.map_or_else(String::new, |(_, verdict)| verdict.evidence().to_string()),
         failures_below: (failed.is_empty() && undecided.is_empty() && judged_runs > 0).then(|| failure_rate_bound(judged_runs)),
     }
 }
@@ -265,7 +265,7 @@ mod tests {
 
     #[test]
     fn checks_reported_by_a_single_run_are_included() {
-        let broken = ("rare", Verdict::Violation("so".to_string()));
+        let broken = ("rare", Verdict::Violation("evidence".to_string()));
         let runs = [run(3, 0, &[("usual", Verdict::Ok)]), run(4, 0, &[("usual", Verdict::Ok), broken])];
         let summaries = summarise_checks(&runs);
         let summaries: Vec<_> = summaries.iter().map(|check| (check.name, check.failed, check.first_failed_seed)).collect();

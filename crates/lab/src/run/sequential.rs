@@ -1,5 +1,5 @@
-//! Collects runs in seed order until every expectation is decided or the budget is spent. The report covers exactly those runs,
-//! so it does not depend on how far parallel workers had run ahead.
+//! Sequential testing: collects runs in seed order until every expectation is decided or the budget is spent. The report covers
+//! exactly those runs, so it does not depend on how far parallel workers had run ahead.
 
 use super::{MultiRunReport, SeedResult, summarise};
 use crate::expect::{SequentialTest, StoppingRule};
@@ -13,21 +13,21 @@ pub struct SequentialRuns<'p> {
     runs: Vec<SeedResult>,
     budget: u64,
     /// Disables early stopping: the whole budget is run and then tested once.
-    runs_all: bool,
+    is_fixed_sample: bool,
 }
 
 impl<'p> SequentialRuns<'p> {
-    /// `budget` is the maximum number of runs, at least 1. `runs_all` disables early stopping.
-    pub fn new(plan: &'p Plan, budget: u64, runs_all: bool) -> SequentialRuns<'p> {
+    /// `budget` is the maximum number of runs, at least 1. `is_fixed_sample` disables early stopping.
+    pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> SequentialRuns<'p> {
         let tests = plan.expectations.iter().map(|expectation| SequentialTest::new(expectation, budget)).collect();
-        SequentialRuns { plan, tests, runs: Vec::new(), budget, runs_all }
+        SequentialRuns { plan, tests, runs: Vec::new(), budget, is_fixed_sample }
     }
 
     /// Whether no more runs are needed.
     pub fn is_decided(&self) -> bool {
         let has_spent_budget = self.runs.len() as u64 >= self.budget;
         // A scenario without expectations has only checks, which get the whole budget.
-        let may_stop_early = !self.runs_all && !self.tests.is_empty();
+        let may_stop_early = !self.is_fixed_sample && !self.tests.is_empty();
         has_spent_budget || may_stop_early && self.tests.iter().all(SequentialTest::is_decided)
     }
 
@@ -42,7 +42,8 @@ impl<'p> SequentialRuns<'p> {
     /// # Panics
     /// If there are no runs.
     pub fn finish(self) -> (MultiRunReport<'p>, Vec<SeedResult>) {
-        let rule = if self.runs_all { StoppingRule::FixedSample } else { StoppingRule::Sequential { budget: self.budget } };
+        let rule =
+            if self.is_fixed_sample { StoppingRule::FixedSample } else { StoppingRule::Sequential { budget: self.budget } };
         (summarise(self.plan, &self.runs, rule), self.runs)
     }
 }

@@ -1,4 +1,4 @@
-//! Outages as clients see them: periods without a successful response, and the time from a fault to the next success.
+//! Measures outages as clients see them: periods without a successful response, and the time from a fault to the next success.
 
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{Nanos, Time};
@@ -10,7 +10,7 @@ pub(super) struct ServiceTimeline {
     requested: Vec<Time>,
     /// `(response time, request time)` of each successful operation, in ascending order.
     successes: Vec<(Time, Time)>,
-    ended: Time,
+    run_end: Time,
 }
 
 /// A period in which clients waited and no operation succeeded.
@@ -23,18 +23,17 @@ struct Gap {
 }
 
 impl ServiceTimeline {
-    /// Collects the times of these operations. `ended` is the end of the run.
-    pub(super) fn new<'a>(operations: impl Iterator<Item = &'a OperationOutcome>, ended: Time) -> ServiceTimeline {
+    pub(super) fn new<'a>(operations: impl Iterator<Item = &'a OperationOutcome>, run_end: Time) -> ServiceTimeline {
         let requested = operations.filter_map(|operation| {
             let response = operation.completed().filter(|_| operation.status == OperationStatus::Ok);
             Some((operation.invoked()?, response))
         });
-        ServiceTimeline::of(requested, ended)
+        ServiceTimeline::of(requested, run_end)
     }
 
     /// Builds the timeline from `(request time, time of the successful response if any)` pairs.
-    fn of(operations: impl Iterator<Item = (Time, Option<Time>)>, ended: Time) -> ServiceTimeline {
-        let mut service = ServiceTimeline { requested: Vec::new(), successes: Vec::new(), ended };
+    fn of(operations: impl Iterator<Item = (Time, Option<Time>)>, run_end: Time) -> ServiceTimeline {
+        let mut service = ServiceTimeline { requested: Vec::new(), successes: Vec::new(), run_end };
         for (requested, response) in operations {
             service.requested.push(requested);
             service.successes.extend(response.map(|response| (response, requested)));
@@ -66,7 +65,7 @@ impl ServiceTimeline {
         let baseline_latency = self.median_latency_before(faults.first().copied().unwrap_or(Time::NEVER));
         let mut longest = 0;
         for gap in self.gaps() {
-            let Some(start) = self.interruption(gap, faults) else { continue };
+            let Some(start) = self.interruption_start(gap, faults) else { continue };
             if gap.to.since(start.max(gap.from)) <= 2 * baseline_latency {
                 continue;
             }
@@ -79,13 +78,13 @@ impl ServiceTimeline {
     }
 
     /// Attributes a gap to a fault. Returns the time from which to measure recovery, or `None` if no fault caused the gap.
-    fn interruption(&self, gap: Gap, faults: &[Time]) -> Option<Time> {
+    fn interruption_start(&self, gap: Gap, faults: &[Time]) -> Option<Time> {
         let next_fault_index = faults.partition_point(|fault| *fault <= gap.from);
         let previous_fault = next_fault_index.checked_sub(1).map(|last| faults[last]);
         // For the final gap, count only the time until the last request: one lost response does not prove an outage until the end
         // of the run.
         let tried_until = if gap.ended_by_success { gap.to } else { self.requested.last().copied()? };
-        // A fault is a plausible cause if the time from the fault to the gap is no longer than clients kept trying in the gap.
+        // The fault is a plausible cause if the delay between the fault and the gap is at most the time that clients kept trying.
         let is_recent = |fault: Time| gap.from.since(fault) <= tried_until.since(gap.from);
         match previous_fault {
             // No request sent after the fault has succeeded; any later responses were already in flight. Measure from the fault,
@@ -113,9 +112,9 @@ impl ServiceTimeline {
 
     /// Yields all gaps in reverse order. A gap starts at the previous success if an operation that succeeded later was already
     /// pending at that time, and otherwise at the next request. Operations that never succeeded do not count as pending, because
-    /// only their request time is known.
+    /// it is not known how long their clients waited.
     fn gaps(&self) -> impl Iterator<Item = Gap> + '_ {
-        let (mut to, mut ended_by_success, mut earliest_pending) = (self.ended, false, Time::NEVER);
+        let (mut to, mut ended_by_success, mut earliest_pending) = (self.run_end, false, Time::NEVER);
         self.successes.iter().rev().map(Some).chain([None]).filter_map(move |response| {
             let from = match response {
                 Some((response, _)) if earliest_pending <= *response => *response,
@@ -201,7 +200,7 @@ mod tests {
     /// Brute-force oracle that checks every instant. A client is waiting if its request came after the last success, or if its
     /// response is still to come.
     fn longest_gap_by_definition(operations: &[(u64, u64)], ended: u64) -> u64 {
-        let waits = |at: u64| {
+        let is_anyone_waiting = |at: u64| {
             let responses = operations.iter().map(|(_, response)| *response);
             let last = responses.filter(|response| (1..=at).contains(response)).max().unwrap_or(0);
             let is_waiting = |requested, response| requested <= at && (response > at || requested > last || last == 0);
@@ -212,7 +211,7 @@ mod tests {
             if operations.iter().any(|(_, response)| *response == at) {
                 length = 0;
             }
-            length = if waits(at) { length + 1 } else { 0 };
+            length = if is_anyone_waiting(at) { length + 1 } else { 0 };
             longest = longest.max(length);
         }
         longest

@@ -20,7 +20,7 @@ pub struct Sides {
     pub minority: Requests,
 }
 
-/// One or several periods in which the sides were the same.
+/// One or more periods in which the nodes were divided in the same way. `from` starts the first and `to` ends the last.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Period {
     pub from: Time,
@@ -33,7 +33,7 @@ pub struct Period {
     pub sides: Vec<Side>,
 }
 
-/// Nodes that can reach the same nodes.
+/// A group of nodes that can all reach the same set of nodes.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Side {
     pub nodes: NodeSet,
@@ -59,11 +59,11 @@ impl Reachability {
     }
 }
 
-/// Operations that clients sent to some nodes in some period.
+/// Counts of the operations that clients sent to one side.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Requests {
     pub sent: u64,
-    /// Operations that succeeded, even if after the period.
+    /// Operations that succeeded, even if the response came after the period.
     pub answered: u64,
 }
 
@@ -112,7 +112,7 @@ impl Sides {
     }
 }
 
-/// The faults as they were applied, in the order in which they took effect. `is_wanted` selects them by their kind.
+/// Returns the faults whose kind `is_wanted` accepts, with targets such as "the leader" resolved, in the order they took effect.
 pub(crate) fn applied_faults(nodes: u32, outcome: &Outcome, is_wanted: fn(&Fault) -> bool) -> Vec<(Time, Fault)> {
     let wanted = outcome.strikes.iter().filter(|record| is_wanted(&record.planned.fault));
     let applied =
@@ -143,7 +143,7 @@ struct Connectivity {
     nodes: u32,
     /// The active partitions, each with the number by which a heal refers to it.
     partitions: Vec<(u32, Partition)>,
-    down: NodeSet,
+    crashed: NodeSet,
     paused: NodeSet,
     absent: NodeSet,
 }
@@ -151,7 +151,7 @@ struct Connectivity {
 impl Connectivity {
     fn new(nodes: u32, outcome: &Outcome) -> Connectivity {
         let absent = absent_at_start(outcome.strikes.iter().map(|record| &record.planned));
-        Connectivity { nodes, partitions: Vec::new(), down: NodeSet::default(), paused: NodeSet::default(), absent }
+        Connectivity { nodes, partitions: Vec::new(), crashed: NodeSet::default(), paused: NodeSet::default(), absent }
     }
 
     fn apply(&mut self, fault: &Fault) {
@@ -159,15 +159,15 @@ impl Connectivity {
             Fault::Partition(number, partition) => self.partitions.push((*number, partition.clone())),
             Fault::Heal(number) => self.partitions.retain(|(other, _)| other != number),
             Fault::Crash(set, _) => {
-                self.down = self.down.union(set);
+                self.crashed = self.crashed.union(set);
                 self.paused = self.paused.without(set);
             }
-            Fault::Restart(set) => self.down = self.down.without(set),
-            Fault::Pause(set) => self.paused = self.paused.union(&set.without(&self.down)),
+            Fault::Restart(set) => self.crashed = self.crashed.without(set),
+            Fault::Pause(set) => self.paused = self.paused.union(&set.without(&self.crashed)),
             Fault::Resume(set) => self.paused = self.paused.without(set),
             Fault::Leave(set) => {
                 self.absent = self.absent.union(set);
-                self.down = self.down.without(set);
+                self.crashed = self.crashed.without(set);
                 self.paused = self.paused.without(set);
             }
             Fault::Join(set) => self.absent = self.absent.without(set),
@@ -176,12 +176,12 @@ impl Connectivity {
     }
 
     fn is_disrupted(&self) -> bool {
-        !(self.partitions.is_empty() && self.down.is_empty() && self.paused.is_empty() && self.absent.is_empty())
+        !(self.partitions.is_empty() && self.crashed.is_empty() && self.paused.is_empty() && self.absent.is_empty())
     }
 
-    /// All nodes, grouped by the nodes that they can reach.
+    /// Groups the nodes into sides: the nodes of one side can reach the same set of nodes.
     fn sides(&self) -> Vec<(NodeSet, Reachability)> {
-        let unavailable = [&self.down, &self.paused, &self.absent];
+        let unavailable = [&self.crashed, &self.paused, &self.absent];
         let sets = unavailable.into_iter().chain(self.partitions.iter().flat_map(|(_, partition)| partition.sets()));
         let mut boundaries: BTreeSet<u32> = sets.flat_map(NodeSet::ranges).flat_map(|&(low, high)| [low, high]).collect();
         boundaries.extend([0, self.nodes]);
@@ -237,15 +237,15 @@ struct PeriodCollector {
 type SidesKey = Vec<(Vec<(u32, u32)>, Reachability)>;
 
 impl PeriodCollector {
-    /// Adds a stretch of time with unchanged sides, and the operations sent in it. Stretches with equal sides share one period.
+    /// Adds an interval in which the sides did not change, and the operations sent in it. Equal sides share one [`Period`].
     fn add(&mut self, from: Time, to: Time, sides: Vec<(NodeSet, Reachability)>, requests: &[(Time, &OperationOutcome)]) {
         if from == to && requests.is_empty() {
             return;
         }
         let key = sides.iter().map(|(set, reachability)| (set.ranges().to_vec(), *reachability)).collect();
         let index = *self.index_by_sides.entry(key).or_insert_with(|| {
-            let side = |(nodes, reachability)| Side { nodes, reachability, requests: Requests::default() };
-            let sides = sides.into_iter().map(side).collect();
+            let new_side = |(nodes, reachability)| Side { nodes, reachability, requests: Requests::default() };
+            let sides = sides.into_iter().map(new_side).collect();
             self.periods.push(Period { from, to, count: 0, total_length: 0, sides });
             self.periods.len() - 1
         });
@@ -286,7 +286,7 @@ mod tests {
     /// Brute-force oracle for mutual reachability.
     fn reach_each_other(connectivity: &Connectivity, from: NodeId, to: NodeId) -> bool {
         let is_down =
-            |node| [&connectivity.down, &connectivity.paused, &connectivity.absent].iter().any(|set| set.contains(node));
+            |node| [&connectivity.crashed, &connectivity.paused, &connectivity.absent].iter().any(|set| set.contains(node));
         let can_send = |from: NodeId, to: NodeId| {
             connectivity.partitions.iter().all(|(_, partition)| match partition {
                 Partition::Groups(groups) => {
@@ -311,7 +311,7 @@ mod tests {
             let mut connectivity = Connectivity {
                 nodes: NODES,
                 partitions: Vec::new(),
-                down: node_set(0),
+                crashed: node_set(0),
                 paused: node_set(0),
                 absent: node_set(draw() & draw() & draw()),
             };

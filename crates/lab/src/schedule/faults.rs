@@ -1,5 +1,5 @@
-//! Converts the faults drawn by a nemesis to `[[faults]]` entries. The engine represents the start and the end of a fault as two
-//! events, which this module pairs into one entry with a duration.
+//! Converts the random faults drawn by a nemesis (the fault injector) to `[[faults]]` entries. The engine represents the start
+//! and the end of a fault as two events, which this module pairs into one entry with a duration.
 
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::text::ending_fault;
@@ -33,7 +33,7 @@ pub(super) fn to_entries(plan: &Plan, seed: u64) -> Vec<FaultEntry> {
 
 struct PairedFault {
     entry: FaultEntry,
-    /// Faults with the same number affect the same dynamic target.
+    /// Faults with the same number affect the same dynamic target: a node, such as the leader, that is looked up at run time.
     target_number: Option<u32>,
     /// Index of the event that ends the fault, or of its start event while no end is known.
     end_index: usize,
@@ -69,7 +69,7 @@ fn close_entries(entries: &mut Vec<PairedFault>, at: Time, end: &Fault, target_n
             entries[index].end_index = event_index;
             return true;
         }
-        let nodes = fault.affected_nodes_mut().expect("all other faults have nodes");
+        let nodes = fault.affected_nodes_mut().expect("every fault except partitions and degradations has a node set");
         let still_affected = nodes.without(&remaining_nodes);
         let ended = nodes.without(&still_affected);
         if ended.is_empty() {
@@ -82,7 +82,7 @@ fn close_entries(entries: &mut Vec<PairedFault>, at: Time, end: &Fault, target_n
         let previous_end_index = std::mem::replace(&mut entries[index].end_index, event_index);
         if !still_affected.is_empty() {
             if let FaultAction::Single(fault) = &mut open_entry.action {
-                *fault.affected_nodes_mut().expect("it had nodes before") = still_affected;
+                *fault.affected_nodes_mut().expect("the entry was cloned from one with a node set") = still_affected;
             }
             entries.insert(index, PairedFault { entry: open_entry, target_number, end_index: previous_end_index });
         }

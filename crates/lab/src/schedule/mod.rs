@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// Selects which random decisions a schedule makes explicit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum WrittenPart {
+pub enum ScheduleScope {
     /// Only faults, operations and options become explicit. Messages, timers and disks are still randomised by the seed.
     Plan,
     /// Every random decision becomes explicit.
@@ -27,10 +27,10 @@ pub enum WrittenPart {
 ///
 /// # Errors
 /// Fails if the original run cannot finish.
-pub fn write_out(plan: &Plan, seed: u64, part: WrittenPart) -> Result<Plan, RunFailure> {
+pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, RunFailure> {
     let (outcome, record) = record_seed(plan, seed)?;
     let mut operations = vec![Vec::new(); plan.populations.len()];
-    let drawn_populations = plan.existing_populations(seed);
+    let drawn_populations = plan.included_population_indices(seed);
     for (population, operation) in record.operations {
         operations[drawn_populations[population as usize]].push(operation);
     }
@@ -43,7 +43,7 @@ pub fn write_out(plan: &Plan, seed: u64, part: WrittenPart) -> Result<Plan, RunF
         entry.odds = if drawn_populations.contains(&index) { Probability::always() } else { Probability::never() };
     }
     explicit_plan.faults.extend(faults::to_entries(plan, seed));
-    if part == WrittenPart::Run {
+    if scope == ScheduleScope::Run {
         explicit_plan.schedule = Schedule { digest: Some(outcome.digest), script: Arc::new(record.script) };
     }
     Ok(rebuild(&explicit_plan)
@@ -65,8 +65,8 @@ fn with_listed_operations(plan: &Plan, entry: &PopulationEntry, operations: Vec<
     PopulationEntry { population, ..entry.clone() }
 }
 
-/// Parses a JSON scenario with a registry that contains only this plan's protocol.
-pub(crate) fn parse_again(plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
+/// Parses a JSON scenario that was derived from `plan`, using a registry that contains only this plan's protocol.
+pub(crate) fn parse_json_scenario(plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
     let registry = Registry::new().and(std::slice::from_ref(plan.protocol.0));
     let text = scenario.to_string();
     parse_with(&registry, &Source { name: plan.name.clone(), bytes: text.as_bytes() }, &[], &Files::default())
@@ -77,7 +77,7 @@ pub(crate) fn parse_again(plan: &Plan, scenario: &Value) -> Result<Plan, Errors>
 /// # Errors
 /// Fails if the edits made the plan invalid.
 pub(crate) fn rebuild(plan: &Plan) -> Result<Plan, Errors> {
-    let mut rebuilt = parse_again(plan, &plan.to_json())?;
+    let mut rebuilt = parse_json_scenario(plan, &plan.to_json())?;
     // Reuse the sampling tables of unchanged distributions, because building them takes longer than a short run.
     if rebuilt.engine_network == plan.engine_network {
         rebuilt.engine_network = plan.engine_network.clone();

@@ -2,7 +2,7 @@
 
 use crate::describe::format_scenario;
 use crate::plan::Plan;
-use crate::schedule::parse_again;
+use crate::schedule::parse_json_scenario;
 use serde_json::{Map, Value};
 
 pub(super) fn to_toml(plan: &Plan) -> String {
@@ -28,7 +28,7 @@ fn remove_defaults(plan: &Plan, scenario: &mut Map<String, Value>, path: &mut Ve
                 false => value_at(&mut candidate, path).and_then(Value::as_object_mut),
             };
             table.expect("the path leads to a table").shift_remove(key);
-            if parse_again(plan, &Value::Object(candidate.clone())).as_ref() == Ok(plan) {
+            if parse_json_scenario(plan, &Value::Object(candidate.clone())).as_ref() == Ok(plan) {
                 *scenario = candidate;
                 continue;
             }

@@ -1,4 +1,4 @@
-//! Shrinking passes that trim the start and the end of a run.
+//! Shrinking passes that trim the start and the end of a failing run. A change is kept only if the same property still fails.
 
 use super::{Shrinker, remove_idle_clients};
 use crate::plan::Plan;
@@ -10,7 +10,7 @@ use quorate_engine::workload::LoadModel;
 const WARM_UP: Nanos = SECOND;
 
 impl Shrinker<'_> {
-    /// Ends the run just after the violation. If the violation has no timestamp, tries each eighth of the duration instead.
+    /// Ends the run just after the violation. If the violation has no timestamp, tries 1/8, 2/8, ... of the duration instead.
     /// Returns whether the run got shorter.
     pub(super) fn cut_to_violation(&mut self) -> bool {
         let report = run_seed_with_detail(&self.plan, self.plan.seed, Verify::IfExpected, ReportDetail::Metrics);

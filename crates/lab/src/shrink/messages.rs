@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// A message counts as late if it takes this many times the usual delay.
 const LATE_FACTOR: Nanos = 4;
 
-/// The maximum number of failing seeds whose scripts are compared to find the shortest.
+/// How many failing seeds to try, at most, in search of the one that needs the fewest scripted fates.
 const FAILING_SEEDS_MAX: u64 = 8;
 
 /// The number of seeds scanned to find each additional failing seed.
@@ -34,7 +34,7 @@ impl Shrinker<'_> {
         for search in 1..=FAILING_SEEDS_MAX {
             let Some(seed) = next_seed else { break };
             self.plan = Plan { seed, ..original.clone() };
-            if self.quieten_and_script_fates(seed_count) {
+            if self.replace_network_with_script(seed_count) {
                 self.remove_fates(seed_count);
                 if best.as_ref().is_none_or(|best| count_fates(&self.plan) < count_fates(best)) {
                     best = Some(self.plan.clone());
@@ -47,7 +47,7 @@ impl Shrinker<'_> {
 
     /// Makes the network quiet and scripts the messages that were lost, late, duplicated or corrupted in this run. If the failure
     /// disappears, scripts every message instead. Returns whether either attempt succeeded.
-    fn quieten_and_script_fates(&mut self, seed_count: u64) -> bool {
+    fn replace_network_with_script(&mut self, seed_count: u64) -> bool {
         let plan = &self.plan;
         let Distribution::Constant { ns: usual_delay } = quiet_network(&plan.network).link.latency else { return false };
         let Ok((_, record)) = record_seed(plan, plan.seed) else { return false };

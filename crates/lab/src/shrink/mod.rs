@@ -1,7 +1,7 @@
-//! Shrinks a failing run to a small scenario in which the same property fails.
+//! Shrinks a failing run to a small scenario in which the same property (a check or an expectation) fails.
 //!
 //! The run is first converted to a schedule ([`crate::schedule`]), in which every fault and operation is a separate entry. Passes
-//! then remove and simplify entries, keeping each change with which the property still fails. A small change early in a run can
+//! then remove and simplify entries, keeping a change only if the property still fails. A small change early in a run can
 //! alter everything after it, so each candidate is tried with several seeds, which still randomise messages and timers. The
 //! passes repeat until they reach a fixed point or the budget of runs is spent.
 
@@ -16,7 +16,7 @@ mod trials;
 use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, Plan};
 use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
-use crate::schedule::{WrittenPart, write_out};
+use crate::schedule::{ScheduleScope, write_out};
 use quorate_check::Verdict;
 use quorate_engine::fault::Fault;
 use quorate_engine::workload::LoadModel;
@@ -43,11 +43,12 @@ pub struct Shrunk {
 }
 
 impl Shrunk {
-    /// Counts the `[[faults]]` entries plus the messages with a scripted fate.
+    /// Counts the `[[faults]]` entries plus the messages with a scripted fate (delay, loss, duplication or corruption).
     pub fn faults(&self) -> usize {
         self.plan.faults.len() + self.messages()
     }
 
+    /// Counts the messages with a scripted fate.
     pub fn messages(&self) -> usize {
         messages::count_fates(&self.plan)
     }
@@ -99,7 +100,7 @@ pub(crate) fn failing_property(plan: &Plan, seed: u64, property: Option<&str>) -
     found.ok_or_else(|| match property {
         Some(property) => RunFailure::new(
             "--property",
-            format!("\"{property}\" does not fail in this run; leave out --property, or choose another seed"),
+            format!("\"{property}\" does not fail in this run; omit --property or choose another seed"),
         ),
         None => RunFailure::new("--seed", "no check and no expectation fails in this run; choose a failing seed"),
     })
@@ -126,7 +127,7 @@ pub fn shrink_with(
     find_first: &FindFirst<'_>,
 ) -> Result<Shrunk, RunFailure> {
     let property = failing_property(plan, seed, property)?;
-    let mut explicit_plan = write_out(plan, seed, WrittenPart::Plan)?;
+    let mut explicit_plan = write_out(plan, seed, ScheduleScope::Plan)?;
     simplify::keep_only_property(&mut explicit_plan, &property);
     remove_idle_clients(&mut explicit_plan);
     let mut shrinker = Shrinker::new(explicit_plan.clone(), property, runs_max, find_first);
@@ -185,7 +186,7 @@ impl Shrinker<'_> {
     }
 }
 
-/// Removes populations without operations.
+/// Removes the populations (groups of clients) that have no operations left.
 fn remove_idle_clients(plan: &mut Plan) {
     let is_idle = |load_model: &LoadModel| matches!(load_model, LoadModel::Listed { operations } if operations.is_empty());
     plan.populations.retain(|entry| !is_idle(&entry.population.load_model));

@@ -1,4 +1,4 @@
-//! The shrinking pass that removes nodes. Removing a node decrements all higher node IDs.
+//! The shrinking pass that removes nodes from a failing scenario. Removing a node decrements all higher node IDs.
 
 use super::{Shrinker, remove_idle_clients};
 use crate::plan::{FaultAction, Plan};
@@ -8,6 +8,7 @@ use quorate_engine::workload::{AdminCommand, ClientOperation, LoadModel};
 use quorate_harness::options::Value;
 
 impl Shrinker<'_> {
+    /// Tries to remove each node, highest ID first. Returns whether any node was removed.
     pub(super) fn remove_nodes(&mut self, seed_count: u64) -> bool {
         // `remove_node` does not renumber regions, link settings or scripted messages. Other passes usually remove those first.
         let network = &self.plan.network;
@@ -33,7 +34,7 @@ pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
         *set = set.iter().filter(|node| *node != removed).map(|node| renumber(node, removed)).collect();
         !set.is_empty()
     };
-    // Assume that an option equal to the node count, such as the number of members, is meant to follow it.
+    // Assume that an option equal to the node count, such as the number of members, should shrink along with it.
     let options: Vec<(&'static str, Value)> = plan.options.iter().map(|(name, value)| (name, value.clone())).collect();
     for (name, value) in options {
         if value == Value::Integer(u64::from(old_count)) {
@@ -45,7 +46,7 @@ pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
     plan.clocks.retain_mut(|group| renumber_set(&mut group.nodes));
     plan.faults.retain_mut(|entry| {
         if let Some(target) = &mut entry.target {
-            // `members` holds offsets from the selected node. With one node fewer, the largest offset is out of range.
+            // `members` holds offsets from a node chosen at run time. With one node fewer, the largest offset is out of range.
             target.members.iter_mut().for_each(|set| *set = set.without(&NodeSet::one(NodeId(old_count - 1))));
         }
         let has_target = entry.target.is_some();

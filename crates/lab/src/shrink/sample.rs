@@ -12,7 +12,7 @@ use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey};
 use quorate_engine::time::{SECOND, Time};
 use quorate_harness::options::Value;
 
-/// How many fault-free excerpts to try. The number doubles with each additional fault.
+/// How many excerpts without faults to try. The number of excerpts doubles with each additional fault.
 const RUNS_WITHOUT_FAULTS: u64 = 250;
 
 /// The maximum number of faults in an excerpt.
@@ -24,7 +24,7 @@ const SMALL_CLUSTER_NODES: u32 = 3;
 /// The original run, from which excerpts are taken.
 pub(super) struct OriginalRun<'a> {
     pub(super) plan: &'a Plan,
-    /// How many faults the scenario lists explicitly. They precede the nemesis faults in `plan` and are often a deliberate
+    /// How many faults the scenario lists explicitly. They precede the random faults in `plan` and are often a deliberate
     /// sequence.
     pub(super) listed_fault_count: usize,
     /// The candidate values of each randomised option.
@@ -72,7 +72,7 @@ impl Rng {
 
 impl OriginalRun<'_> {
     /// Draws excerpt number `index`, with `fault_count` consecutive faults and possibly fewer nodes. Half of the excerpts have
-    /// quiet links, exact clocks and instant disks.
+    /// fault-free links with constant latency, perfect clocks and zero-latency disks.
     fn excerpt(&self, fault_count: usize, index: u64) -> Plan {
         let mut rng = Rng { key: RandomStreams::from_seed(index).stream(Purpose::Nemesis), count: 0 };
         let mut plan = Plan { seed: index, ..self.plan.clone() };

@@ -1,4 +1,4 @@
-//! Shrinking passes that simplify values: ideal machines and links, default options, and round times.
+//! Shrinking passes that simplify values: they try ideal hosts and links, default options, and rounded times.
 
 use super::{Shrinker, is_degradation};
 use crate::expect::{Claim, Expectation};
@@ -113,11 +113,11 @@ impl Shrinker<'_> {
                 has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, round_one));
             }
         }
-        has_changed | self.try_change(seed_count, round_fates)
+        has_changed | self.try_change(seed_count, round_message_delays)
     }
 }
 
-/// Merges all populations into one, and drops the clients that send nothing.
+/// Merges all populations (groups of clients) into one, and drops the clients that send nothing.
 fn merge_clients(plan: &mut Plan) {
     // Each operation is paired with its sender, identified as (population index, client number).
     let mut merged: Vec<((usize, u32), ListedOperation)> = Vec::new();
@@ -185,7 +185,7 @@ fn for_each_key_in(operation: &mut ClientOperation, change: &mut impl FnMut(&mut
 }
 
 /// Rounds the delays of scripted messages.
-fn round_fates(plan: &mut Plan) {
+fn round_message_delays(plan: &mut Plan) {
     let round = |fate: &mut Fate| {
         if let Ok(transit) = fate {
             transit.delay = round_to_one_digit(transit.delay);
@@ -202,7 +202,7 @@ fn count_times(plan: &Plan) -> usize {
     count
 }
 
-/// Calls `change` with a running index on every fault time, operation time and fault duration. Ignores changes that would reach
+/// Calls `change(index, time)` for every operation time, fault time and fault duration. Discards a changed value that would lie
 /// outside the run.
 fn for_each_time(plan: &mut Plan, mut change: impl FnMut(usize, &mut Nanos)) {
     let (end, mut index) = (plan.duration, 0);

@@ -20,7 +20,9 @@ pub fn find_in_order(count: u64, predicate: &(dyn Fn(u64) -> bool + Sync)) -> Op
 /// The smallest failing scenario found so far, and the budget for improving on it.
 pub(super) struct Shrinker<'a> {
     pub(super) plan: Plan,
+    /// The name of the check or expectation that must keep failing.
     pub(super) property: String,
+    /// Number of runs used so far.
     runs: u64,
     runs_max: u64,
     find_first: &'a FindFirst<'a>,
@@ -82,10 +84,9 @@ impl<'a> Shrinker<'a> {
         let predicate = |index: u64| rebuild(&scenario(index)).is_ok_and(|plan| reproduces_failure(&plan, plan.seed, property));
         let found = (self.find_first)(count, &predicate);
         self.runs += found.map_or(count, |index| index + 1);
-        let plan = found.and_then(|index| rebuild(&scenario(index)).ok());
-        let is_found = plan.is_some();
-        self.plan = plan.unwrap_or_else(|| self.plan.clone());
-        is_found
+        let Some(plan) = found.and_then(|index| rebuild(&scenario(index)).ok()) else { return false };
+        self.plan = plan;
+        true
     }
 
     /// Delta debugging: tries to remove all items, then chunks of half the size, down to single items (after A. Zeller and R.
@@ -115,13 +116,14 @@ impl<'a> Shrinker<'a> {
     }
 }
 
-/// Whether the run reproduces the failure. If the plan uses a planted bug, the correct variant must also pass the same run.
+/// Whether the run reproduces the failure. If the plan's variant has a deliberate bug, the correct protocol must pass.
 /// Otherwise the shrinker could settle on a run that fails merely because it ends before the replicas can agree.
 fn reproduces_failure(plan: &Plan, seed: u64, property: &str) -> bool {
     fails_in(plan, seed, property)
         && (plan.variant == RIGHT_VARIANT || !fails_in(&Plan { variant: RIGHT_VARIANT, ..plan.clone() }, seed, property))
 }
 
+/// Whether the check or expectation named `property` fails in the run with this seed.
 pub(crate) fn fails_in(plan: &Plan, seed: u64, property: &str) -> bool {
     run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)
         .is_ok_and(|report| property_fails(&report, property))

@@ -8,7 +8,7 @@ use super::{
 };
 use libm::{exp, log1p};
 use quorate_engine::latency::normal_quantile;
-use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey};
+use quorate_engine::random::{Purpose, RandomStreams, StreamKey};
 
 /// The measured coverage of one interval method on one estimation problem.
 #[derive(Clone, PartialEq, Debug)]
@@ -16,6 +16,7 @@ pub struct Coverage {
     /// Describes the estimated quantity, such as `p90 of 100 lognormal values`.
     pub question: String,
     pub family: Family,
+    /// Number of samples drawn.
     pub repeats: u32,
     /// Number of samples whose interval contained the true value.
     pub covered: u32,
@@ -30,13 +31,13 @@ pub struct Coverage {
 pub enum Family {
     /// Order statistics for quantiles and Clopper-Pearson for shares. Coverage is at least the level for every distribution.
     Exact,
-    /// Confidence sequences, stopped as soon as they decide. The level holds at every sample size at once.
+    /// Confidence sequences, stopped as soon as they exclude the bound. The level holds at every sample size at once.
     Sequential,
     /// Student's t. The level holds for normally distributed values only.
     Student,
     /// The mean of values between 0 and 1, by Student's t or, if the values are too skewed, by Hoeffding's inequality.
     Bounded,
-    /// A quantile over the operations of many runs, where each run counts as one observation.
+    /// A latency quantile over the operations of many runs, where each run counts as one observation.
     Operations,
 }
 
@@ -104,13 +105,13 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
         let question = format!("{quantile} of {size} {} values", distribution.name());
         measure(question, Family::Exact, distribution.quantile(quantile.to_f64()), &|draws| {
             let values = sorted(&draws.values(distribution, size));
-            Experiment { interval: quantile_interval(&values, quantile, LEVEL), size, is_doubtful: false }
+            Experiment { interval: quantile_interval(&values, quantile, LEVEL), size, is_unreliable: false }
         });
     }
     for (share, size) in [(0.5, 30), (0.1, 100), (0.001, 1_000), (0.99, 300)] {
         measure(format!("share {share} in {size} trials"), Family::Exact, share, &|draws| {
             let hits = (0..size).filter(|_| draws.next() < share).count() as u64;
-            Experiment { interval: share_interval(hits, size as u64, LEVEL), size, is_doubtful: false }
+            Experiment { interval: share_interval(hits, size as u64, LEVEL), size, is_unreliable: false }
         });
     }
     // In the first two cases the bound equals the true share, so every early stop is an error. In the other cases the two differ,
@@ -123,7 +124,7 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
                 hits += u64::from(draws.next() < share);
                 count += 1;
             }
-            Experiment { interval: sequence.interval(hits, count, LEVEL), size: count as usize, is_doubtful: false }
+            Experiment { interval: sequence.interval(hits, count, LEVEL), size: count as usize, is_unreliable: false }
         });
     }
     for (distribution, digits, bound) in
@@ -141,7 +142,7 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
                 values.push(value);
             }
             let interval = sequential_quantile_interval(&sorted(&values), quantile, LEVEL);
-            Experiment { interval, size: values.len(), is_doubtful: false }
+            Experiment { interval, size: values.len(), is_unreliable: false }
         });
     }
     for distribution in [Distribution::Normal, Distribution::Exponential, Distribution::Lognormal] {
@@ -171,7 +172,7 @@ pub fn measure_coverages(repeats: u32) -> Vec<Coverage> {
             };
             let latencies: Vec<Latencies> = (0..runs).map(latencies_of_run).collect();
             let interval = PooledLatencies::of(&latencies).interval(quantile, LEVEL);
-            Experiment { interval, size: runs, is_doubtful: interval.high.is_infinite() }
+            Experiment { interval, size: runs, is_unreliable: interval.high.is_infinite() }
         });
     }
     coverages
@@ -191,14 +192,14 @@ struct Experiment {
     interval: Interval,
     size: usize,
     /// Whether a report would mark the interval as unreliable.
-    is_doubtful: bool,
+    is_unreliable: bool,
 }
 
 impl Experiment {
     fn of_mean(values: &[f64], support: Support) -> Experiment {
         let moments = Moments::of(values);
-        let is_doubtful = moments.values_needed().is_some();
-        Experiment { interval: moments.interval(support, LEVEL), size: values.len(), is_doubtful }
+        let is_unreliable = moments.values_needed().is_some();
+        Experiment { interval: moments.interval(support, LEVEL), size: values.len(), is_unreliable }
     }
 }
 
@@ -213,11 +214,11 @@ fn measure_coverage(
     let mut coverage = Coverage { question, family, repeats, covered: 0, values: 0.0, flagged: 0 };
     for repeat in 0..repeats {
         let key = RandomStreams::from_seed(u64::from(repeat)).stream(Purpose::Workload);
-        let Experiment { interval, size, is_doubtful } = run_experiment(&mut UniformDraws { key, next: 0 });
+        let Experiment { interval, size, is_unreliable } = run_experiment(&mut UniformDraws { key, next: 0 });
         // Some interval ends are found by bisection and are slightly inexact.
         coverage.covered += u32::from(interval.low - 1e-12 <= true_value && true_value <= interval.high + 1e-12);
         coverage.values += size as f64;
-        coverage.flagged += u32::from(is_doubtful);
+        coverage.flagged += u32::from(is_unreliable);
     }
     coverage.values /= f64::from(repeats);
     coverage
@@ -232,7 +233,7 @@ impl UniformDraws {
     /// Returns a uniformly distributed value strictly between 0 and 1.
     fn next(&mut self) -> f64 {
         self.next += 1;
-        let Draw(bits) = Draw(self.key.draw(0, self.next));
+        let bits = self.key.draw(0, self.next);
         ((bits >> 11) as f64 + 0.5) / (1u64 << 53) as f64
     }
 
@@ -248,7 +249,7 @@ mod tests {
     #[test]
     fn intervals_reach_their_nominal_coverage() {
         for coverage in measure_coverages(2_000) {
-            // For skewed values, Student's t may cover less, but then most intervals must be flagged as doubtful.
+            // For skewed values, Student's t may cover less, but then most intervals must be flagged as unreliable.
             let is_skewed = coverage.family == Family::Student && !coverage.question.contains(" normal values");
             let is_flagged = coverage.flagged > coverage.repeats / 2;
             assert!(coverage.share() >= if is_skewed { 0.92 } else { 0.94 } || is_skewed && is_flagged, "{coverage:?}");

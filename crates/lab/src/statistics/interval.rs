@@ -80,14 +80,14 @@ pub fn sequential_quantile_interval(sorted: &[f64], quantile: Quantile, level: f
     interval_between(sorted, ((min_hits > 0).then_some(min_hits), (max_hits < count).then_some(max_hits + 1)))
 }
 
-/// Returns how many runs must all satisfy a condition to show, at confidence `level`, that its probability is at least `share`
+/// Returns how many runs without a failure show, at confidence `level`, that the success probability is at least `share`
 /// (strictly between 0 and 1). This is also the smallest sample for which [`quantile_interval`] has a finite upper end for the
 /// quantile `share`.
 pub fn runs_to_bound(share: f64, level: f64) -> u64 {
     libm::ceil(log((1.0 - level) / 2.0) / log(share)) as u64
 }
 
-/// Like [`runs_to_bound`], when the test is repeated after every run.
+/// Like [`runs_to_bound`], but for a test that is repeated after every run.
 pub fn sequential_runs_to_bound(share: f64, level: f64) -> u64 {
     let sequence = ConfidenceSequence::tuned_for(share);
     let is_enough = |runs: u64| sequence.rules_out(share, runs, runs, level);

@@ -111,7 +111,7 @@ pub struct Summary {
     /// The 95 % confidence interval of the mean; unbounded for a single value.
     pub ci95: Interval,
     /// If the sample is too small for `ci95` to be reliable, the sample size that would be needed.
-    pub doubtful_below: Option<u64>,
+    pub runs_needed: Option<u64>,
 }
 
 impl Summary {
@@ -120,7 +120,7 @@ impl Summary {
         Summary::with_censored(values, 0, support)
     }
 
-    /// Like [`Summary::of`], with `censored` further values that count as infinite. `None` if `observed` is empty.
+    /// Like [`Summary::of`], with `censored` additional values that count as infinite. `None` if `observed` is empty.
     pub fn with_censored(observed: &[f64], censored: u64, support: Support) -> Option<Summary> {
         if observed.is_empty() {
             return None;
@@ -130,7 +130,7 @@ impl Summary {
         let moments = Moments::of(&values);
         let ci95 = moments.interval(support, 0.95);
         // For values between 0 and 1, `Moments::interval` already falls back to a distribution-free interval.
-        let doubtful_below = if support == Support::Share { None } else { moments.values_needed() };
+        let runs_needed = if support == Support::Share { None } else { moments.values_needed() };
         Some(Summary {
             count: observed.len() as u64,
             censored,
@@ -141,7 +141,7 @@ impl Summary {
             min: sorted[0],
             max: sorted[sorted.len() - 1],
             ci95,
-            doubtful_below,
+            runs_needed,
         })
     }
 }
@@ -187,9 +187,9 @@ mod tests {
             let values: Vec<f64> = (1..=count).map(|value| value as f64).collect();
             for percent in 1..=99u64 {
                 let quantile = Quantile::of_percent_digits(&format!("{percent:02}")).unwrap();
-                let enough =
+                let reaches_percentile =
                     |value: &&f64| values.iter().filter(|other| other <= value).count() as u64 * 100 >= percent * count as u64;
-                assert_eq!(quantile.of(&values), *values.iter().find(enough).unwrap(), "p{percent} of {count}");
+                assert_eq!(quantile.of(&values), *values.iter().find(reaches_percentile).unwrap(), "p{percent} of {count}");
             }
         }
     }

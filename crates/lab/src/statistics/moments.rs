@@ -8,6 +8,7 @@ use super::interval::{Interval, student_interval};
 use super::share::share_interval;
 use libm::{log, pow, sqrt};
 
+/// The range of values that a metric can take.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Support {
     /// Values lie between 0 and 1.
@@ -23,13 +24,13 @@ pub struct Moments {
     pub count: u64,
     pub mean: f64,
     /// The sum of the squared deviations from the mean.
-    pub squares: f64,
+    pub sum_of_squares: f64,
     /// The sum of the cubed deviations from the mean.
-    pub cubes: f64,
+    pub sum_of_cubes: f64,
     pub min: f64,
     pub max: f64,
     /// Whether every value is 0 or 1.
-    pub binary: bool,
+    pub is_binary: bool,
 }
 
 impl Moments {
@@ -44,11 +45,11 @@ impl Moments {
             count: values.len() as u64,
             // If all values are equal, use that value: the computed mean may have a rounding error.
             mean: if min == max { min } else { mean },
-            squares: sum_of_deviations(2),
-            cubes: sum_of_deviations(3),
+            sum_of_squares: sum_of_deviations(2),
+            sum_of_cubes: sum_of_deviations(3),
             min,
             max,
-            binary: values.iter().all(|value| is_binary(*value)),
+            is_binary: values.iter().all(|value| is_binary(*value)),
         }
     }
 
@@ -60,7 +61,7 @@ impl Moments {
     /// than 25 times the squared skewness (*Sampling Techniques*, 2.15). Smaller samples have less than nominal coverage.
     pub fn values_needed(&self) -> Option<u64> {
         let count = self.count as f64;
-        let (second_moment, third_moment) = (self.squares / count, self.cubes / count);
+        let (second_moment, third_moment) = (self.sum_of_squares / count, self.sum_of_cubes / count);
         // The squared skewness is third² / second³.
         let needed = 25.0 * third_moment * third_moment / (second_moment * second_moment * second_moment);
         (!self.all_equal() && second_moment > 0.0 && needed.is_finite() && needed >= count).then(|| needed as u64 + 1)
@@ -71,12 +72,14 @@ impl Moments {
     pub fn interval(&self, support: Support, level: f64) -> Interval {
         match support {
             _ if self.count < 2 || !self.mean.is_finite() => Interval::UNBOUNDED,
-            Support::Share if self.binary => share_interval(libm::round(self.mean * self.count as f64) as u64, self.count, level),
+            Support::Share if self.is_binary => {
+                share_interval(libm::round(self.mean * self.count as f64) as u64, self.count, level)
+            }
             Support::Share if self.values_needed().is_some() => self.distribution_free_interval(support, level),
             _ if self.all_equal() => self.distribution_free_interval(support, level),
             _ => {
                 let count = self.count as f64;
-                student_interval(self.mean, sqrt(self.squares / (count - 1.0) / count), count, level)
+                student_interval(self.mean, sqrt(self.sum_of_squares / (count - 1.0) / count), count, level)
             }
         }
     }
@@ -85,7 +88,7 @@ impl Moments {
     /// Student's t.
     pub fn conservative_interval(&self, support: Support, level: f64) -> Interval {
         let is_too_skewed = self.count > 1 && self.mean.is_finite() && self.values_needed().is_some();
-        if is_too_skewed && !(support == Support::Share && self.binary) {
+        if is_too_skewed && !(support == Support::Share && self.is_binary) {
             self.distribution_free_interval(support, level)
         } else {
             self.interval(support, level)
@@ -113,8 +116,8 @@ pub(crate) fn is_binary(value: f64) -> bool {
 }
 
 /// A distribution-free confidence interval for the mean of values between 0 and 1 (Hoeffding, JASA 58, 1963, theorem 1). It
-/// contains every candidate mean within a Kullback-Leibler divergence of the observed mean. If all values are 0 or all are 1, it
-/// equals the Clopper-Pearson interval.
+/// contains every candidate mean whose Kullback-Leibler divergence from the observed mean is small enough. If all values are 0 or
+/// all are 1, it equals the Clopper-Pearson interval.
 pub fn hoeffding_interval(mean: f64, count: u64, level: f64) -> Interval {
     let mean = mean.clamp(0.0, 1.0);
     let max_divergence = -log((1.0 - level) / 2.0) / count as f64;
@@ -135,14 +138,14 @@ mod tests {
 
     #[test]
     fn equal_values_bound_their_mean_only_by_the_range_of_the_metric() {
-        let infinite = f64::INFINITY;
+        let infinity = f64::INFINITY;
         for (value, support, low, high) in [
             // The upper end is 1 - 0.005^(1/200), the same as for a share with 0 successes in 200 runs.
             (0.0, Support::Share, 0.0, 0.026_143),
             (1.0, Support::Share, 0.973_856, 1.0),
-            (0.0, Support::NonNegative, 0.0, infinite),
-            (7.0, Support::NonNegative, 6.816_99, infinite),
-            (7.0, Support::Real, -infinite, infinite),
+            (0.0, Support::NonNegative, 0.0, infinity),
+            (7.0, Support::NonNegative, 6.816_99, infinity),
+            (7.0, Support::Real, -infinity, infinity),
         ] {
             let interval = Moments::of(&[value; 200]).interval(support, 0.99);
             assert!(is_near(interval, low, high), "{value}: {interval:?}");

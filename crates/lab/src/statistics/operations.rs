@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// Latencies that agree in this many leading bits share a bucket.
 const BUCKET_BITS: u32 = 11;
 
-/// The latencies of one run's operations, as a histogram whose buckets are less than 0.1 % wide.
+/// The latencies of one run's operations, as a histogram with a relative bucket width below 0.1 %.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Latencies {
     /// The nonempty buckets, in ascending order.
@@ -64,7 +64,7 @@ impl Latencies {
         self.buckets.last().map(|bucket| seconds(bucket.max))
     }
 
-    /// Returns the cumulative histogram as `(latency in seconds, number of operations at most that slow)`.
+    /// Returns the cumulative histogram as `(latency in seconds, number of operations that took no longer)`.
     pub(crate) fn cumulative_counts(&self) -> Vec<(f64, u64)> {
         self.buckets.iter().map(|bucket| (seconds(bucket.max), bucket.cumulative_count)).collect()
     }
@@ -81,8 +81,8 @@ impl Latencies {
     }
 }
 
+/// The latencies of several runs, both per run and merged.
 #[derive(Clone, Debug)]
-/// The latencies of several runs, separately and merged.
 pub struct PooledLatencies<'r> {
     runs: Vec<&'r Latencies>,
     all: Latencies,
@@ -112,7 +112,7 @@ impl<'r> PooledLatencies<'r> {
 
     /// The confidence interval of a quantile, in seconds. For each candidate latency, every run contributes the fraction of its
     /// operations that took no longer, and a confidence interval of the mean fraction decides whether the candidate is plausible.
-    /// An end that the runs do not bound is infinite.
+    /// An end of the interval is infinite if there are too few runs to bound it.
     pub fn interval(&self, quantile: Quantile, level: f64) -> Interval {
         let Some(bucket_index) = self.all.bucket_index(quantile) else { return Interval::UNBOUNDED };
         let (probability, buckets) = (quantile.to_f64(), &self.all.buckets);

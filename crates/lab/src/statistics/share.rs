@@ -1,4 +1,4 @@
-//! Confidence intervals of a share (a probability estimated from trials): an exact one for a number of trials fixed in advance
+//! Confidence intervals for a *share* (a binomial proportion): an exact interval for a number of trials fixed in advance
 //! (Clopper and Pearson, Biometrika 26, 1934), and a confidence sequence, which allows a test after every trial.
 
 use super::Interval;
@@ -23,8 +23,8 @@ pub fn share_interval(hits: u64, count: u64, level: f64) -> Interval {
 /// A confidence sequence: intervals of a share that remain valid when they are checked after every trial.
 ///
 /// If `p` is the true share, the likelihood of the trials under a beta mixture, divided by their likelihood under `p`, is a
-/// martingale with mean 1. By Ville's inequality, it ever reaches 1/x with probability at most x (Ville 1939; Robbins, Ann. Math.
-/// Stat. 41, 1970). The sequence excludes every `p` whose ratio has reached that threshold.
+/// martingale with mean 1. By Ville's inequality, the probability that it ever reaches 1/x is at most x
+/// (Ville 1939; Robbins, Ann. Math. Stat. 41, 1970). The sequence excludes every `p` whose ratio has reached that threshold.
 ///
 /// The beta prior is centred on the share of interest, with a pseudo-count of 0.5 for the rarer outcome. The sequence is valid
 /// whichever share is chosen, and narrowest near that share.

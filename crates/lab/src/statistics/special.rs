@@ -1,5 +1,5 @@
-//! The beta distribution and the quantiles of Student's t. Normal quantiles come from the engine, which also uses them for
-//! latencies.
+//! Special functions: the beta distribution and the quantiles of Student's t. Normal quantiles come from the engine, which
+//! also uses them for latencies.
 
 use libm::{exp, expm1, lgamma, log, log1p, pow, sqrt};
 use quorate_engine::latency::normal_quantile;
@@ -44,7 +44,7 @@ pub(super) fn ln_beta(a: f64, b: f64) -> f64 {
     lgamma(a) + lgamma(b) - lgamma(a + b)
 }
 
-/// The CDF of the beta distribution, from the continued fraction DLMF 8.17.22. Where that converges slowly, uses the symmetry
+/// The CDF of the beta distribution, from the continued fraction DLMF 8.17.22. Where it converges slowly, uses the symmetry
 /// I(x; a, b) = 1 - I(1 - x; b, a).
 pub(super) fn beta_cdf(x: f64, a: f64, b: f64) -> f64 {
     if x <= 0.0 || x >= 1.0 {

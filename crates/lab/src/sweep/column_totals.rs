@@ -1,4 +1,5 @@
-//! Accumulates one metric (a column) over the runs of a sweep point, without keeping all values in memory.
+//! Accumulates one metric (a column) over the runs of one point of a sweep's parameter grid, without keeping all values in
+//! memory. The first pass over the rows computes the moments; later passes, if needed, find the exact quantiles.
 
 use super::Column;
 use super::select::{RankSelection, from_sort_key, sort_key};
@@ -18,22 +19,23 @@ pub(super) struct Ranks {
     high: Option<u64>,
 }
 
-/// The running totals of a column. `min`, `max` and the keys of `counts` are encoded with [`sort_key`].
+/// The running totals of a column. `min`, `max` and the keys of `histogram` are encoded with [`sort_key`].
 #[derive(Clone, Debug)]
 pub(super) struct ColumnTotals {
     pub(super) count: u64,
     sum: f64,
-    /// The sums of the squared and of the cubed deviations from the mean.
-    squares: f64,
-    cubes: f64,
+    /// The sum of the squared deviations from the mean.
+    sum_of_squares: f64,
+    /// The sum of the cubed deviations from the mean.
+    sum_of_cubes: f64,
     /// Whether every value is 0 or 1.
-    binary: bool,
+    is_binary: bool,
     support: Support,
     min: u64,
     max: u64,
     /// Number of occurrences of each value, or `None` once there are more than [`DISTINCT_MAX`] distinct values. Most metrics are
     /// small counts and stay below the limit.
-    counts: Option<BTreeMap<u64, u64>>,
+    histogram: Option<BTreeMap<u64, u64>>,
     /// Every value of the column, if the point has few enough runs to keep them in memory.
     buffered: Vec<f64>,
     /// The search for the quantiles, which starts after the first pass.
@@ -52,13 +54,13 @@ impl ColumnTotals {
         ColumnTotals {
             count: 0,
             sum: 0.0,
-            squares: 0.0,
-            cubes: 0.0,
-            binary: true,
+            sum_of_squares: 0.0,
+            sum_of_cubes: 0.0,
+            is_binary: true,
             support: metrics::support(&column.name, column.unit),
             min: u64::MAX,
             max: 0,
-            counts: Some(BTreeMap::new()),
+            histogram: Some(BTreeMap::new()),
             buffered: Vec::new(),
             selection: None,
         }
@@ -69,7 +71,7 @@ impl ColumnTotals {
     }
 
     /// Adds a block of rows during the first pass.
-    pub(super) fn add_block(&mut self, column: &[Option<f64>], keeps_values: bool) {
+    pub(super) fn add_block(&mut self, column: &[Option<f64>], should_buffer: bool) {
         let present_values = || column.iter().copied().flatten();
         let Some(first) = present_values().next() else { return };
         if column.iter().all(|value| value.map(f64::to_bits) == Some(first.to_bits())) {
@@ -83,7 +85,7 @@ impl ColumnTotals {
             let sum =
                 |power: i32| present_values().map(|value| (0..power).fold(1.0, |product, _| product * (value - mean))).sum();
             self.merge_moments(count, mean, sum(2), sum(3));
-            if self.counts.is_some() {
+            if self.histogram.is_some() {
                 keys.sort_unstable();
                 keys.chunk_by(|first, other| first == other)
                     .for_each(|group| self.record_occurrences(group[0], group.len() as u64));
@@ -93,7 +95,7 @@ impl ColumnTotals {
         }
         // Summing in row order gives exactly the same mean as other reports of these runs.
         self.sum = present_values().fold(self.sum, |sum, value| sum + value);
-        if keeps_values {
+        if should_buffer {
             self.buffered.extend(present_values());
         }
     }
@@ -101,43 +103,43 @@ impl ColumnTotals {
     /// Records `count` occurrences of one value. Discards the histogram once it has too many distinct values.
     fn record_occurrences(&mut self, key: u64, count: u64) {
         self.update_range(key);
-        if let Some(counts) = &mut self.counts {
-            *counts.entry(key).or_insert(0) += count;
-            if counts.len() > DISTINCT_MAX {
-                self.counts = None;
+        if let Some(histogram) = &mut self.histogram {
+            *histogram.entry(key).or_insert(0) += count;
+            if histogram.len() > DISTINCT_MAX {
+                self.histogram = None;
             }
         }
     }
 
     fn update_range(&mut self, key: u64) {
         (self.min, self.max) = (self.min.min(key), self.max.max(key));
-        self.binary &= is_binary(from_sort_key(key));
+        self.is_binary &= is_binary(from_sort_key(key));
     }
 
     /// Merges the sums of squares and cubes of another sample (Chan, Golub and LeVeque 1983, pairwise update; for cubes Pébay
     /// 2008).
-    fn merge_moments(&mut self, count: f64, mean: f64, squares: f64, cubes: f64) {
+    fn merge_moments(&mut self, count: f64, mean: f64, sum_of_squares: f64, sum_of_cubes: f64) {
         let previous_count = self.count as f64;
         if self.count > 0 {
             let (delta, total_count) = (mean - self.sum / previous_count, previous_count + count);
-            self.cubes +=
+            self.sum_of_cubes +=
                 delta * delta * delta * (previous_count * count * (previous_count - count) / (total_count * total_count));
-            self.cubes += 3.0 * delta * (previous_count * squares - count * self.squares) / total_count;
-            self.squares += delta * delta * (previous_count * count / total_count);
+            self.sum_of_cubes += 3.0 * delta * (previous_count * sum_of_squares - count * self.sum_of_squares) / total_count;
+            self.sum_of_squares += delta * delta * (previous_count * count / total_count);
         }
-        self.squares += squares;
-        self.cubes += cubes;
+        self.sum_of_squares += sum_of_squares;
+        self.sum_of_cubes += sum_of_cubes;
         self.count += count as u64;
     }
 
     /// Starts the search for the quantiles. If the histogram or the values are in memory, the search completes immediately.
-    pub(super) fn finish_first_pass(&mut self, ranks: &[Ranks; 3], keeps_values: bool) {
+    pub(super) fn finish_first_pass(&mut self, ranks: &[Ranks; 3], should_buffer: bool) {
         let wanted_ranks = ranks.iter().flat_map(|ranks| [Some(ranks.estimate), ranks.low, ranks.high]).flatten();
-        self.selection = Some(match self.counts.take() {
-            Some(counts) => RankSelection::from_counts(&counts, wanted_ranks),
+        self.selection = Some(match self.histogram.take() {
+            Some(histogram) => RankSelection::from_counts(&histogram, wanted_ranks),
             None => {
                 let mut selection = RankSelection::new(self.min, self.max, self.count, wanted_ranks);
-                while keeps_values && selection.needs_pass() {
+                while should_buffer && selection.needs_pass() {
                     self.buffered.iter().for_each(|value| selection.add(*value));
                     selection.end_pass();
                 }
@@ -174,18 +176,18 @@ impl ColumnTotals {
     /// Returns the statistics of the metric. Call this only after the last pass.
     pub(super) fn summarise(&self, ranks: &[Ranks; 3]) -> MetricSummary {
         let count = self.count as f64;
-        let variance = if self.varies() { self.squares / (count - 1.0) } else { 0.0 };
+        let variance = if self.varies() { self.sum_of_squares / (count - 1.0) } else { 0.0 };
         let has_several_values = self.count > 1;
         let moments = Moments {
             count: self.count,
             mean: self.mean(),
-            squares: self.squares,
-            cubes: self.cubes,
+            sum_of_squares: self.sum_of_squares,
+            sum_of_cubes: self.sum_of_cubes,
             min: from_sort_key(self.min),
             max: from_sort_key(self.max),
-            binary: self.binary,
+            is_binary: self.is_binary,
         };
-        let selection = self.selection.as_ref().expect("the ranks selected in the first pass");
+        let selection = self.selection.as_ref().expect("the first pass must be finished before summarising");
         let quantile = |ranks: &Ranks| {
             let end = |rank: Option<u64>, unbounded: f64| rank.map_or(unbounded, |rank| selection.value_at(rank));
             (

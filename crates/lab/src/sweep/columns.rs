@@ -1,5 +1,5 @@
-//! Defines the metric columns of a sweep as the union of the metrics of all points. A cell is empty if the point's protocol lacks
-//! the metric.
+//! Defines the metric columns of a sweep as the union of the metrics of all points (combinations of parameter values). A cell
+//! is empty if the point's protocol lacks the metric.
 
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
@@ -36,7 +36,7 @@ pub(super) fn merge_columns(plans: &[Plan]) -> (Vec<Column>, Vec<Vec<usize>>) {
 fn columns_of_plan(plan: &Plan) -> impl Iterator<Item = Column> {
     let metrics = metrics::for_protocol(plan.protocol.0)
         .map(|metric| Column { name: metric.name.to_string(), unit: Unit::of_metric(metric) });
-    metrics.chain(plan.message_counts.iter().map(|slice| Column { name: slice.name.to_string(), unit: slice.unit }))
+    metrics.chain(plan.message_counts.iter().map(|count| Column { name: count.name.to_string(), unit: count.unit }))
 }
 
 /// Returns the values of a run, in the order of its plan's columns.

@@ -24,7 +24,7 @@ impl Axis {
         let values: Vec<String> = split_values(values).into_iter().map(|value| value.trim().to_string()).collect();
         for (index, value) in values.iter().enumerate() {
             if value.is_empty() {
-                return Err(format!("value {} is empty; write \"\" for an empty text", index + 1));
+                return Err(format!("value {} is empty; write \"\" for an empty string", index + 1));
             }
             if values[..index].iter().any(|earlier| are_equal_values(earlier, value)) {
                 return Err(format!("the value {value} appears twice"));
@@ -61,7 +61,7 @@ pub fn grid(vary: &[String], set: &[Override]) -> Result<Vec<Axis>, String> {
         }
         if key == "seed" {
             return Err(format!(
-                "--vary {text}: seeds cannot be varied; use --seeds for their number and --seed for the first one"
+                "--vary {text}: seeds cannot be varied; use --seeds for the number of seeds and --seed for the first"
             ));
         }
         axes.push(axis);
@@ -158,7 +158,7 @@ mod tests {
             (&["nodes=3,5,3.0"], "the value 3.0 appears twice"),
             (&["nodes=3", "nodes=5"], "nodes is varied twice"),
             (&["nodes=3", "network.loss=1"], "network.loss is also in --set"),
-            (&["seed=1,2"], "use --seeds for their number"),
+            (&["seed=1,2"], "use --seeds for the number of seeds"),
         ] {
             let error = grid(&vary.iter().map(|axis| axis.to_string()).collect::<Vec<_>>(), &set).unwrap_err();
             let flag = format!("--vary {}", vary[vary.len() - 1]);

@@ -1,5 +1,5 @@
-//! The manifest of a sweep, stored as `sweep.json` in its folder. It holds everything needed to read the result files (parts)
-//! without the scenario.
+//! The manifest of a sweep, stored as `sweep.json` in its folder. It holds everything needed to read the results without the
+//! scenario. A *point* is one combination of the varied values, a *row* is one run, and a *part* is one file of rows.
 
 use super::columns::parse_unit;
 use super::grid::value_indices;
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 /// The format version of `sweep.json` and of the part files.
 pub const FORMAT: u64 = 1;
 
-/// Everything about a sweep except its plans.
+/// Describes a sweep's grid, seeds, columns and files.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Manifest {
     /// The version of quorate that computes the rows.
@@ -108,17 +108,18 @@ impl Manifest {
     /// Fails if the document comes from another version, lacks a field, or contradicts itself.
     pub fn from_json(document: &Value) -> Result<Manifest, ManifestError> {
         if let Some(format) = document.get("format").filter(|format| format.as_u64() != Some(FORMAT)) {
-            return Err(ManifestError::Version(format!("it has format {format}; this quorate knows format {FORMAT}")));
+            return Err(ManifestError::Version(format!("it has format {format}; this version of quorate reads format {FORMAT}")));
         }
         let manifest = Manifest::parse_fields(document)
             .ok_or_else(|| ManifestError::Malformed("it does not describe a sweep".to_string()))?;
         let (manifest_version, current_version) = (&manifest.quorate, env!("CARGO_PKG_VERSION"));
         if manifest_version != current_version {
-            let reason = format!("it was made by quorate {manifest_version}; this is {current_version}, whose runs may differ");
+            let reason =
+                format!("it was made by quorate {manifest_version}; this is version {current_version}, whose results may differ");
             return Err(ManifestError::Version(reason));
         }
         if !manifest.is_consistent() || document.get("parts").and_then(Value::as_u64) != Some(manifest.partitioning.parts()) {
-            return Err(ManifestError::Malformed("its numbers contradict each other".to_string()));
+            return Err(ManifestError::Malformed("its counts of seeds, rows and parts are inconsistent".to_string()));
         }
         Ok(manifest)
     }
@@ -169,7 +170,7 @@ impl Manifest {
         };
         let mut differences: Vec<String> = keys.into_iter().filter(|key| here[*key] != there[*key]).map(describe).collect();
         if differences.is_empty() && self.plan != other.plan {
-            differences.push("the content of the scenario, or of a file that it names".to_string());
+            differences.push("the content of the scenario, or of a file that it refers to".to_string());
         }
         differences
     }

@@ -1,7 +1,7 @@
 //! A sweep runs one scenario over a grid of parameter values and many seeds, and produces one row per run in a fixed order.
-//! `grid` defines the points, `manifest` maps rows to runs, and `partitioning` splits the rows into parts (one file each) and
-//! assigns the parts to shards. `columns` and `rows` hold the results and their digest; `select`, `summary` and `print` summarise
-//! them. This module uses no files or threads.
+//! `grid` defines the points (combinations of values), `manifest` maps rows to runs, and `partitioning` splits the rows into
+//! parts (one file each) and assigns the parts to shards (one process each). `columns` and `rows` hold the results and their
+//! digest; `select`, `summary` and `print` summarise them. This module uses no files or threads.
 
 mod column_totals;
 mod columns;
@@ -58,14 +58,17 @@ impl Sweep {
         }
         let rows = point_count.checked_mul(seeds).filter(|rows| *rows <= Partitioning::ROWS_MAX);
         let Some(rows) = rows else {
-            return Err(format!("{point_count} points with {seeds} seeds each are more than {} runs", Partitioning::ROWS_MAX));
+            return Err(format!(
+                "{point_count} points with {seeds} seeds each exceed the limit of {} runs",
+                Partitioning::ROWS_MAX
+            ));
         };
         // The first seed comes from the command line, so the seeds in the plans must not affect the hash.
         plans.iter_mut().for_each(|plan| plan.seed = first_seed);
         let (columns, column_indices) = columns::merge_columns(&plans);
         let is_column = |name: &str| columns::FIXED_COLUMNS.contains(&name) || columns.iter().any(|column| column.name == name);
         if let Some(axis) = axes.iter().find(|axis| is_column(&axis.key)) {
-            return Err(format!("--vary {0}: the rows already have a column {0}", axis.key));
+            return Err(format!("--vary {0}: the results already have a column named {0}", axis.key));
         }
         // Estimate the cost of a run by simulating one seed of the first and the last point. Counting events rather than time
         // gives the same partitioning on every machine.

@@ -1,5 +1,5 @@
-//! Splits the rows of a sweep into parts (chunks of rows, one file each) and assigns the parts to shards. The split depends only
-//! on the plan, so every machine computes the same parts and an interrupted sweep can resume elsewhere.
+//! Splits the rows of a sweep into parts (chunks of rows, one file each) and assigns the parts to shards (one process each).
+//! The split is deterministic, so every machine computes the same parts and an interrupted sweep can resume elsewhere.
 
 use std::ops::Range;
 
@@ -30,8 +30,8 @@ impl Shard {
         let numbers = text.split_once('/').and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
         match numbers {
             Some((number, of)) if number >= 1 && number <= of => Ok(Shard { number, of }),
-            Some((_, of)) if of >= 1 => Err(format!("shards are counted from 1: 1/{of} to {of}/{of}")),
-            _ => Err("write K/N, such as 3/8: the third of eight".to_string()),
+            Some((_, of)) if of >= 1 => Err(format!("shards are numbered from 1; write 1/{of} to {of}/{of}")),
+            _ => Err("write K/N, such as 3/8 for the third of eight shards".to_string()),
         }
     }
 }

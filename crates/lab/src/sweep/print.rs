@@ -1,4 +1,5 @@
-//! Formats sweep summaries. `summary.csv` holds every statistic; `summary.md` and the HTML report show a readable selection.
+//! Formats the summary of a sweep, with one entry per point (combination of parameter values). `summary.csv` holds every
+//! statistic; `summary.md` and the HTML report show a readable selection.
 
 use super::Manifest;
 use super::summary::{MetricSummary, PointSummary};
@@ -48,7 +49,7 @@ fn summary_cells(summary: &MetricSummary) -> Vec<Option<f64>> {
 struct Table<'m> {
     title: &'m str,
     header: Vec<String>,
-    /// The number of leading columns that hold varied keys. The others hold results.
+    /// The number of leading columns that hold the values of the varied keys. The others hold results.
     key_column_count: usize,
     rows: Vec<Vec<String>>,
 }
@@ -123,8 +124,8 @@ fn format_end(end: f64, format_cell: impl Fn(f64) -> String) -> String {
     if end.is_finite() { format_cell(end) } else { "..".to_string() }
 }
 
-const INTERVALS_NOTE: &str = "In brackets: 95 % confidence intervals, by Student's t for means, exact for shares, and by order statistics for quantiles; \
-    `..` where the runs give no bound.";
+const INTERVALS_NOTE: &str = "Parentheses show 95 % confidence intervals (Student's t for means, exact for shares, order statistics for quantiles); \
+    `..` marks an unbounded end.";
 
 /// Formats a Markdown document with the verdicts of all points, followed by a table for each metric that has a nonzero value.
 pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -> String {
@@ -139,7 +140,9 @@ pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -
     for index in 0..manifest.columns.len() {
         text += &Table::of_metric(manifest, index, points).map_or_else(String::new, |table| table.to_markdown());
     }
-    text + &format!("\n{INTERVALS_NOTE} Metrics that are 0 or absent everywhere are left out; `summary.csv` has them.\n")
+    text + &format!(
+        "\n{INTERVALS_NOTE} Metrics that are 0 or missing at every point are omitted here, but included in `summary.csv`.\n"
+    )
 }
 
 /// Renders an HTML table with the number of failed and undecided runs at each point.

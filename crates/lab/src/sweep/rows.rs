@@ -1,6 +1,6 @@
-//! Columnar blocks of sweep rows, and their digest. The digest is a sum of row hashes, each of which includes the row number. It
-//! is therefore independent of how the rows are split and ordered into parts, but changes if any row is altered, moved or
-//! missing.
+//! Stores a sweep's rows (one per run) in columnar blocks and computes their digest. The digest is a sum of row hashes, each of
+//! which includes the row number. It is therefore independent of how the rows are split into files and of the order in which they
+//! are added, but changes if any row is altered, moved or missing.
 
 use super::Manifest;
 use crate::expect::VerdictStatus;
@@ -8,7 +8,7 @@ use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Hasher64, mix};
 use quorate_engine::wire::Wire;
 
-/// A block of consecutive rows. Their points and seeds follow from their row numbers.
+/// A block of consecutive rows. The row number determines a row's grid point and seed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Rows {
     /// The number of the first row within the sweep.
@@ -61,7 +61,7 @@ impl Rows {
 
     /// Appends the block that follows this one.
     pub fn append(&mut self, other: Rows) {
-        assert_eq!(self.first + self.len() as u64, other.first, "the other block does not follow this one");
+        assert_eq!(self.first + self.len() as u64, other.first, "an appended block must start right after the last row");
         self.digests.extend(other.digests);
         self.verdicts.extend(other.verdicts);
         self.values.iter_mut().zip(other.values).for_each(|(column, more)| column.extend(more));

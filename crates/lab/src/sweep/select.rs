@@ -1,13 +1,13 @@
 //! Exact multi-pass selection of order statistics from more values than fit in memory. Each pass builds a histogram of a few
-//! thousand cells over every range that contains a wanted rank, and the next pass narrows the search to the cells that contain
-//! those ranks. Once a range holds few values, they are buffered and sorted.
+//! thousand buckets over every range that contains a wanted rank, and the next pass narrows the search to the buckets that
+//! contain those ranks. Once a range holds few values, they are buffered and sorted.
 //!
 //! Values are compared by their [`sort_key`].
 
 use std::collections::BTreeMap;
 
-/// A range is divided into 2^CELL_BITS cells.
-const CELL_BITS: u32 = 12;
+/// A range is divided into 2^BUCKET_BITS buckets.
+const BUCKET_BITS: u32 = 12;
 /// Ranges with at most this many values are buffered and sorted.
 const BUFFERED_MAX: u64 = 2_048;
 
@@ -30,7 +30,7 @@ struct KeyRange {
     count_below: u64,
     /// The wanted ranks in ascending order. A rank is the 1-based position among all values, not just those in this range.
     ranks: Vec<u64>,
-    /// Number of values in each cell. Empty if the values are buffered instead.
+    /// Number of values in each bucket. Empty if the values are buffered instead.
     counts: Vec<u64>,
     buffered: Vec<u64>,
 }
@@ -84,7 +84,7 @@ impl RankSelection {
             if key <= range.high {
                 match range.counts.as_mut_slice() {
                     [] => range.buffered.push(key),
-                    counts => counts[((key - range.low) >> cell_shift(range.low, range.high)) as usize] += 1,
+                    counts => counts[((key - range.low) >> bucket_shift(range.low, range.high)) as usize] += 1,
                 }
                 break;
             }
@@ -99,15 +99,15 @@ impl RankSelection {
                     .extend(range.ranks.iter().map(|rank| (*rank, range.buffered[(rank - range.count_below - 1) as usize])));
                 continue;
             }
-            let shift = cell_shift(range.low, range.high);
+            let shift = bucket_shift(range.low, range.high);
             let (mut count_below, mut ranks) = (range.count_below, range.ranks.as_slice());
-            for (cell, count) in (0u64..).zip(&range.counts) {
-                let ranks_in_cell = ranks.partition_point(|rank| *rank <= count_below + count);
-                if ranks_in_cell > 0 {
-                    let low = range.low + (cell << shift);
+            for (bucket, count) in (0u64..).zip(&range.counts) {
+                let ranks_in_bucket = ranks.partition_point(|rank| *rank <= count_below + count);
+                if ranks_in_bucket > 0 {
+                    let low = range.low + (bucket << shift);
                     let high = range.high.min(low + ((1 << shift) - 1));
-                    self.queue_range(low, high, count_below, *count, ranks[..ranks_in_cell].to_vec());
-                    ranks = &ranks[ranks_in_cell..];
+                    self.queue_range(low, high, count_below, *count, ranks[..ranks_in_bucket].to_vec());
+                    ranks = &ranks[ranks_in_bucket..];
                 }
                 count_below += count;
             }
@@ -120,20 +120,20 @@ impl RankSelection {
             self.found.extend(ranks.into_iter().map(|rank| (rank, low)));
             return;
         }
-        let counts = if count <= BUFFERED_MAX { Vec::new() } else { vec![0; 1 << CELL_BITS] };
+        let counts = if count <= BUFFERED_MAX { Vec::new() } else { vec![0; 1 << BUCKET_BITS] };
         self.ranges.push(KeyRange { low, high, count_below, ranks, counts, buffered: Vec::new() });
     }
 
     /// Returns the value at `rank`. Call this only when no more passes are needed.
     pub(super) fn value_at(&self, rank: u64) -> f64 {
         let found = self.found.iter().find(|(known, _)| *known == rank);
-        from_sort_key(found.expect("a rank that the finished search included").1)
+        from_sort_key(found.expect("the search must be finished and must include this rank").1)
     }
 }
 
-/// Returns the right shift that maps `key - low` to a cell index.
-fn cell_shift(low: u64, high: u64) -> u32 {
-    (u64::BITS - (high - low).leading_zeros()).saturating_sub(CELL_BITS)
+/// Returns the right shift that maps `key - low` to a bucket index.
+fn bucket_shift(low: u64, high: u64) -> u32 {
+    (u64::BITS - (high - low).leading_zeros()).saturating_sub(BUCKET_BITS)
 }
 
 #[cfg(test)]

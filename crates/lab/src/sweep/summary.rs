@@ -1,5 +1,5 @@
-//! Summarises the runs of each sweep point in bounded memory. Exact quantiles take several passes if a point has too many runs to
-//! buffer.
+//! Summarises the runs of each sweep point (combination of parameter values) in bounded memory. Exact quantiles take several
+//! passes over the rows if a point has too many runs to buffer.
 
 use super::column_totals::{ColumnTotals, Ranks};
 use super::{Manifest, Rows};
@@ -12,6 +12,7 @@ pub(super) const LEVEL: f64 = 0.95;
 /// Points with at most this many runs are kept in memory, so that a single pass is enough.
 const BUFFERED_RUNS_MAX: u64 = 1 << 15;
 
+/// The verdict counts and metric statistics of all runs at one point.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct PointSummary {
     pub point: u64,
@@ -45,7 +46,7 @@ pub struct PointSummariser {
     summary: PointSummary,
     columns: Vec<ColumnTotals>,
     /// Whether the values of the point are kept in memory.
-    keeps_values: bool,
+    should_buffer: bool,
     is_first_pass: bool,
     quantiles: [Quantile; 3],
     /// Cache of the quantile ranks by sample size. Computing them is slow, and most points have the same sample size.
@@ -57,7 +58,7 @@ impl PointSummariser {
         PointSummariser {
             summary: PointSummary { point, ..PointSummary::default() },
             columns: manifest.columns.iter().map(ColumnTotals::new).collect(),
-            keeps_values: manifest.seeds <= BUFFERED_RUNS_MAX,
+            should_buffer: manifest.seeds <= BUFFERED_RUNS_MAX,
             is_first_pass: true,
             quantiles: QUANTILES,
             ranks: BTreeMap::new(),
@@ -70,6 +71,7 @@ impl PointSummariser {
         self
     }
 
+    /// Resets the summariser for another point.
     pub fn start_point(&mut self, manifest: &Manifest, point: u64) {
         let ranks = std::mem::take(&mut self.ranks);
         *self = PointSummariser { quantiles: self.quantiles, ranks, ..PointSummariser::new(manifest, point) };
@@ -82,7 +84,7 @@ impl PointSummariser {
             self.summary.add_run(seed, *verdict);
         }
         for (totals, column) in self.columns.iter_mut().zip(&rows.values) {
-            totals.add_block(column, self.keeps_values);
+            totals.add_block(column, self.should_buffer);
         }
     }
 
@@ -93,13 +95,13 @@ impl PointSummariser {
         }
     }
 
-    /// Ends a pass over the point's rows. Returns the indices of the columns that need another pass, which is empty once the
+    /// Ends a pass over the point's rows. Returns the indices of the columns that need another pass. The list is empty once the
     /// summary is complete.
     pub fn end_pass(&mut self) -> Vec<usize> {
         for totals in self.columns.iter_mut().filter(|totals| !totals.is_empty()) {
             if self.is_first_pass {
                 let new_ranks = |count: &u64| self.quantiles.map(|quantile| Ranks::of(quantile, *count));
-                totals.finish_first_pass(self.ranks.entry(totals.count).or_insert_with_key(new_ranks), self.keeps_values);
+                totals.finish_first_pass(self.ranks.entry(totals.count).or_insert_with_key(new_ranks), self.should_buffer);
             } else {
                 totals.end_pass();
             }
@@ -180,18 +182,18 @@ mod tests {
                 (0..count).map(|index| (index % 5 > 0 || count < 3).then(|| (mix(index, 9) >> 11) as f64 / 1e12)).collect();
             let (summary, passes) = summarise(&values);
             assert!(passes <= passes_max, "{count}: {passes} passes");
-            let known: Vec<f64> = values.iter().copied().flatten().collect();
-            let (expected, ordered) = (Summary::of(&known, Support::NonNegative).unwrap(), sorted(&known));
+            let present: Vec<f64> = values.iter().copied().flatten().collect();
+            let (expected, ordered) = (Summary::of(&present, Support::NonNegative).unwrap(), sorted(&present));
             let metric = summary.metrics[0].clone().unwrap();
             assert_eq!((summary.runs, metric.values), (count, expected.count));
             assert_eq!((metric.mean, metric.min, metric.max), (expected.mean, expected.min, expected.max), "{count}");
             assert_eq!(metric.quantiles.map(|quantile| quantile.0), [expected.p50, expected.p90, expected.p99], "{count}");
             let intervals = QUANTILES.map(|quantile| quantile_interval(&ordered, quantile, 0.95));
             assert_eq!(metric.quantiles.map(|quantile| quantile.1), intervals);
-            let error = standard_error(&known).map(|error| error * (known.len() as f64).sqrt());
-            assert_eq!(metric.stddev.is_some(), error.is_some());
+            let stddev = standard_error(&present).map(|stddev| stddev * (present.len() as f64).sqrt());
+            assert_eq!(metric.stddev.is_some(), stddev.is_some());
             let near = |one: f64, other: f64| one == other || (one - other).abs() <= 1e-12 * one.abs();
-            assert!(near(metric.stddev.unwrap_or(0.0), error.unwrap_or(0.0)), "{count}");
+            assert!(near(metric.stddev.unwrap_or(0.0), stddev.unwrap_or(0.0)), "{count}");
             assert!(near(metric.interval.low, expected.ci95.low) && near(metric.interval.high, expected.ci95.high), "{count}");
         }
     }

@@ -1,6 +1,6 @@
 //! Example scenarios, parsing helpers and golden-file assertions that the tests share.
 
-#![allow(dead_code, reason = "every test file uses its own part")]
+#![allow(dead_code, reason = "each test file uses only some of the helpers")]
 
 use proptest::prelude::ProptestConfig;
 use proptest::test_runner::RngSeed;
@@ -23,7 +23,7 @@ pub(crate) const FAULTS: &str = include_str!("../data/faults.toml");
 /// A scenario with every kind of disk fault.
 pub(crate) const DISK_FAULTS: &str = include_str!("../data/disk-faults.toml");
 
-/// A scenario with every nemesis pattern.
+/// A scenario with every pattern of the nemesis (the random fault injector).
 pub(crate) const NEMESIS: &str = include_str!("../data/nemesis.toml");
 
 /// Configures a property test to run the given percentage of the total case budget, which `QUORATE_MUTATIONS` overrides.
@@ -79,7 +79,7 @@ pub(crate) struct Case(pub(crate) &'static str, pub(crate) &'static str);
 /// Applies each case to `example`, and compares the errors with the golden file `tests/data/errors/NAME.txt`.
 pub(crate) fn check_error_cases(name: &str, example: &str, cases: &[Case]) {
     let results = cases.iter().map(|Case(original, invalid)| {
-        assert_eq!(example.matches(original).count(), 1, "the example must have {original:?} once");
+        assert_eq!(example.matches(original).count(), 1, "the example must contain {original:?} exactly once");
         (invalid.to_string(), parse_scenario(example.replace(original, invalid), &[]))
     });
     check_errors(name, results);
@@ -90,7 +90,7 @@ pub(crate) fn check_error_cases(name: &str, example: &str, cases: &[Case]) {
 pub(crate) fn check_errors<T>(name: &str, results: impl IntoIterator<Item = (String, Result<T, String>)>) {
     let mut text = String::new();
     for (label, result) in results {
-        let errors = result.err().unwrap_or_else(|| panic!("{name}: {label:?} is accepted"));
+        let errors = result.err().unwrap_or_else(|| panic!("{name}: {label:?} was accepted, but should be an error"));
         if !text.is_empty() {
             text.push('\n');
         }
@@ -110,7 +110,7 @@ pub(crate) fn check_golden(path: &str, text: &str) {
         std::fs::write(&path, text).unwrap();
     }
     let golden = std::fs::read_to_string(&path).unwrap();
-    assert!(text == golden, "{path} differs. The text is now:\n{text}");
+    assert!(text == golden, "the output differs from {path}. Actual output:\n{text}");
 }
 
 /// Returns a file set with one file, whose `path` is relative to the scenario.
@@ -130,6 +130,18 @@ pub(crate) fn read_included_files(bytes: &[u8], folder: &Path) -> Files {
         files.add(file, path.display().to_string(), content);
     }
     files
+}
+
+/// Parses a scenario file with the files that it includes, and panics if it is invalid.
+pub(crate) fn load_plan(path: &Path, flags: &[&str]) -> Plan {
+    let text = std::fs::read(path).unwrap();
+    let files = read_included_files(&text, path.parent().unwrap());
+    parse_with_files(&text, flags, &files).unwrap_or_else(|errors| panic!("{}: {errors}", path.display()))
+}
+
+/// Loads `scenarios/NAME` with the given variant of its protocol.
+pub(crate) fn load_variant(name: &str, variant: &str) -> Plan {
+    load_plan(&scenarios_folder().join(name), &[&format!("variant={variant}")])
 }
 
 /// Returns the path of the repository's `scenarios/` folder.

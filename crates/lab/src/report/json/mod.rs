@@ -118,7 +118,7 @@ fn summary_json(summary: &Summary) -> Value {
         "min": number_json(summary.min),
         "max": number_json(summary.max),
         "ci95": interval_json(summary.ci95),
-        "doubtful_below": summary.doubtful_below,
+        "doubtful_below": summary.runs_needed,
     })
 }
 

@@ -165,7 +165,7 @@ fn metric_row(name: &str, summary: &Summary, unit: Unit) -> Vec<String> {
         (false, true) => "+",
         _ => "+-",
     };
-    let skew_marker = if summary.doubtful_below.is_some() { "?" } else { "" };
+    let skew_marker = if summary.runs_needed.is_some() { "?" } else { "" };
     let margin = margin_below.max(margin_above);
     let interval =
         if margin.is_finite() { format!("{sign}{}{skew_marker}", numbers::format_value(margin, unit)) } else { "-".to_string() };

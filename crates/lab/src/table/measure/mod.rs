@@ -107,7 +107,7 @@ impl Measure {
         match self.statistic {
             Statistic::Mean => {
                 let (moments, support) = (Moments::of(&values), self.support());
-                let is_proportion = support == Support::Share && moments.binary && values.len() > 1;
+                let is_proportion = support == Support::Share && moments.is_binary && values.len() > 1;
                 Estimate {
                     value: Some(mean(&values)),
                     interval: if_bounded(moments.interval(support, LEVEL)),
