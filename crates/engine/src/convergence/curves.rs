@@ -1,4 +1,4 @@
-//! Coverage curves: how many replicas hold an update in each round after its acceptance.
+//! Coverage curves: how many replicas hold an update in each round (a fixed period) after the update was accepted.
 
 use crate::time::Nanos;
 
@@ -13,53 +13,53 @@ pub const CURVES_KEPT: usize = 2_000;
 pub(super) struct CoverageCurves {
     round_length: Nanos,
     /// The curves of the first [`CURVES_KEPT`] updates, followed by a ring buffer of the most recent curves.
-    gains: Vec<Vec<i64>>,
+    holder_changes: Vec<Vec<i64>>,
     update_count: usize,
 }
 
 impl CoverageCurves {
     pub(super) fn new(round_length: Nanos) -> CoverageCurves {
         assert!(round_length > 0, "the length of a round must not be 0");
-        CoverageCurves { round_length, gains: Vec::new(), update_count: 0 }
+        CoverageCurves { round_length, holder_changes: Vec::new(), update_count: 0 }
     }
 
     /// Starts the curve of the next update, evicting the oldest curve if the ring buffer is full.
     pub(super) fn start_next_curve(&mut self) {
         self.update_count += 1;
-        match self.gains_of(self.update_count - 1) {
+        match self.curve_mut(self.update_count - 1) {
             Some(evicted_curve) => evicted_curve.clear(),
-            None => self.gains.push(Vec::new()),
+            None => self.holder_changes.push(Vec::new()),
         }
     }
 
-    /// Adds `gain` holders to the curve of an update, which was accepted `age` ns ago.
-    pub(super) fn record(&mut self, update: usize, age: Nanos, gain: i64) {
+    /// Adds `change` to the number of holders of an update that was accepted `age` ns ago.
+    pub(super) fn record(&mut self, update: usize, age: Nanos, change: i64) {
         let round_length = self.round_length;
-        let Some(gains) = self.gains_of(update) else { return };
+        let Some(holder_changes) = self.curve_mut(update) else { return };
         let round = age.div_ceil(round_length).min(ROUNDS_MAX) as usize;
-        if gains.len() <= round {
-            gains.resize(round + 1, 0);
+        if holder_changes.len() <= round {
+            holder_changes.resize(round + 1, 0);
         }
-        gains[round] += gain;
+        holder_changes[round] += change;
     }
 
     /// Removes an update's curve and returns the number of holders at the end of each round. An evicted curve is empty.
     pub(super) fn take(&mut self, update: usize) -> Box<[u32]> {
-        let gains = self.gains_of(update).map(std::mem::take).unwrap_or_default();
+        let holder_changes = self.curve_mut(update).map(std::mem::take).unwrap_or_default();
         let mut holders = 0;
-        let add_gain = |gain| {
-            holders += gain;
+        let add_change = |change| {
+            holders += change;
             holders as u32
         };
-        gains.into_iter().map(add_gain).collect()
+        holder_changes.into_iter().map(add_change).collect()
     }
 
     /// Returns an update's curve, or `None` if the curve was evicted.
-    fn gains_of(&mut self, update: usize) -> Option<&mut Vec<i64>> {
+    fn curve_mut(&mut self, update: usize) -> Option<&mut Vec<i64>> {
         if update < CURVES_KEPT {
-            return self.gains.get_mut(update);
+            return self.holder_changes.get_mut(update);
         }
         let is_kept = update + CURVES_KEPT >= self.update_count;
-        self.gains.get_mut(CURVES_KEPT + update % CURVES_KEPT).filter(|_| is_kept)
+        self.holder_changes.get_mut(CURVES_KEPT + update % CURVES_KEPT).filter(|_| is_kept)
     }
 }

@@ -1,8 +1,8 @@
-//! Determines whether and when the replicas converged. Every replica publishes a digest of its replicated state, and the replicas
-//! *agree* if all digests are equal; counting the digests takes O(1) per event. Agreement is not enough, because a constant
-//! digest always agrees. The replicas have *converged* if, in addition, every live replica holds every acknowledged update or a
-//! legitimate successor, and both conditions keep holding. [`UpdateGuarantee`] relaxes the second condition for weaker protocols.
-//! Checks, metrics and reports all use the resulting [`ConvergenceOutcome`].
+//! Determines whether and when the replicas converged. Every replica *publishes* (reports to the engine) a digest of its
+//! replicated state, and the replicas *agree* if all digests are equal; counting the digests takes O(1) per event. Agreement is
+//! not enough, because a constant digest always agrees. The replicas have *converged* if, in addition, every live replica *holds*
+//! (has applied) every acknowledged update or a later update that replaced it, and both conditions stay true. [`UpdateGuarantee`]
+//! relaxes the second condition for weaker protocols. Checks, metrics and reports all use the resulting [`ConvergenceOutcome`].
 
 mod curves;
 mod outcome;
@@ -29,7 +29,7 @@ pub enum UpdateGuarantee {
     Nothing,
 }
 
-/// Tracks agreement and coverage during a run.
+/// Tracks whether the replicas agree, and which replicas hold which updates.
 #[derive(Clone, Debug)]
 pub(crate) struct Convergence {
     round_length: Nanos,
@@ -40,8 +40,8 @@ pub(crate) struct Convergence {
     digest_counts: HashMap<u64, u32>,
     publishing_replicas: u32,
     updates: UpdateTracker,
-    /// When the current agreement began; `None` while the replicas have not converged.
-    agreed_since: Option<Time>,
+    /// When the replicas last became converged; `None` while they are not converged.
+    converged_since: Option<Time>,
     last_heal: Option<Time>,
 }
 
@@ -49,7 +49,7 @@ pub(crate) struct Convergence {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Participation {
     Live,
-    /// The node is down or has withdrawn.
+    /// The node is down, or has withdrawn (stopped being a replica) until it publishes a digest again.
     Absent,
     /// The node is ignored for the rest of the run.
     Excluded,
@@ -64,7 +64,7 @@ impl Convergence {
             digest_counts: HashMap::default(),
             publishing_replicas: 0,
             updates: UpdateTracker::new(nodes, round_length, guarantee),
-            agreed_since: None,
+            converged_since: None,
             last_heal: None,
         }
     }
@@ -85,7 +85,7 @@ impl Convergence {
         self.remove_digest(previous);
         self.publishing_replicas += u32::from(previous.is_none());
         *self.digest_counts.entry(digest).or_insert(0) += 1;
-        self.update_agreement(now);
+        self.update_convergence(now);
     }
 
     pub(crate) fn published_digest(&self, node: NodeId) -> Option<u64> {
@@ -106,7 +106,7 @@ impl Convergence {
     /// the responder's own updates count as acknowledged; if the responder produced none, all updates count.
     pub(crate) fn acknowledge(&mut self, now: Time, operation: OpId, responder: NodeId) {
         self.updates.acknowledge(operation, responder);
-        self.update_agreement(now);
+        self.update_convergence(now);
     }
 
     /// Records that a replica holds the updates `first..=last` of an origin.
@@ -118,23 +118,23 @@ impl Convergence {
         }
     }
 
-    /// Records that `new` replaced `old` in a replica's state. `old` counts as lost if its author had already seen `new`.
+    /// Records that `new` replaced `old` in a replica's state. `old` counts as lost if it was written after seeing `new`.
     pub(crate) fn supersede(&mut self, now: Time, node: NodeId, old: Update, new: Update) {
         if let (Some(old), Some(new)) = (self.updates.index_of(old), self.updates.index_of(new)) {
             self.updates.supersede(now, node, old, new);
             self.record_holder(now, node, new);
-            self.update_agreement(now);
+            self.update_convergence(now);
         }
     }
 
     fn record_holder(&mut self, now: Time, node: NodeId, index: u32) {
         if self.participation[node.index()] != Participation::Excluded {
             self.updates.record_holder(now, node, index);
-            self.update_agreement(now);
+            self.update_convergence(now);
         }
     }
 
-    /// Records that a replica crashed or withdrew, and no longer holds anything.
+    /// Records that a replica crashed or withdrew, so that it no longer holds any update.
     pub(crate) fn crash(&mut self, now: Time, node: NodeId) {
         if self.participation[node.index()] != Participation::Live {
             return;
@@ -146,7 +146,7 @@ impl Convergence {
             self.remove_digest(digest);
         }
         self.updates.remove_replica(now, node);
-        self.update_agreement(now);
+        self.update_convergence(now);
     }
 
     /// Excludes a node from convergence for the rest of the run, because it is byzantine or keeps no replicated state.
@@ -160,7 +160,7 @@ impl Convergence {
         if self.participation[node.index()] == Participation::Absent {
             self.participation[node.index()] = Participation::Live;
             self.updates.add_replica();
-            self.update_agreement(now);
+            self.update_convergence(now);
         }
     }
 
@@ -172,24 +172,24 @@ impl Convergence {
     /// Whether the replicas are converged right now. A later event may undo the convergence.
     #[inline]
     pub(crate) fn has_converged(&self) -> bool {
-        self.agreed_since.is_some()
+        self.converged_since.is_some()
     }
 
     pub(crate) fn finish(&mut self) -> ConvergenceOutcome {
         if self.updates.guarantee != UpdateGuarantee::All {
-            self.updates.count_holders_by_state(&self.published_digests, self.agreed_since);
+            self.updates.count_holders_by_state(&self.published_digests, self.converged_since);
         }
         let updates = self.updates.finish();
         let count = |is_counted: fn(&&UpdateCoverage) -> bool| updates.iter().filter(is_counted).count() as u32;
         let last_update = self.updates.last_accepted_at();
-        let time = self.agreed_since.map(|since| since.since(last_update.unwrap_or(Time::ZERO)));
+        let time = self.converged_since.map(|since| since.since(last_update.unwrap_or(Time::ZERO)));
         ConvergenceOutcome {
             replicated: !self.published_digests.is_empty(),
-            since: self.agreed_since,
+            since: self.converged_since,
             last_update,
             last_heal: self.last_heal,
             time,
-            after_heal: self.last_heal.and_then(|heal| self.agreed_since.map(|since| since.since(heal))),
+            after_heal: self.last_heal.and_then(|heal| self.converged_since.map(|since| since.since(heal))),
             rounds: time.map(|time| time.div_ceil(self.round_length)),
             live: self.updates.live_replicas,
             states: self.digest_counts.len() as u32,
@@ -210,14 +210,14 @@ impl Convergence {
         }
     }
 
-    /// Updates `agreed_since`. Missing updates prevent convergence only under [`UpdateGuarantee::All`].
+    /// Updates `converged_since`. Missing updates prevent convergence only under [`UpdateGuarantee::All`].
     #[inline]
-    fn update_agreement(&mut self, now: Time) {
+    fn update_convergence(&mut self, now: Time) {
         let UpdateTracker { guarantee, live_replicas, missing_count, .. } = self.updates;
         let has_required_updates = missing_count == 0 || guarantee != UpdateGuarantee::All;
         let is_converged = self.digest_counts.len() == 1 && self.publishing_replicas == live_replicas && has_required_updates;
-        if is_converged != self.agreed_since.is_some() {
-            self.agreed_since = is_converged.then_some(now);
+        if is_converged != self.converged_since.is_some() {
+            self.converged_since = is_converged.then_some(now);
         }
     }
 }

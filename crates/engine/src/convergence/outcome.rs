@@ -3,16 +3,18 @@
 use crate::id::{OpId, Update};
 use crate::time::{Nanos, Time};
 
-/// Whether and when the replicas converged, and how far each update spread.
+/// Whether and when the replicas converged, and how far each update spread. A replica *holds* an update if it has applied it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConvergenceOutcome {
-    /// Whether the protocol publishes digests at all. If not, the other fields are meaningless.
+    /// Whether the protocol reports digests of its replicated state at all. If not, the other fields are meaningless.
     pub replicated: bool,
-    /// The start of the agreement that lasted until the end of the run; `None` if the run ended without convergence.
+    /// When the replicas converged for the rest of the run; `None` if the run ended without convergence.
     pub since: Option<Time>,
+    /// When the last update was accepted.
     pub last_update: Option<Time>,
+    /// When the last fault ended.
     pub last_heal: Option<Time>,
-    /// The time from the last update to `since`, in ns; 0 if the agreement began before the last update.
+    /// The time from the last update to `since`, in ns; 0 if the replicas converged before the last update.
     pub time: Option<Nanos>,
     /// The time from the end of the last fault to `since`, in ns.
     pub after_heal: Option<Nanos>,
@@ -28,7 +30,7 @@ pub struct ConvergenceOutcome {
     pub missing: u32,
     /// The number of acknowledged updates that were overwritten by an older update.
     pub lost: u32,
-    /// The number of acknowledged updates held by no live replica under [`UpdateGuarantee::Surviving`]; not in `missing`.
+    /// The number of acknowledged updates whose holders all crashed, as [`UpdateGuarantee::Surviving`] allows. Not in `missing`.
     pub gone: u32,
     /// All updates in the order of acceptance.
     pub updates: Vec<UpdateCoverage>,
@@ -52,7 +54,7 @@ pub struct UpdateCoverage {
     pub acknowledged: bool,
     /// Whether the final state must reflect the update, because it was acknowledged or replaced a required update.
     pub required: bool,
-    /// Whether a later update legitimately replaced this update on some replica.
+    /// Whether a later or concurrent update replaced this update on some replica.
     pub superseded: bool,
     /// Whether an older update overwrote this update on some replica.
     pub lost: bool,

@@ -29,7 +29,7 @@ fn write(convergence: &mut Convergence, at: u64, operation: u32, update: Update,
 }
 
 #[test]
-fn convergence_starts_with_the_last_change_that_completed_agreement() {
+fn convergence_starts_when_the_last_replica_catches_up() {
     let mut convergence = two_replicas();
     write(&mut convergence, 5, 0, update(A, 1), 8);
     assert!(!convergence.has_converged());
@@ -69,7 +69,7 @@ fn a_write_overwritten_by_an_older_value_is_lost() {
 }
 
 #[test]
-fn a_replica_that_declares_an_update_again_holds_it() {
+fn accepting_a_known_update_makes_the_replica_a_holder() {
     let mut convergence = two_replicas();
     write(&mut convergence, 5, 0, update(A, 1), 8);
     convergence.accept(Time(9), B, OpId(0), update(A, 1)).unwrap();
@@ -104,7 +104,7 @@ fn the_successor_of_an_acknowledged_update_is_required() {
 }
 
 #[test]
-fn an_update_without_survivors_is_missing_only_if_the_protocol_keeps_all() {
+fn the_guarantee_decides_whether_an_update_may_vanish_with_its_holders() {
     let outcome_under = |guarantee| {
         let mut convergence = two_replicas_with(guarantee);
         write(&mut convergence, 1, 0, update(A, 1), 8);
@@ -122,7 +122,7 @@ fn an_update_without_survivors_is_missing_only_if_the_protocol_keeps_all() {
 }
 
 #[test]
-fn replicas_in_the_state_of_a_holder_count_as_holders() {
+fn a_replica_with_the_same_state_as_a_holder_counts_as_a_holder() {
     let mut convergence = two_replicas_with(UpdateGuarantee::Surviving);
     write(&mut convergence, 5, 0, update(A, 1), 7);
     let mut diverged = convergence.clone();
@@ -135,7 +135,7 @@ fn replicas_in_the_state_of_a_holder_count_as_holders() {
 }
 
 #[test]
-fn a_crashed_replica_neither_agrees_nor_holds() {
+fn a_crashed_replica_is_ignored_until_it_restarts() {
     let mut convergence = two_replicas();
     write(&mut convergence, 5, 0, update(A, 1), 8);
     convergence.crash(Time(6), B);

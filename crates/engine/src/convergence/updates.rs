@@ -1,4 +1,4 @@
-//! Tracks which replicas hold which updates, and which updates the final state must show.
+//! Tracks which replicas hold (have applied) which client updates, and which updates the final state must reflect.
 
 use super::curves::CoverageCurves;
 use super::{UpdateCoverage, UpdateGuarantee};
@@ -32,24 +32,25 @@ struct TrackedUpdate {
     update: Update,
     operation: OpId,
     accepted_at: Time,
+    /// The next element of the operation's linked list of updates.
     previous_update_of_operation: Option<u32>,
     acknowledged: bool,
     /// See [`UpdateCoverage::required`].
     required: bool,
-    /// The first later update that legitimately replaced this update on some replica. The successor inherits `required`.
+    /// The first later or concurrent update that replaced this update on some replica. The successor inherits `required`.
     successor: Option<u32>,
     /// Whether an older update overwrote this update on some replica.
     lost: bool,
-    /// The update that the origin overwrote when it created this update. Invariant: the overwritten update has a lower index.
+    /// The update that the originating replica overwrote when it created this one. Invariant: its index is lower than this one's.
     overwritten: Option<u32>,
     holders: u32,
 }
 
 impl TrackedUpdate {
     /// Whether some live replica should hold this update, but does not.
-    fn is_missing(&self, guarantee: UpdateGuarantee, live: u32) -> bool {
-        let some_replica_lacks_it = || self.successor.is_none() && self.holders < live && !self.is_gone(guarantee);
-        self.required && (self.lost || some_replica_lacks_it())
+    fn is_missing(&self, guarantee: UpdateGuarantee, live_replicas: u32) -> bool {
+        let is_lacking_somewhere = || self.successor.is_none() && self.holders < live_replicas && !self.is_gone(guarantee);
+        self.required && (self.lost || is_lacking_somewhere())
     }
 
     /// Whether all holders of this required update have crashed, which [`UpdateGuarantee::Surviving`] permits.
@@ -134,7 +135,7 @@ impl UpdateTracker {
     /// Records that `new` replaced `old` in the state of `node`.
     pub(super) fn supersede(&mut self, now: Time, node: NodeId, old: u32, new: u32) {
         if self.descends_from(old, new) {
-            return self.change(old, |tracked| tracked.lost = true);
+            return self.modify(old, |tracked| tracked.lost = true);
         }
         let replacement = &mut self.updates[new as usize];
         // Only a replacement at the update's creation shows what its author had seen. Later replacements are merges.
@@ -142,7 +143,7 @@ impl UpdateTracker {
         if is_being_created && old < new {
             replacement.overwritten.get_or_insert(old);
         }
-        self.change(old, |tracked| _ = tracked.successor.get_or_insert(new));
+        self.modify(old, |tracked| _ = tracked.successor.get_or_insert(new));
         if self.updates[old as usize].required {
             self.mark_required(new);
         }
@@ -150,16 +151,16 @@ impl UpdateTracker {
 
     /// Whether `update` was made by a replica that had already seen `ancestor`, directly or through other updates.
     fn descends_from(&self, update: u32, ancestor: u32) -> bool {
-        let overwritten_by = |index: &u32| self.updates[*index as usize].overwritten;
+        let predecessor = |index: &u32| self.updates[*index as usize].overwritten;
         // Indices descend, so stop at the first update that is not newer than `ancestor`.
-        successors(overwritten_by(&update), overwritten_by).find(|index| *index <= ancestor) == Some(ancestor)
+        successors(predecessor(&update), predecessor).find(|index| *index <= ancestor) == Some(ancestor)
     }
 
     /// Marks an update and its chain of successors as required, so that the final state must reflect the end of the chain.
     fn mark_required(&mut self, index: u32) {
         let mut next_index = Some(index);
         while let Some(index) = next_index.filter(|index| !self.updates[*index as usize].required) {
-            self.change(index, |tracked| tracked.required = true);
+            self.modify(index, |tracked| tracked.required = true);
             next_index = self.updates[index as usize].successor;
         }
     }
@@ -168,19 +169,19 @@ impl UpdateTracker {
         let (word, bit) = self.holder_bit(node, index);
         if self.holder_bits[word] & bit == 0 {
             self.holder_bits[word] |= bit;
-            self.change(index, |tracked| tracked.holders += 1);
-            self.record_gain(now, index, 1);
+            self.modify(index, |tracked| tracked.holders += 1);
+            self.record_holder_change(now, index, 1);
         }
     }
 
-    /// Records that a replica crashed or withdrew, and no longer holds anything.
+    /// Records that a replica crashed or stopped being a replica, so that it no longer holds any update.
     pub(super) fn remove_replica(&mut self, now: Time, node: NodeId) {
         for index in 0..self.updates.len() as u32 {
             let (word, bit) = self.holder_bit(node, index);
             if self.holder_bits[word] & bit != 0 {
                 self.holder_bits[word] &= !bit;
                 self.updates[index as usize].holders -= 1;
-                self.record_gain(now, index, -1);
+                self.record_holder_change(now, index, -1);
             }
         }
         self.live_replicas -= 1;
@@ -199,12 +200,12 @@ impl UpdateTracker {
         (index as usize * self.words_per_update + node.index() / 64, 1 << (node.index() % 64))
     }
 
-    fn record_gain(&mut self, now: Time, index: u32, gain: i64) {
-        self.curves.record(index as usize, now.since(self.updates[index as usize].accepted_at), gain);
+    fn record_holder_change(&mut self, now: Time, index: u32, delta: i64) {
+        self.curves.record(index as usize, now.since(self.updates[index as usize].accepted_at), delta);
     }
 
-    /// Applies `change` to an update and keeps `missing_count` in step.
-    fn change(&mut self, index: u32, change: impl FnOnce(&mut TrackedUpdate)) {
+    /// Applies `change` to an update and keeps `missing_count` up to date.
+    fn modify(&mut self, index: u32, change: impl FnOnce(&mut TrackedUpdate)) {
         let tracked = &mut self.updates[index as usize];
         let was_missing = tracked.is_missing(self.guarantee, self.live_replicas);
         change(tracked);
@@ -212,7 +213,7 @@ impl UpdateTracker {
         self.missing_count = self.missing_count + u32::from(is_now_missing) - u32::from(was_missing);
     }
 
-    /// Must be called when the number of live replicas has changed, because that affects all updates.
+    /// Recomputes `missing_count`. Needed when the number of live replicas has changed, because that affects all updates.
     fn recount_missing(&mut self) {
         let missing = self.updates.iter().filter(|tracked| tracked.is_missing(self.guarantee, self.live_replicas));
         self.missing_count = missing.count() as u32;
@@ -220,7 +221,7 @@ impl UpdateTracker {
 
     /// Counts a replica as a holder if its state equals a holder's state. Such a replica may never have received the update,
     /// because an update can be a no-op and anti-entropy exchanges only differences.
-    pub(super) fn count_holders_by_state(&mut self, digests: &[Option<u64>], agreed_since: Option<Time>) {
+    pub(super) fn count_holders_by_state(&mut self, digests: &[Option<u64>], converged_since: Option<Time>) {
         for index in 0..self.updates.len() as u32 {
             let TrackedUpdate { accepted_at, holders, .. } = self.updates[index as usize];
             if holders == 0 || holders >= self.live_replicas {
@@ -230,12 +231,15 @@ impl UpdateTracker {
                 let (word, bit) = self.holder_bit(NodeId(node as u32), index);
                 self.holder_bits[word] & bit != 0
             };
-            let published = || digests.iter().enumerate().filter_map(|(node, digest)| Some((is_holder(node), (*digest)?)));
-            let holder_digests: BTreeSet<u64> = published().filter(|(holds, _)| *holds).map(|(_, digest)| digest).collect();
-            let equal_replicas = published().filter(|(holds, digest)| !holds && holder_digests.contains(digest)).count() as u32;
+            let holder_flags_and_digests =
+                || digests.iter().enumerate().filter_map(|(node, digest)| Some((is_holder(node), (*digest)?)));
+            let holder_digests: BTreeSet<u64> =
+                holder_flags_and_digests().filter(|(holds, _)| *holds).map(|(_, digest)| digest).collect();
+            let equal_replicas =
+                holder_flags_and_digests().filter(|(holds, digest)| !holds && holder_digests.contains(digest)).count() as u32;
             self.updates[index as usize].holders += equal_replicas;
-            if let Some(since) = agreed_since {
-                self.record_gain(since.max(accepted_at), index, i64::from(equal_replicas));
+            if let Some(since) = converged_since {
+                self.record_holder_change(since.max(accepted_at), index, i64::from(equal_replicas));
             }
         }
         self.recount_missing();

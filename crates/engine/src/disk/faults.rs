@@ -8,31 +8,31 @@ use std::collections::BTreeMap;
 pub(super) struct DiskFaults {
     /// The number of records wiped since the node last started, which is also the number of the first remaining record.
     pub(super) wiped_records: u64,
-    /// Slots whose bytes differ from their record.
+    /// The slots (positions in the log) whose bytes on disk differ from the record that was appended, by index.
     pub(super) corrupted: BTreeMap<u32, CorruptedSlot>,
-    /// A fault has made the disk full.
+    /// Whether a fault has made the disk full.
     pub(super) full: bool,
-    /// An append exceeded the capacity, and no space has been freed since.
+    /// Whether an append exceeded the capacity, and no space has been freed since.
     pub(super) out_of_space: bool,
-    /// The node stopped because the disk was full.
-    pub(super) stopped_node: bool,
+    /// Whether the node stopped because the disk was full.
+    pub(super) has_stopped_node: bool,
     /// Bytes that do not count against the capacity.
     pub(super) exempt_bytes: u64,
-    pub(super) replacement: Replacement,
+    pub(super) replacement: ReplacementStatus,
     /// What recovery found at the node's last start.
     pub(super) damage: Option<Damage>,
 }
 
 /// Tracks whether a disk is a fresh replacement that the node has not written to yet.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
-pub(super) enum Replacement {
+pub(super) enum ReplacementStatus {
     /// The disk is the original, or the node has written to the replacement since starting with it.
     #[default]
-    No,
+    Established,
     /// The disk is a replacement, and the node has not started with it yet.
-    Unseen,
+    AwaitingStart,
     /// The node has started with the replacement, but has not written to it yet.
-    Seen,
+    AwaitingWrite,
 }
 
 /// The actual bytes of a slot that no longer matches its record.
@@ -43,6 +43,7 @@ pub(super) struct CorruptedSlot {
     pub(super) fault: Option<usize>,
 }
 
+/// The damage that one recovery found, for the statistics of the run.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct RecoveryReport {
     pub(crate) damage: Option<Damage>,
@@ -53,7 +54,7 @@ pub(crate) struct RecoveryReport {
     /// The number of durable records removed, from the first unreadable record to the end of the log. A torn record is excluded,
     /// because the crash already counted it as lost.
     pub(crate) lost: u64,
-    /// The fault that caused the loss of these records.
+    /// The index of the fault that caused the loss of these records.
     pub(crate) fault: Option<usize>,
 }
 
@@ -77,34 +78,35 @@ impl<R: Wire> Disk<R> {
         let slot_start = if slot == 0 { 0 } else { ends[slot - 1] };
         let record = &self.records[slot];
         let corrupted = &mut self.faults.get_or_insert_default().corrupted;
-        let intact = || CorruptedSlot { bytes: frame::encode_frame(record), fault };
-        corrupted.entry(slot as u32).or_insert_with(intact).bytes[(byte - slot_start) as usize] ^= 1 << (bit % 8);
+        let encode_intact = || CorruptedSlot { bytes: frame::encode_frame(record), fault };
+        corrupted.entry(slot as u32).or_insert_with(encode_intact).bytes[(byte - slot_start) as usize] ^= 1 << (bit % 8);
     }
 
     /// Returns the index of the next random draw for a fault of this disk.
     pub(crate) fn next_fault_draw(&mut self) -> u32 {
-        self.faults_drawn = self.faults_drawn.wrapping_add(1);
-        self.faults_drawn.wrapping_sub(1)
+        self.fault_draw_count = self.fault_draw_count.wrapping_add(1);
+        self.fault_draw_count.wrapping_sub(1)
     }
 
     /// Removes all records. Returns the number removed, excluding a torn record, or `None` if the disk was empty. A running
     /// node's record numbers do not restart at 0.
     pub(crate) fn wipe(&mut self) -> Option<u64> {
         let (appended, slots) = (self.appended_count(), self.records.len() as u64);
-        let intact = slots - u64::from(self.has_torn_tail());
+        let untorn_count = slots - u64::from(self.has_torn_tail());
         let faults = self.faults.get_or_insert_default();
         faults.wiped_records = appended;
-        faults.replacement = Replacement::Unseen;
+        faults.replacement = ReplacementStatus::AwaitingStart;
         faults.corrupted.clear();
         (faults.out_of_space, faults.exempt_bytes, faults.damage) = (false, 0, None);
         self.records.clear();
         (self.durable_count, self.bytes) = (0, 0);
-        (slots > 0).then_some(intact)
+        (slots > 0).then_some(untorn_count)
     }
 
+    /// Turns an emptied disk into a fresh replacement, dropping its pending writes and its faults.
     pub(crate) fn replace(&mut self) {
         self.queue = None;
-        self.faults = Some(Box::new(DiskFaults { replacement: Replacement::Unseen, ..DiskFaults::default() }));
+        self.faults = Some(Box::new(DiskFaults { replacement: ReplacementStatus::AwaitingStart, ..DiskFaults::default() }));
     }
 
     /// Whether a crash left the last record partially written.
@@ -120,15 +122,15 @@ impl<R: Wire> Disk<R> {
 
     /// Records that the node stopped because the disk was full, so that it restarts when there is space again.
     pub(crate) fn record_node_stop(&mut self) {
-        self.faults.get_or_insert_default().stopped_node = true;
+        self.faults.get_or_insert_default().has_stopped_node = true;
     }
 
     /// Cancels the restart of a node that a full disk stopped. Returns whether such a restart was pending.
     pub(crate) fn cancel_restart(&mut self) -> bool {
-        self.faults.as_mut().is_some_and(|faults| std::mem::take(&mut faults.stopped_node))
+        self.faults.as_mut().is_some_and(|faults| std::mem::take(&mut faults.has_stopped_node))
     }
 
-    /// Frees space: the present records no longer count against the capacity. Returns whether the disk was full.
+    /// Frees space: the existing records no longer count against the capacity. Returns whether the disk was full.
     pub(crate) fn free_space(&mut self) -> bool {
         let Some(faults) = &mut self.faults else { return false };
         let was_out_of_space = std::mem::take(&mut faults.out_of_space);
@@ -144,19 +146,19 @@ impl<R: Wire> Disk<R> {
         let torn = u64::from(self.has_torn_tail());
         let Some(faults) = &mut self.faults else { return RecoveryReport::default() };
         faults.wiped_records = 0;
-        faults.stopped_node = false;
+        faults.has_stopped_node = false;
         let mut corrupted = std::mem::take(&mut faults.corrupted);
         corrupted.retain(|_, slot| !frame::is_intact(&slot.bytes));
         let intact_records = corrupted.first_key_value().map_or(self.durable_count, |(&first_unreadable, _)| first_unreadable);
         // Report the previous damage again if the node has written nothing since, because the node cannot remember it.
-        let forgotten_damage = faults.damage.take().filter(|damage| u64::from(intact_records) <= damage.record);
+        let previous_damage = faults.damage.take().filter(|damage| u64::from(intact_records) <= damage.record);
         let Some((&first_unreadable, slot)) = corrupted.first_key_value() else {
-            faults.damage = forgotten_damage;
-            return RecoveryReport { damage: forgotten_damage, ..RecoveryReport::default() };
+            faults.damage = previous_damage;
+            return RecoveryReport { damage: previous_damage, ..RecoveryReport::default() };
         };
         let removed = u64::from(self.durable_count - first_unreadable);
         let unreadable = corrupted.len() as u64;
-        let readable_after = removed - unreadable + forgotten_damage.map_or(0, |damage| damage.readable_after);
+        let readable_after = removed - unreadable + previous_damage.map_or(0, |damage| damage.readable_after);
         faults.damage = Some(Damage { record: u64::from(first_unreadable), readable_after });
         let report =
             RecoveryReport { damage: faults.damage, torn, corrupt: unreadable - torn, lost: removed - torn, fault: slot.fault };
@@ -166,17 +168,17 @@ impl<R: Wire> Disk<R> {
 
     /// Ends the replacement status once the node has started with the disk and written to it.
     pub(super) fn record_write_to_replacement(&mut self) {
-        if let Some(faults) = self.faults.as_mut().filter(|faults| faults.replacement == Replacement::Seen) {
-            faults.replacement = Replacement::No;
+        if let Some(faults) = self.faults.as_mut().filter(|faults| faults.replacement == ReplacementStatus::AwaitingWrite) {
+            faults.replacement = ReplacementStatus::Established;
         }
     }
 
-    /// Called when the node starts. Returns whether the disk is a replacement that the node has not yet written to after a start.
+    /// Called at startup. Returns whether the disk is a replacement that is unwritten since the node first started with it.
     pub(crate) fn is_new_at_start(&mut self) -> bool {
         let Some(faults) = &mut self.faults else { return false };
-        if faults.replacement == Replacement::Unseen {
-            faults.replacement = Replacement::Seen;
+        if faults.replacement == ReplacementStatus::AwaitingStart {
+            faults.replacement = ReplacementStatus::AwaitingWrite;
         }
-        faults.replacement == Replacement::Seen
+        faults.replacement == ReplacementStatus::AwaitingWrite
     }
 }

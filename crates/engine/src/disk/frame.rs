@@ -17,7 +17,7 @@ pub(super) fn encode_frame(record: &impl Wire) -> Vec<u8> {
     let mut payload = EncodedBytes(Vec::new());
     record.encode(&mut payload);
     let EncodedBytes(payload) = payload;
-    let length = u32::try_from(payload.len()).expect("a record has less than 4 GiB");
+    let length = u32::try_from(payload.len()).expect("a record is smaller than 4 GiB");
     let mut bytes = Vec::with_capacity(FRAME_BYTES as usize + payload.len());
     bytes.extend(length.to_le_bytes());
     bytes.extend(checksum(&payload).to_le_bytes());
@@ -39,6 +39,7 @@ fn checksum(payload: &[u8]) -> u64 {
     hasher.finish64()
 }
 
+/// A [`Sink`] that collects the encoding as bytes.
 struct EncodedBytes(Vec<u8>);
 
 impl Sink for EncodedBytes {
@@ -67,7 +68,7 @@ mod tests {
     use crate::wire::SharedContent;
 
     #[test]
-    fn a_frame_is_its_length_its_checksum_and_the_encoding() {
+    fn a_frame_consists_of_length_checksum_and_payload() {
         let bytes = encode_frame(&(7u32, "ab".to_string()));
         assert_eq!(bytes[..4], [10, 0, 0, 0]);
         assert_eq!(bytes[12..], [7, 0, 0, 0, 2, 0, 0, 0, b'a', b'b']);
@@ -75,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_length_of_a_frame_is_its_counted_size() {
+    fn frame_bytes_equals_the_encoded_length() {
         let (text, content) = ("the quick brown fox".to_string(), SharedContent::new("the quick brown fox".to_string()));
         assert_eq!(
             (encode_frame(&text).len() as u64, encode_frame(&content).len() as u64),

@@ -23,7 +23,7 @@ pub(crate) use frame::frame_bytes;
 pub(crate) use queue::{PendingSync, SyncQueue};
 use std::hash::{Hash, Hasher};
 
-/// Unreadable records found by recovery.
+/// The unreadable records that recovery found in a log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Damage {
     /// The zero-based index of the first record with a wrong checksum.
@@ -39,18 +39,19 @@ pub(crate) struct Disk<R> {
     records: Vec<R>,
     /// The number of durable records. Invariant: `durable_count <= records.len()`.
     durable_count: u32,
-    /// The number of forced writes requested so far. Indexes their random draws.
+    /// The number of forced writes requested so far. Also the counter for drawing their random durations.
     syncs_requested: u32,
     /// The number of forced writes in progress.
     syncs_pending: u32,
     /// The number of random draws that faults have made for this disk.
-    faults_drawn: u32,
+    fault_draw_count: u32,
     /// The kind of disk: an index into the world's list of kinds, where 0 is the default.
     pub(crate) kind: u32,
     /// The size of the records, including their frames.
     bytes: u64,
-    /// Forced writes that take time. Allocated on first use.
+    /// The pending forced writes. Allocated on first use, so disks with instant writes have no queue.
     queue: Option<Box<SyncQueue>>,
+    /// Allocated on first use, so that fault-free disks stay small.
     faults: Option<Box<DiskFaults>>,
 }
 
@@ -62,7 +63,7 @@ impl<R: Wire> Disk<R> {
             durable_count: 0,
             syncs_requested: 0,
             syncs_pending: 0,
-            faults_drawn: 0,
+            fault_draw_count: 0,
             kind: 0,
             bytes: 0,
             queue: None,
@@ -126,7 +127,11 @@ impl<R: Wire> Disk<R> {
         self.syncs_pending -= 1;
         // Records wiped since the request stay lost.
         let covered = upto.saturating_sub(self.wiped_records());
-        debug_assert!(covered <= self.records.len() as u64, "a write of {covered} of {} records", self.records.len());
+        debug_assert!(
+            covered <= self.records.len() as u64,
+            "a forced write covers {covered} records, but the log has {}",
+            self.records.len()
+        );
         self.durable_count = self.durable_count.max(covered as u32);
         if covered > 0 {
             self.record_write_to_replacement();
@@ -185,7 +190,7 @@ impl<R: Wire> Disk<R> {
     }
 }
 
-/// Hashes the state that exploration compares: the content, but not the disk's history, its speed or derived values.
+/// Hashes the state that the model checker compares: the content, but not the disk's history, its speed or derived values.
 impl<R: Hash> Hash for Disk<R> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (&self.records, self.durable_count, &self.faults).hash(state);

@@ -1,4 +1,4 @@
-//! The queue of forced writes that take time. A disk completes one write at a time, in FIFO order.
+//! A disk's queue of pending forced writes (`fsync`). The disk completes one write at a time, in FIFO order.
 
 use crate::service::Server;
 use crate::time::{Nanos, Time};
@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 pub(crate) struct PendingSync {
     /// The number of records that the write covers, counted from the node's last start.
     pub(crate) upto: u32,
-    /// The causal depth of the event that requested the write.
+    /// The causal depth (length of the preceding message chain) of the event that requested the write.
     pub(crate) depth: u16,
     /// The node's sequence number for the request, which becomes part of the completion event's key.
     pub(crate) sequence: u32,
@@ -21,7 +21,9 @@ pub(crate) struct PendingSync {
 pub(crate) struct SyncQueue {
     /// The front write is in progress; the others are waiting.
     writes: VecDeque<PendingSync>,
+    /// Tracks the remaining duration of the write in progress, and the disk's slowdown.
     server: Server,
+    /// When the write in progress completes.
     current_done_at: Time,
 }
 

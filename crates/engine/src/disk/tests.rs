@@ -28,14 +28,12 @@ fn size_in_bits(records: &[&str]) -> u64 {
 /// Returns the half-open byte range of each record.
 fn byte_ranges(records: &[&str]) -> Vec<(u64, u64)> {
     let mut end = 0;
-    records
-        .iter()
-        .map(|record| {
-            let begin = end;
-            end += frame_bytes(&record.to_string());
-            (begin, end)
-        })
-        .collect()
+    let next_range = |record: &&str| {
+        let begin = end;
+        end += frame_bytes(&record.to_string());
+        (begin, end)
+    };
+    records.iter().map(next_range).collect()
 }
 
 const RECORDS: [&str; 4] = ["", "a", "the quick brown fox", "jumps"];
@@ -117,7 +115,7 @@ fn recovery_finds_every_flipped_bit() {
     for bit in 0..size_in_bits(&RECORDS) {
         let mut disk = original.clone();
         disk.flip_bit(bit, &record_ends, Some(FAULT));
-        assert_eq!(disk.records(), RECORDS, "a running node does not notice");
+        assert_eq!(disk.records(), RECORDS, "corruption is invisible until recovery");
         let damaged_record = byte_ranges(&RECORDS).iter().position(|(_, end)| bit / 8 < *end).unwrap();
         let records_after = (RECORDS.len() - damaged_record - 1) as u64;
         let damage = Some(Damage { record: damaged_record as u64, readable_after: records_after });
@@ -192,7 +190,7 @@ fn recovery_handles_a_flipped_bit_and_a_torn_tail_together() {
 
 #[test]
 fn the_hash_covers_a_disks_content_but_not_its_history() {
-    let digest = |disk: &Disk<String>| {
+    let hash_of = |disk: &Disk<String>| {
         let mut hasher = Hasher64::new();
         disk.hash(&mut hasher);
         hasher.finish64()
@@ -202,7 +200,7 @@ fn the_hash_covers_a_disks_content_but_not_its_history() {
     busy.start_sync();
     busy.queue().push(PendingSync { upto: 4, depth: 0, sequence: 0, requested_at: Time(7), duration: 9 });
     busy.queue().set_slowdown(Time(8), 5_000);
-    assert_eq!(digest(&plain), digest(&busy));
+    assert_eq!(hash_of(&plain), hash_of(&busy));
     let mut corrupted = plain.clone();
     corrupted.flip_bit(5, &corrupted.slot_ends(), None);
     let mut unsynced_disk = plain.clone();
@@ -212,8 +210,8 @@ fn the_hash_covers_a_disks_content_but_not_its_history() {
     synced_disk.complete_sync(5);
     let mut full_disk = plain.clone();
     full_disk.fill_up();
-    let disks = [&plain, &corrupted, &unsynced_disk, &synced_disk, &full_disk].map(digest);
-    assert_eq!(std::collections::BTreeSet::from(disks).len(), disks.len());
+    let hashes = [&plain, &corrupted, &unsynced_disk, &synced_disk, &full_disk].map(hash_of);
+    assert_eq!(std::collections::BTreeSet::from(hashes).len(), hashes.len());
 }
 
 /// A record in the reference model.
@@ -282,9 +280,10 @@ fn random_histories_match_a_simple_model() {
                 }
                 // Crash, with or without a torn tail, and recover.
                 11 => {
-                    let tail: u64 = model.iter().filter(|record| !record.durable).map(|record| frame_bytes(&record.text)).sum();
-                    let mut kept_bytes = if draw_below(2) == 0 { 0 } else { draw_below(tail + 1) };
-                    assert_eq!(disk.unsynced_bytes(), tail);
+                    let unsynced_bytes: u64 =
+                        model.iter().filter(|record| !record.durable).map(|record| frame_bytes(&record.text)).sum();
+                    let mut kept_bytes = if draw_below(2) == 0 { 0 } else { draw_below(unsynced_bytes + 1) };
+                    assert_eq!(disk.unsynced_bytes(), unsynced_bytes);
                     disk.crash(kept_bytes, None);
                     model.retain_mut(|record| {
                         let size = frame_bytes(&record.text);
@@ -300,10 +299,11 @@ fn random_histories_match_a_simple_model() {
                     let readable = model.iter().take_while(|record| record.readable).count();
                     let readable_after = model[readable..].iter().filter(|record| record.readable).count() as u64;
                     // The previous damage is reported again unless a new record became durable.
-                    let earlier = last_damage.filter(|earlier| readable as u64 <= earlier.record);
-                    last_damage = (earlier.is_some() || readable < model.len()).then(|| Damage {
+                    let previous_damage = last_damage.filter(|previous_damage| readable as u64 <= previous_damage.record);
+                    last_damage = (previous_damage.is_some() || readable < model.len()).then(|| Damage {
                         record: readable as u64,
-                        readable_after: readable_after + earlier.map_or(0, |earlier| earlier.readable_after),
+                        readable_after: readable_after
+                            + previous_damage.map_or(0, |previous_damage| previous_damage.readable_after),
                     });
                     assert_eq!(damage, last_damage, "history {history}, step {step}");
                     model.truncate(readable);

@@ -1,6 +1,6 @@
-//! A test bench for replicas. The caller decides which messages arrive or are lost, which timers fire, when writes complete and
-//! which nodes crash. The bench runs a protocol against scripts, such as those published with other implementations. Effects are
-//! applied as in a normal run, but time does not advance.
+//! A driver for scripted tests, such as those published with other implementations of a protocol. The caller decides which
+//! messages arrive or are lost, which timers fire, when writes complete and which nodes crash. Handlers have the same effects as
+//! in a normal run, but time does not advance.
 
 use super::UntimedWorld;
 use crate::actor::{Actor, Timer};
@@ -16,12 +16,13 @@ use crate::time::SECOND;
 use crate::timers::Slots;
 use crate::world::{Envelope, NodeStatus};
 
-/// Replicas with their disks, timers and messages in flight.
+/// A test bench: a cluster of replicas, with their disks, timers and messages in flight, that the caller steps by hand.
 #[derive(Clone)]
 pub struct Bench<A: Actor> {
     world: UntimedWorld<A>,
 }
 
+/// A message that was sent, but not yet delivered or dropped.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct InFlight<M> {
     pub from: NodeId,
@@ -88,7 +89,7 @@ impl<A: Actor> Bench<A> {
         was_armed
     }
 
-    /// Completes a replica's oldest pending forced write. Returns `false` if no write is pending.
+    /// Completes a replica's oldest pending forced write (`fsync`). Returns `false` if no write is pending.
     pub fn complete_write(&mut self, node: NodeId) -> bool {
         self.run_first_event(|to, event| to == node && matches!(event, Event::Synced(..)))
     }
@@ -134,7 +135,7 @@ impl<A: Actor> Bench<A> {
         self.world.nodes[node.index()].status == NodeStatus::Up
     }
 
-    /// The facts that actors have stated so far, each with its node. Includes only the facts retained for reports.
+    /// The facts (such as "elected") that replicas have reported so far. Includes only the facts retained for reports.
     pub fn facts(&self) -> impl Iterator<Item = (NodeId, &A::Fact)> {
         self.world.facts.iter().map(|(_, node, fact)| (*node, fact))
     }

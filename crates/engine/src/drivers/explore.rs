@@ -1,7 +1,7 @@
 //! A bounded model checker: tries every interleaving of deliveries, timers, client requests, message losses and crashes. The
 //! search is breadth-first, so the first violation found has a shortest path. A state consists of the replicas, their disks, the
-//! messages in flight, the armed timers, the clients' state, the remaining fault budget and the monitor. The ledger and sequence
-//! numbers are not part of a state, and clocks are included only if the protocol reads them.
+//! messages in flight, the armed timers, the clients' state, the remaining fault budget and the invariant monitor. Message counts
+//! and sequence numbers are not part of a state, and clocks are included only if the protocol reads them.
 
 use super::UntimedWorld;
 use crate::actor::Actor;
@@ -44,18 +44,18 @@ pub struct SearchResult {
     pub violation: Option<(Violation, Vec<PathStep>)>,
 }
 
-/// A step of a path: an event, and the answers to the random choices of its handler.
+/// A step of a path: an event, and the values of the random choices that its handler makes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct PathStep {
     action: Action,
-    answers: Vec<u64>,
+    choices: Vec<u64>,
 }
 
 /// An event on a path. `(NodeId, u32)` identifies a message by its sender and sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Action {
     Deliver(NodeId, u32),
-    DeliverAndKeep(NodeId, u32),
+    DeliverDuplicate(NodeId, u32),
     Lose(NodeId, u32),
     FireTimer(NodeId, u8),
     HandleEvent(NodeId, Event),
@@ -67,9 +67,9 @@ enum Action {
 impl fmt::Display for PathStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.action {
-            Action::Deliver(from, number) => write!(f, "deliver message {number} of {from}")?,
-            Action::DeliverAndKeep(from, number) => write!(f, "deliver message {number} of {from} and keep a copy")?,
-            Action::Lose(from, number) => write!(f, "lose message {number} of {from}")?,
+            Action::Deliver(from, number) => write!(f, "deliver message {number} from {from}")?,
+            Action::DeliverDuplicate(from, number) => write!(f, "deliver message {number} from {from} and keep a copy")?,
+            Action::Lose(from, number) => write!(f, "lose message {number} from {from}")?,
             Action::FireTimer(node, timer) => write!(f, "timer {timer} of {node} fires")?,
             Action::HandleEvent(node, Event::Synced(..)) => write!(f, "a forced write of {node} completes")?,
             Action::HandleEvent(node, Event::RequestArrival(id, _)) => {
@@ -81,10 +81,11 @@ impl fmt::Display for PathStep {
             Action::Crash(node) => write!(f, "{node} crashes")?,
             Action::Restart(node) => write!(f, "{node} restarts")?,
         }
-        if self.answers.is_empty() { Ok(()) } else { write!(f, ", choosing {:?}", self.answers) }
+        if self.choices.is_empty() { Ok(()) } else { write!(f, ", choosing {:?}", self.choices) }
     }
 }
 
+/// How many more faults of each kind a path may contain.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct FaultBudget {
     losses: u32,
@@ -103,7 +104,7 @@ struct State<A: Actor> {
 /// The index of the predecessor state and the step taken from it; `None` for the initial state.
 type Parent = Option<(usize, PathStep)>;
 
-/// Searches the states that `setup` can reach. Its times, latencies and faults are ignored; `bounds` limits the faults.
+/// Searches the states that `setup` can reach. The setup's times, latencies and faults are ignored; `bounds` limits the faults.
 ///
 /// # Panics
 /// If a handler reads a clock although [`Actor::reads_clocks`] returns `false`.
@@ -114,11 +115,11 @@ pub fn explore<A: Actor>(
     bounds: &SearchBounds,
 ) -> SearchResult {
     let mut world = UntimedWorld::<A>::new(setup, options, workload.into());
-    let has_choices = start(&mut world);
+    let has_choices = start_replicas(&mut world);
     let budget = FaultBudget { losses: bounds.losses, duplications: bounds.duplications, crashes: bounds.crashes };
     let mut search = Search { fingerprints: HashSet::default(), parents: Vec::new(), frontier: VecDeque::new(), transitions: 0 };
     search.add_state(State { world, budget, depth: 0, parent: None });
-    // Choices made at the start are not enumerated, so the search is incomplete if there are any.
+    // Random choices made while the replicas start are not enumerated, so the search is incomplete if there are any.
     let mut complete = !has_choices;
     while let Some((index, state)) = search.frontier.pop_front() {
         if state.depth >= bounds.depth {
@@ -132,14 +133,14 @@ pub fn explore<A: Actor>(
             // Run the action once for each combination of the handler's random choices.
             let mut next_script = Some(ChoiceScript::default());
             while let Some(script) = next_script {
-                let (next_state, following_script) = apply_action(&state, index, action, script);
+                let (next_state, untried_script) = apply_action(&state, index, action, script);
                 search.transitions += 1;
                 if let Some(violation) = next_state.world.violations.first() {
                     let violation = Some((violation.clone(), search.path_to(&next_state.parent)));
                     return search.result(false, violation);
                 }
                 search.add_state(next_state);
-                next_script = following_script;
+                next_script = untried_script;
             }
         }
     }
@@ -154,17 +155,17 @@ pub fn follow<A: Actor>(
     path: &[PathStep],
 ) -> Option<Violation> {
     let mut world = UntimedWorld::<A>::new(setup, options, workload.into());
-    start(&mut world);
+    start_replicas(&mut world);
     let budget = FaultBudget { losses: u32::MAX, duplications: u32::MAX, crashes: u32::MAX };
     let mut state = State { world, budget, depth: 0, parent: None };
     for step in path {
-        state = apply_action(&state, 0, step.action, ChoiceScript::new(step.answers.clone())).0;
+        state = apply_action(&state, 0, step.action, ChoiceScript::new(step.choices.clone())).0;
     }
     state.world.violations.into_iter().next()
 }
 
 /// Starts all replicas, answering every random choice with 0. Returns whether any choice was made.
-fn start<A: Actor>(world: &mut UntimedWorld<A>) -> bool {
+fn start_replicas<A: Actor>(world: &mut UntimedWorld<A>) -> bool {
     world.timeline.clear();
     world.exploration_script = Some(ChoiceScript::default());
     world.start();
@@ -172,6 +173,7 @@ fn start<A: Actor>(world: &mut UntimedWorld<A>) -> bool {
 }
 
 struct Search<A: Actor> {
+    /// The hashes of all visited states.
     fingerprints: HashSet<u128>,
     parents: Vec<Parent>,
     /// States that have not been expanded yet, each with its index in `parents`.
@@ -213,7 +215,7 @@ fn possible_actions<A: Actor>(state: &State<A>) -> Vec<Action> {
             actions.push(Action::Lose(from, number));
         }
         if state.budget.duplications > 0 {
-            actions.push(Action::DeliverAndKeep(from, number));
+            actions.push(Action::DeliverDuplicate(from, number));
         }
     }
     let mut last_syncing_node = None;
@@ -254,7 +256,7 @@ fn apply_action<A: Actor>(
             let sent = world.schedule.messages.remove(&(from, number));
             world.deliver_sent(sent.expect("a path delivers only messages in flight"));
         }
-        Action::DeliverAndKeep(from, number) => {
+        Action::DeliverDuplicate(from, number) => {
             budget.duplications -= 1;
             let sent = world.schedule.messages.get(&(from, number)).cloned();
             world.deliver_sent(sent.expect("a path delivers only messages in flight"));
@@ -292,10 +294,10 @@ fn apply_action<A: Actor>(
     }
     assert!(
         world.clock_reads == 0 || A::reads_clocks(&world.options),
-        "a handler read a clock, but the protocol's reads_clocks returns false"
+        "a handler read a clock, but the protocol's `reads_clocks` returns false; make it return true"
     );
-    let script = world.exploration_script.take().expect("a handler returns its script");
-    let step = PathStep { action, answers: script.answers_given() };
+    let script = world.exploration_script.take().expect("the choice script is still set after the action");
+    let step = PathStep { action, choices: script.answers_given() };
     (State { world, budget, depth: state.depth + 1, parent: Some((state_index, step)) }, script.successor())
 }
 

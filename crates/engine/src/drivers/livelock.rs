@@ -1,34 +1,34 @@
-//! Detects runs in which events keep happening while simulated time stands still.
+//! Detects livelocks: runs in which events keep happening while simulated time stands still.
 
 use crate::outcome::RunError;
 use crate::time::Time;
 
 pub(super) const EVENTS_PER_LIVELOCK_CHECK: u64 = 1 << 22;
 
-/// A run is livelocked if more than this many events per node and pending event happen at a single instant.
-const EVENTS_PER_ITEM_MAX: u64 = 64;
+/// A run is livelocked if the number of events at one instant exceeds this multiple of the system size (nodes + pending events).
+const LIVELOCK_FACTOR: u64 = 64;
 
-/// The events that have happened at the current instant, as far as the periodic checks have seen them.
+/// Counts the events at the current simulated instant, in steps of [`EVENTS_PER_LIVELOCK_CHECK`].
 #[derive(Default)]
-pub(super) struct Burst {
+pub(super) struct LivelockDetector {
     at: u64,
     events: u64,
-    /// The largest number of nodes and pending events during the burst. The current number would not do, because a large but
-    /// finite burst ends with an almost empty queue.
+    /// The largest system size seen at this instant. The current size would not do, because a large but finite burst of events
+    /// ends with an almost empty queue.
     system_size_max: u64,
 }
 
-impl Burst {
+impl LivelockDetector {
     /// Call this once per [`EVENTS_PER_LIVELOCK_CHECK`] events. `system_size` counts the nodes and the pending events.
     #[cold]
     pub(super) fn check(&mut self, now: Time, system_size: usize) -> Result<(), RunError> {
         if now.0 == self.at {
             self.events += EVENTS_PER_LIVELOCK_CHECK;
         } else {
-            *self = Burst { at: now.0, ..Burst::default() };
+            *self = LivelockDetector { at: now.0, ..LivelockDetector::default() };
         }
         self.system_size_max = self.system_size_max.max(system_size as u64);
-        if self.events > EVENTS_PER_ITEM_MAX * self.system_size_max {
+        if self.events > LIVELOCK_FACTOR * self.system_size_max {
             return Err(RunError::Livelock { at: now, events: self.events });
         }
         Ok(())
@@ -40,8 +40,8 @@ mod tests {
     use super::*;
 
     fn is_livelock(checks: &[(u64, usize)]) -> bool {
-        let mut burst = Burst::default();
-        checks.iter().any(|&(at, system_size)| burst.check(Time(at), system_size).is_err())
+        let mut detector = LivelockDetector::default();
+        checks.iter().any(|&(at, system_size)| detector.check(Time(at), system_size).is_err())
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! Drivers decide which pending event happens next. The simulator follows simulated time, exploration tries every order, replay
-//! follows a recording, and the test bench lets the caller decide.
+//! follows a recording, and `bench` lets a scripted test decide.
 
 pub mod bench;
 pub mod explore;
@@ -24,7 +24,7 @@ impl<A: Actor> UntimedWorld<A> {
         self.handle_arrival(sent.into_envelope(), to, depth);
     }
 
-    /// Drops the events that do not survive a node's crash: its messages to itself and its pending writes.
+    /// Drops the events that do not survive a node's crash: its messages to itself and its pending forced writes.
     fn drop_pending_events(&mut self, node: NodeId) {
         self.schedule.messages.retain(|(from, _), sent| (*from, sent.to) != (node, node));
         self.schedule.events.retain(|(to, event), _| *to != node || !matches!(event, Event::Synced(..)));

@@ -1,5 +1,5 @@
-//! Replays the recorded steps of a run without the event queue. Equal final states show that the steps alone determine a run,
-//! whichever driver executes them.
+//! Replays the recorded steps of a run without the event queue. If the replicas end in the same states as in the original run,
+//! the steps alone determine the run, whichever driver executes them.
 
 use super::UntimedWorld;
 use crate::actor::Actor;
@@ -48,7 +48,7 @@ pub fn replay<A: Actor>(
         Err(impossible_step) => return Ok((recording, Some(impossible_step))),
     };
     let differing_node = simulation.replicas().zip(&replicas).position(|((simulated, _), replayed)| simulated != replayed);
-    Ok((recording, differing_node.map(|node| format!("n{node} ends in another state when the record is replayed"))))
+    Ok((recording, differing_node.map(|node| format!("n{node} ends in a different state when the recording is replayed"))))
 }
 
 /// Replays a recording from the start and returns the final states of the replicas.
@@ -72,7 +72,7 @@ pub fn follow<A: Actor>(
             StepKind::Arrive { from, to, sequence } => {
                 // Originals have even sequence numbers and a duplicate has the next odd number, so clear the lowest bit.
                 let Some(sent) = sent_messages.get(&(from, sequence & !1)).filter(|sent| sent.to == to) else {
-                    return Err(format!("step {index} delivers message {sequence} of {from} to {to}, which was never sent"));
+                    return Err(format!("step {index} delivers message {sequence} from {from} to {to}, which was never sent"));
                 };
                 world.deliver_sent(sent.clone());
             }

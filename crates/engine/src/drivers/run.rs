@@ -5,6 +5,7 @@ use crate::id::{NodeId, OpId};
 use crate::outcome::{OperationOutcome, OperationStatus, Outcome};
 use crate::time::Time;
 
+/// A finished run of protocol `A`.
 pub struct Run<A: Actor> {
     /// The part of the result that is the same for every protocol.
     pub outcome: Outcome,
@@ -12,11 +13,11 @@ pub struct Run<A: Actor> {
     pub replicas: Vec<Option<A>>,
     /// Indexed by `OpId`: each client request, and its response if one arrived. See [`Run::history`].
     pub exchanges: Vec<(A::Request, Option<A::Response>)>,
-    /// The events that actors reported (`Actor::Fact`), in order. Includes only the facts retained for reports.
+    /// The facts (such as "elected") that actors reported, in order. Includes only the facts retained for reports.
     pub facts: Vec<(Time, NodeId, A::Fact)>,
     /// The causal depth of each fact: the length of the chain of messages since an operation began or a timer fired.
     pub fact_depths: Vec<u16>,
-    /// The monitor's final state. The monitor saw every fact, including those missing from `facts`.
+    /// The final state of the invariant monitor. The monitor saw every fact, including those missing from `facts`.
     pub monitor: A::Monitor,
 }
 

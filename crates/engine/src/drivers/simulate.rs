@@ -1,6 +1,6 @@
 //! The discrete-event simulator: handles events in time order. The order is total, so a seed has exactly one result.
 
-use super::livelock::{Burst, EVENTS_PER_LIVELOCK_CHECK};
+use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
@@ -46,14 +46,14 @@ pub fn trace<A: Actor>(
     let recorder = std::mem::replace(&mut simulation.world.recorder, Recorder::new(None));
     let run = simulation.finish();
     let trace = recorder.finish(setup.nodes, &run.outcome, describe_operations(&run.exchanges));
-    Ok((run, trace.expect("the recorder is on")))
+    Ok((run, trace.expect("the recorder was enabled above")))
 }
 
 /// A run in progress.
 pub struct Simulation<A: Actor, O: Observer> {
     world: World<A, O, TimedSchedule<A::Message>>,
     stop_reason: Option<StopReason>,
-    /// When the replicas converged, and the number of messages between replicas until then.
+    /// When the replicas converged, and the number of messages that they had sent each other by then.
     converged_at: Option<(Time, u64)>,
     /// The events so far, if they are recorded for a replay.
     steps: Option<Vec<Step>>,
@@ -74,7 +74,7 @@ pub(crate) enum StepKind {
     TimelineEvent(TimelineEvent),
 }
 
-/// Prefetching is enabled if the nodes together exceed this size. Smaller systems fit in the processor's cache.
+/// Prefetching is enabled if the nodes together take more memory than this. Smaller systems fit in the processor's cache.
 const PREFETCH_BYTES_MIN: usize = 512 << 10;
 
 impl<A: Actor, O: Observer> Simulation<A, O> {
@@ -114,7 +114,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.run_events(u64::MAX).map(|_| ())
     }
 
-    /// Handles about `events` more events. Returns whether the run has ended.
+    /// Handles roughly `events` more events. Returns whether the run has ended.
     ///
     /// # Errors
     /// See [`simulate`].
@@ -127,7 +127,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let checks_convergence =
             setup.until == StopCondition::Converged || !self.world.timeline.is_empty() || !setup.populations.is_empty();
         let mut entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
-        let mut burst = Burst::default();
+        let mut livelock_detector = LivelockDetector::default();
         while self.stop_reason.is_none() && self.world.events < limit {
             let entries = entries_until_check.min(limit - self.world.events);
             entries_until_check -= self.process_entries(entries, checks_convergence);
@@ -137,7 +137,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             if entries_until_check == 0 {
                 entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
                 let system_size = self.world.nodes.len() + self.world.schedule.len();
-                if let Err(livelock) = burst.check(self.world.now, system_size) {
+                if let Err(livelock) = livelock_detector.check(self.world.now, system_size) {
                     self.world.fail(livelock);
                 }
             }
@@ -145,7 +145,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.world.error.clone().map_or(Ok(self.stop_reason.is_some()), Err)
     }
 
-    /// The main loop. Pops up to `count` entries, and returns how many it popped. Returns early whenever the run may have ended.
+    /// The main loop. Pops up to `count` queue entries and returns how many it popped. Returns early if the run may have ended.
     #[inline(never)]
     fn process_entries(&mut self, count: u64, checks_convergence: bool) -> u64 {
         let delivers_directly = self.steps.is_none() && self.world.allows_direct_delivery();
@@ -154,7 +154,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
                 self.handle_empty_schedule();
                 return popped;
             };
-            // The horizon is the time of the next timeline event or the end of the run; either precedes this entry.
+            // The horizon is the time of the next timeline event (such as a fault) or the end of the run, which must go first.
             if entry.key.time() >= self.world.timeline.horizon() {
                 self.world.schedule.put_back(entry);
                 self.process_timeline();
@@ -234,15 +234,15 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             let sent = self.world.observer.ledger().map_or(0, Ledger::sent_between_replicas);
             self.converged_at = converged.then_some((self.world.now, sent));
         }
-        let ends = self.world.setup.until == StopCondition::Converged
+        let should_stop = self.world.setup.until == StopCondition::Converged
             && converged
             && self.world.timeline.is_empty()
             && self.world.open_operation_count == 0
             && self.world.scheduled_operation_count == 0;
-        if ends {
+        if should_stop {
             self.stop(StopReason::Converged);
         }
-        ends
+        should_stop
     }
 
     /// The digest of all events so far.
@@ -250,13 +250,13 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let key = RandomStreams::from_seed(self.world.setup.seed).stream(Purpose::Digest);
         let mut sum = 0u128;
         // Each node and each operation adds one term. Node positions count up from 0, operation positions down from 2^32 - 1.
-        let mut add = |position: u32, content: u64| {
+        let mut add_term = |position: u32, content: u64| {
             let (low, high) = (key.draw(position, 0), key.draw(position, 1));
             sum = sum.wrapping_add(u128::from(mix(low ^ content, high)) << 64 | u128::from(mix(high ^ content, low)));
         };
         for (index, node) in self.world.nodes.iter().enumerate() {
             let published = self.world.convergence.published_digest(NodeId(index as u32)).unwrap_or(0);
-            add(index as u32, mix(O::node_totals(&node.observer_state).chain ^ published, u64::from(node.received) + 1));
+            add_term(index as u32, mix(O::node_totals(&node.observer_state).chain ^ published, u64::from(node.received) + 1));
         }
         let operations = &self.world.operations;
         for (index, (outcome, first_reply)) in operations.outcomes.iter().zip(&operations.first_reply_digests).enumerate() {
@@ -268,15 +268,17 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
                 OperationStatus::Unknown => 4,
             };
             let completed = outcome.completed().map_or(u64::MAX, |at| at.0);
-            add(u32::MAX - index as u32, mix(first_reply ^ status, mix(completed, u64::from(outcome.delays) + 1)));
+            add_term(u32::MAX - index as u32, mix(first_reply ^ status, mix(completed, u64::from(outcome.delays) + 1)));
         }
         Digest(sum)
     }
 
+    /// The number of events handled so far.
     pub fn events(&self) -> u64 {
         self.world.events
     }
 
+    /// The number of events in the queue.
     pub fn pending(&self) -> usize {
         self.world.schedule.len()
     }
@@ -288,6 +290,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
 }
 
 impl<A: Actor> Simulation<A, Ledger> {
+    /// Ends the run and collects its results.
     pub fn finish(mut self) -> Run<A> {
         if self.world.setup.verify {
             (0..self.world.setup.nodes).for_each(|node| self.world.verify(NodeId(node)));
@@ -343,7 +346,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         Run { outcome, replicas, exchanges, facts, fact_depths, monitor }
     }
 
-    /// The counts so far.
+    /// The counts of messages, bytes and forced writes so far.
     pub fn ledger(&self) -> &Ledger {
         &self.world.observer
     }

@@ -1,4 +1,4 @@
-//! Byzantine behaviours: filters on the messages that a node's protocol sends.
+//! Byzantine behaviours. A byzantine node runs the normal protocol, and the engine tampers with its outgoing messages.
 
 use crate::latency::RandomDuration;
 use crate::random::Probability;

@@ -47,6 +47,7 @@ impl Degradation {
 pub struct BurstLoss {
     /// Probability, per message, of changing from good to bad.
     pub good_to_bad: Probability,
+    /// Probability, per message, of changing from bad to good.
     pub bad_to_good: Probability,
     /// Loss probability in the good state.
     pub loss_good: Probability,
@@ -56,6 +57,7 @@ pub struct BurstLoss {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Corruption {
+    /// Probability that a message is corrupted in transit.
     pub probability: Probability,
     /// Probability that the checksum misses the corruption, in which case the receiver gets a forged message
     /// ([`crate::Message::forge`]). A message whose corruption is detected is dropped on arrival.

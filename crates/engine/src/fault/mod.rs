@@ -19,9 +19,9 @@ pub use trigger::{Trigger, TriggerEvent};
 pub struct ScheduledFault {
     /// When the fault happens or, if it has a trigger, when the trigger is armed.
     pub at: Time,
-    /// An event that starts the fault, at `at` or later.
+    /// If set, the fault waits for this event, which counts only from `at` onwards.
     pub trigger: Option<Trigger>,
-    /// A node that is looked up when the fault happens, and only then added to the fault's node sets.
+    /// A node, such as the leader, that is looked up when the fault happens and then added to the fault's node sets.
     pub target: Option<DynamicTarget>,
     pub fault: Fault,
 }
@@ -38,8 +38,9 @@ impl ScheduledFault {
 pub enum Fault {
     /// Starts a partition, which lasts until it is healed.
     Partition(u32, Partition),
+    /// Ends the partition with this id.
     Heal(u32),
-    /// Stops the nodes. Volatile state and armed timers are lost; the [`UnsyncedTail`] decides the fate of unsynced records.
+    /// Stops the nodes. Volatile state and armed timers are lost; the [`UnsyncedTail`] says what happens to unsynced records.
     Crash(NodeSet, UnsyncedTail),
     /// Restarts crashed nodes from the records on their disks. Has no effect on nodes that are not crashed.
     Restart(NodeSet),
@@ -47,25 +48,26 @@ pub enum Fault {
     Pause(NodeSet),
     /// Resumes paused nodes, which first handle all queued events in order. Has no effect on nodes that are not paused.
     Resume(NodeSet),
-    /// Stops the nodes and deletes their disks. The nodes are not members until they join again.
+    /// Stops the nodes and erases their disks. The nodes are not members until they join again.
     Leave(NodeSet),
     /// Starts the nodes with empty disks. A node whose first fault is `Join` is absent at the start of the run.
     Join(NodeSet),
     /// Multiplies the service times of the nodes' hosts, including work in progress, by a factor in thousandths (1000 is normal).
     Slow(NodeSet, u32),
-    /// Starts a degradation of links, which lasts until it is mended.
+    /// Starts a degradation of links, which lasts until the matching [`Fault::Mend`].
     Degrade(u32, Degradation),
+    /// Ends the degradation with this id.
     Mend(u32),
-    /// Multiplies the duration of forced writes, including pending writes, by a factor in thousandths (1000 is normal).
+    /// Multiplies the duration of forced writes (`fsync`), including pending ones, by a factor in thousandths (1000 is normal).
     SlowDisk(NodeSet, u32),
     /// Makes the disks reject new records: see [`crate::Actor::disk_full`].
     FullDisk(NodeSet),
-    /// Frees the disks: existing records no longer count against the capacity. Nodes that stopped because their disk was full
-    /// restart. No effect on nodes whose disk had room.
+    /// Frees disk space: existing records no longer count against the capacity. Nodes that stopped because their disk was full
+    /// restart. Has no effect on nodes whose disk was not full.
     RoomOnDisk(NodeSet),
     /// Flips this many random bits on each node's disk, among all durable records and their frames. Recovery detects the damage.
     Corrupt(NodeSet, u32),
-    /// Deletes the disks. Running nodes continue and only notice at their next recovery.
+    /// Erases the disks. Running nodes continue and only notice at their next recovery.
     Wipe(NodeSet),
     /// Moves the wall clocks by an offset in ns.
     ClockJump(NodeSet, i64),
@@ -95,11 +97,11 @@ pub fn absent_at_start<'a>(faults: impl IntoIterator<Item = &'a ScheduledFault>)
     absent
 }
 
-/// What a crash does to unsynced records.
+/// What a crash does to the records that were appended to the log but not yet synced to disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UnsyncedTail {
     Lost,
-    /// A random prefix of their bytes survives. Recovery detects a partially written record.
+    /// A random prefix of the unsynced bytes survives. Recovery detects a partially written record.
     Torn,
 }
 
@@ -194,24 +196,24 @@ impl Fault {
 
 /// The names of all faults in scenario files, each with a description.
 pub const FAULTS: &[(&str, &str)] = &[
-    ("partition", "Messages between different groups of nodes are lost, or only those from one set to another (one-way)."),
-    ("heal", "All current partitions end."),
-    ("crash", "The nodes stop: volatile state, armed timers and unsynced records are gone."),
-    ("restart", "Crashed nodes restart from the records on their disks."),
-    ("pause", "The nodes stop handling messages and timers, which queue up; their clocks run on."),
-    ("resume", "Paused nodes resume and handle all queued events in order."),
-    ("leave", "The nodes stop and lose their disks; they are not members until they join."),
-    ("join", "The nodes start with empty disks; a node whose first fault is to join is absent at the start."),
-    ("slow", "The nodes' hosts work more slowly."),
-    ("degrade", "Links lose, delay, duplicate, reorder or corrupt more messages than usual."),
-    ("mend", "All current degradations of links end."),
-    ("slow-disk", "Forced writes take longer."),
-    ("full-disk", "The disks accept no more records; nodes whose protocol needs them stop."),
-    ("corrupt", "Bits of durable records flip; recovery detects it by their checksums."),
-    ("wipe", "The disks are deleted; running nodes only notice at their next recovery."),
-    ("clock-jump", "The wall clocks jump; monotonic clocks and timers are not affected."),
-    ("drift", "The clocks run fast or slow from now on, and timers with them."),
-    ("byzantine", "The nodes stay silent, delay messages, equivocate, replay or forge messages."),
+    ("partition", "Drops messages between groups of nodes, or only from one set to another (one-way)."),
+    ("heal", "Ends all current partitions."),
+    ("crash", "Stops the nodes, which lose their volatile state, pending timers and unsynced records."),
+    ("restart", "Restarts crashed nodes from the records on their disks."),
+    ("pause", "Suspends the nodes: messages and timers queue up, and the clocks keep running."),
+    ("resume", "Resumes paused nodes, which handle all queued events in order."),
+    ("leave", "Stops the nodes and erases their disks; they are not members until they rejoin."),
+    ("join", "Starts the nodes with empty disks; a node whose first fault is a join is absent at the start."),
+    ("slow", "Makes the nodes process their work more slowly."),
+    ("degrade", "Makes links lose, delay, duplicate, reorder or corrupt more messages than usual."),
+    ("mend", "Ends all current link degradations."),
+    ("slow-disk", "Makes forced writes (fsync) take longer."),
+    ("full-disk", "Makes the disks reject new records; a node stops if its protocol must write."),
+    ("corrupt", "Flips bits in the records on disk; recovery detects the damage by checksums."),
+    ("wipe", "Erases the disks; running nodes notice only at their next recovery."),
+    ("clock-jump", "Moves the wall clocks; monotonic clocks and timers are not affected."),
+    ("drift", "Makes the clocks, and therefore the timers, run fast or slow from now on."),
+    ("byzantine", "Makes the nodes stay silent, equivocate, or delay, replay or forge messages."),
 ];
 
 impl fmt::Display for Fault {

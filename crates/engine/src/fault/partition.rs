@@ -1,4 +1,4 @@
-//! Partitions: which nodes cannot communicate.
+//! Network partitions, and the test of whether a partition blocks a message.
 
 use crate::id::{NodeId, NodeSet};
 use std::fmt;
@@ -38,7 +38,7 @@ impl Partition {
         }
     }
 
-    /// Whether at least two sides have nodes. A partition with a dynamic target may leave one side empty.
+    /// Whether at least two sides have nodes. A side may be empty if its nodes are looked up during the run.
     pub(crate) fn has_two_sides(&self) -> bool {
         match self {
             Partition::Groups(groups) => groups.iter().filter(|group| !group.is_empty()).count() > 1,

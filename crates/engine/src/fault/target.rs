@@ -6,23 +6,23 @@ use crate::id::{NodeId, NodeSet};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DynamicTarget {
     pub selector: TargetSelector,
-    /// Faults with the same number share the node that the first such fault resolved, so a restart finds the node that crashed.
+    /// The target's id. Faults with the same id share the node that the first of them found, so a restart hits the crashed node.
     pub number: u32,
-    /// The dynamic members of each of the fault's node sets, as offsets from the target modulo the node count: 0 is the target, 1
-    /// the next node. A dynamic member of one set is removed from any other set that lists it only statically.
+    /// For each of the fault's node sets, the nodes to add, as offsets from the target modulo the node count: 0 is the target and
+    /// 1 is the next node. A node that is added to one set is removed from the sets to which it is not added.
     pub members: Vec<NodeSet>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TargetSelector {
-    /// The node that most recently stated a fact with this name.
+    /// The node that most recently reported a fact (such as "elected") with this name.
     LastToState(&'static str),
     /// The node at which the fault's trigger fired.
     TriggeringNode,
 }
 
 impl DynamicTarget {
-    /// A target that adds only the selected node, to the fault's first node set.
+    /// A target that adds just the selected node to the fault's first node set.
     pub fn single(selector: TargetSelector, number: u32) -> DynamicTarget {
         DynamicTarget { selector, number, members: vec![NodeSet::one(NodeId(0))] }
     }

@@ -1,4 +1,4 @@
-//! Events that can start a fault.
+//! Triggers, which start a fault when a given event happens in the run.
 
 use crate::id::NodeSet;
 use crate::time::{Nanos, format_duration};
@@ -18,20 +18,21 @@ pub struct Trigger {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TriggerEvent {
-    /// A node states a fact of this name.
+    /// A node reports a fact (a statement about itself, such as "elected") with this name.
     Fact(&'static str),
     /// A node sends a message of this kind to another node. A broadcast counts once per receiver.
     Sent(&'static str),
     /// A node handles a message of this kind from another node.
     Received(&'static str),
+    /// A node starts a forced write (`fsync`).
     SyncStarted,
     /// A node's forced write is complete, but the node has not been notified yet.
     SyncCompleted,
 }
 
 impl fmt::Display for Trigger {
-    /// For example, `"wrote" is stated by {0..3}, occurrence 2, and 10ms after`. With `{:#}`, node ranges are inclusive: `by
-    /// 0-2`.
+    /// Writes, for example, `"wrote" is stated by {0..3}, occurrence 2, plus 10ms`. With `{:#}`, node ranges are inclusive:
+    /// `by 0-2`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.event {
             TriggerEvent::Fact(name) => write!(f, "\"{name}\" is stated")?,
@@ -51,7 +52,7 @@ impl fmt::Display for Trigger {
             Some(occurrence) => write!(f, ", occurrence {occurrence}")?,
         }
         if self.delay > 0 {
-            write!(f, ", and {} after", format_duration(self.delay))?;
+            write!(f, ", plus {}", format_duration(self.delay))?;
         }
         Ok(())
     }

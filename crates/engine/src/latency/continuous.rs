@@ -7,8 +7,8 @@ use super::distribution::Tail;
 use super::normal::{normal_density, normal_probability, normal_quantile, normal_upper_tail};
 use libm::{exp, expm1, log, log1p};
 
-/// Callers guarantee that all parameters are finite and positive, except that a normal distribution may have mean 0. A normal
-/// distribution can yield negative values. The lognormal `sigma` is the standard deviation of the logarithm.
+/// An untruncated distribution. Callers guarantee that all parameters are finite and positive, except that a normal distribution
+/// may have mean 0. Only a normal distribution has negative values. `sigma` is the standard deviation of the logarithm.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum ContinuousDistribution {
     Lognormal { median: f64, sigma: f64 },
@@ -139,7 +139,7 @@ mod tests {
         }
     }
 
-    /// A lower bound of all values.
+    /// The lower end of the distribution's support.
     fn minimum(case: &ContinuousDistribution) -> f64 {
         if let ContinuousDistribution::Normal { .. } = case { f64::NEG_INFINITY } else { 0.0 }
     }
@@ -157,13 +157,13 @@ mod tests {
                 let midpoint_quantile = |n: u32| quantile_at(from + (to - from) * (f64::from(n) + 0.5) / f64::from(POINTS));
                 let sum: f64 = (0..POINTS).map(midpoint_quantile).sum();
                 let (mean, expected) = (case.mean_within(low, high), sum / f64::from(POINTS));
-                assert!((mean - expected).abs() < 1e-4 * (high - low), "{case:?} {low} to {high}: {mean} for {expected}");
+                assert!((mean - expected).abs() < 1e-4 * (high - low), "{case:?} {low} to {high}: {mean}, expected {expected}");
             }
         }
     }
 
     #[test]
-    fn limits_have_exact_probabilities() {
+    fn probabilities_are_exact_at_the_ends_of_the_support() {
         for case in cases() {
             assert_eq!(case.tail_probability(Tail::Lower, minimum(&case)), 0.0, "{case:?}");
             assert_eq!(case.tail_probability(Tail::Upper, f64::INFINITY), 0.0, "{case:?}");

@@ -3,7 +3,7 @@
 //! To add a continuous distribution, add a variant here, its validation in `parts.rs` and its formulas in `continuous.rs`.
 //! Sampling tables, truncation, shifts and mixtures need no changes. A discrete distribution needs its own `Shape`.
 //!
-//! Sampling is in `sampler.rs`. The floating-point numbers here never depend on a random draw.
+//! Sampling is in `sampler.rs`. This file uses floating point only on parameters, never on a random draw.
 
 use libm::exp;
 use std::sync::Arc;
@@ -26,13 +26,13 @@ pub enum Distribution {
     },
     /// Defined by its median and 99th percentile, which are commonly measured. If both are equal, the latency is constant.
     Lognormal {
-        /// At least 1.
+        /// Must be at least 1.
         median_ns: u64,
-        /// 99th percentile: at least the median.
+        /// Must be at least the median.
         p99_ns: u64,
     },
     Exponential {
-        /// At least 1.
+        /// Must be at least 1.
         mean_ns: u64,
     },
     /// A normal distribution truncated at 0, as if negative values were redrawn. Truncation raises [`Distribution::mean`], but by
@@ -46,9 +46,9 @@ pub enum Distribution {
     /// The latency exceeds `x` with probability (scale/x)^shape. For shapes up to 1, the mean is infinite. Samples are always
     /// finite, because they are capped at the 1 - 2^-48 quantile and at `u64::MAX`.
     Pareto {
-        /// The minimum latency: at least 1.
+        /// The minimum latency. Must be at least 1.
         scale_ns: u64,
-        /// The tail index, often called alpha: above 0. Lower values give a heavier tail.
+        /// The tail index, often called alpha. Must be positive. Lower values give a heavier tail.
         shape: f64,
     },
     /// Each latency comes from one of the components, chosen by weight.
@@ -58,7 +58,7 @@ pub enum Distribution {
     },
     /// Each sample is equally likely, and no other values occur. [`Distribution::empirical`] sorts the samples.
     Empirical {
-        /// 1 to [`Distribution::SAMPLES_MAX`] samples in ascending order. Repeated samples are more likely.
+        /// 1 to [`Distribution::SAMPLES_MAX`] samples in ascending order. A repeated value is drawn more often.
         samples_ns: Arc<[u64]>,
     },
     /// Another distribution plus a constant.
@@ -74,9 +74,10 @@ pub enum Distribution {
     },
 }
 
+/// One weighted component of a [`Distribution::Mixture`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Component {
-    /// How often this component is chosen, relative to the other weights: above 0.
+    /// How often this component is chosen, relative to the other weights. Must be positive.
     pub weight: f64,
     pub latency: Distribution,
 }
@@ -103,7 +104,7 @@ pub(super) const NORMAL_QUANTILE_99: f64 = 2.326_347_874_040_841;
 
 impl Distribution {
     pub const SAMPLES_MAX: usize = 100_000;
-    /// The maximum number of components of a mixture, including those of nested mixtures. Each needs a table.
+    /// The maximum number of components of a mixture, including those of nested mixtures. Each needs a sampling table.
     pub const COMPONENTS_MAX: usize = 64;
     /// The smallest share of all draws that a mixture component may have. A rarer component would never be chosen.
     pub const SHARE_MIN: f64 = 1e-12;
@@ -126,7 +127,7 @@ impl Distribution {
         Ok(Distribution::Lognormal { median_ns: round_to_ns(median), p99_ns: round_to_ns(p99) })
     }
 
-    /// The samples may be in any order.
+    /// Builds an empirical distribution from samples in any order.
     pub fn empirical(mut samples_ns: Vec<u64>) -> Distribution {
         samples_ns.sort_unstable();
         Distribution::Empirical { samples_ns: samples_ns.into() }
@@ -141,7 +142,7 @@ impl Distribution {
         Distribution::Shifted { by_ns, latency: Arc::new(self) }
     }
 
-    /// Both bounds are inclusive.
+    /// Restricts the distribution to the given bounds, both inclusive.
     pub fn truncated(self, low_ns: Option<u64>, high_ns: Option<u64>) -> Distribution {
         Distribution::Truncated { latency: Arc::new(self), low_ns, high_ns }
     }
@@ -174,6 +175,8 @@ impl Distribution {
         parts::mean(&self.valid_parts())
     }
 
+    /// Like [`Distribution::parts`], for a distribution that has been validated.
+    ///
     /// # Panics
     /// If the distribution is invalid. Callers must use [`Distribution::validate`] for input from users.
     pub(super) fn valid_parts(&self) -> Vec<Part> {
@@ -228,7 +231,7 @@ mod tests {
         Distribution::Constant { ns }
     }
 
-    /// `count` nested mixtures of two components each.
+    /// Builds `count` nested mixtures of two components each.
     fn nested(count: usize) -> Distribution {
         (0..count).fold(constant(1), |inner, ns| Distribution::mixture([(1.0, inner), (1.0, constant(ns as u64))]))
     }
@@ -278,7 +281,7 @@ mod tests {
             (
                 uniform(1, MS).shifted(MS).truncated(None, Some(MS)),
                 Invalid::TruncatedTooMuch { low_ns: None, high_ns: Some(MS), inside: 0.0 },
-                "is at most 1ms; a truncation must leave a share of at least 1e-6: widen the bounds",
+                "is at most 1ms; a truncation must keep a fraction of at least 1e-6: widen the bounds",
             ),
             (nested(3).truncated(None, None).shifted(1), Invalid::NoBounds, "needs a bound"),
             (Distribution::mixture([(1.0, uniform(3, 2))]), Invalid::LowAboveHigh { low_ns: 3, high_ns: 2 }, "3ns"),
@@ -295,11 +298,11 @@ mod tests {
     }
 
     #[test]
-    fn a_truncation_must_leave_a_millionth() {
+    fn a_truncation_must_retain_a_millionth_of_the_mass() {
         let exponential = || Distribution::Exponential { mean_ns: MS };
         assert_eq!(exponential().truncated(Some(13_800_000), None).validate(), Ok(()));
         let error = exponential().truncated(Some(13_900_000), None).validate().unwrap_err();
-        assert!(error.to_string().starts_with("only a share of 9.2e-7 of the latency is at least 13.9ms"), "{error}");
+        assert!(error.to_string().starts_with("only a fraction of 9.2e-7 of the latencies is at least 13.9ms"), "{error}");
         assert_eq!(exponential().truncated(None, Some(2)).validate(), Ok(()));
         assert!(exponential().truncated(None, Some(0)).validate().is_err());
         // The minimum mass applies to each truncation separately, relative to the already truncated distribution.
@@ -340,7 +343,7 @@ mod tests {
     #[test]
     fn quantiles_match_known_values() {
         let assert_near =
-            |value: f64, expected: f64| assert!((value - expected).abs() <= 1e-12 * expected, "{value} for {expected}");
+            |value: f64, expected: f64| assert!((value - expected).abs() <= 1e-12 * expected, "{value}, expected {expected}");
         let lognormal = Distribution::Lognormal { median_ns: 5_000_000, p99_ns: 40_000_000 };
         assert_near(lognormal.quantile(0.5), 5e6);
         assert_near(lognormal.quantile(0.99), 4e7);

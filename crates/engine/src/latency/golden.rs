@@ -6,11 +6,11 @@
 use super::{Distribution, Sampler};
 use crate::random::{Hasher64, Purpose, RandomStreams};
 
-/// Both tails, and both sides of the median.
+/// Raw 64-bit draws that cover both tails and both sides of the median.
 const DRAWS: [u64; 9] =
     [0, 1 << 20, 1 << 44, 0x0123_4567_89ab_cdef, (1 << 63) - 1, 1 << 63, 0xfedc_ba98_7654_3210, !(1 << 20), u64::MAX];
 
-/// A published mixture: LinkedIn's solid-state disks, from the paper on probabilistically bounded staleness.
+/// The latency of LinkedIn's solid-state disks, from "Probabilistically Bounded Staleness" (Bailis et al., 2012).
 fn ssd_latency() -> Distribution {
     let pareto = Distribution::Pareto { scale_ns: 235_000, shape: 10.0 };
     Distribution::mixture([(91.22, pareto), (8.78, Distribution::Exponential { mean_ns: 602_410 })])

@@ -37,13 +37,13 @@ impl fmt::Display for InvalidDistribution {
                 format!("the 99th percentile, {}, is below the median, {}", format_duration(p99_ns), format_duration(median_ns))
             }
             LogarithmOutOfRange => {
-                "the standard deviation of the logarithm must be at least 0, and median and 99th percentile 1ns to 584 years"
+                "the standard deviation of the logarithm must not be negative, and the median and p99 must be 1ns to 584 years"
                     .to_string()
             }
-            ZeroMean => "the mean of an exponential latency must be at least 1ns; or use a constant latency".to_string(),
+            ZeroMean => "the mean of an exponential latency must be at least 1ns; raise it or use a constant latency".to_string(),
             ZeroScale => "the scale of a Pareto latency, which is its minimum, must be at least 1ns".to_string(),
             ShapeOutOfRange { shape } => {
-                format!("the shape of a Pareto latency must be above 0, not {shape}, and above 1 for a finite mean")
+                format!("the shape of a Pareto latency must be above 0, not {shape} (a finite mean needs a shape above 1)")
             }
             NoComponents => "a mixture needs at least one component".to_string(),
             TooManyComponents { count } => format!(
@@ -62,10 +62,10 @@ impl fmt::Display for InvalidDistribution {
                 format!("an empirical latency has {count} samples; it can have at most {}", Distribution::SAMPLES_MAX)
             }
             UnsortedSamples { index } => {
-                format!("sample {index} is less than the one before; sort the samples")
+                format!("sample {index} is less than the previous sample; sort the samples")
             }
             ShiftOverflow { by_ns, max_ns } => format!(
-                "a shift by {} exceeds 584 years, the maximum, because the latency is up to {} before the shift",
+                "a shift by {} exceeds 584 years, the maximum, when added to a latency of up to {}",
                 format_duration(by_ns),
                 format_duration(max_ns)
             ),
@@ -74,10 +74,10 @@ impl fmt::Display for InvalidDistribution {
                 let bounds = describe_bounds(low_ns, high_ns);
                 let share = match inside {
                     0.0 => "no latency is".to_string(),
-                    _ => format!("only a share of {inside:.1e} of the latency is"),
+                    _ => format!("only a fraction of {inside:.1e} of the latencies is"),
                 };
                 let min = Distribution::INSIDE_MIN;
-                format!("{share} {bounds}; a truncation must leave a share of at least {min:e}: widen the bounds")
+                format!("{share} {bounds}; a truncation must keep a fraction of at least {min:e}: widen the bounds")
             }
         })
     }

@@ -1,11 +1,11 @@
-//! Latencies of messages: as data ([`Distribution`]), and as fast samplers ([`Sampler`]).
+//! Latency distributions: their parameters ([`Distribution`]) and fast samplers for them ([`Sampler`]).
 //!
 //! A scenario's distribution is validated and compiled into a sampler once. For each message, the engine then turns one 64-bit
 //! random draw into a latency with integer arithmetic. Floating point is used only to build the sampler, through `libm`, so all
 //! platforms get the same integers. Compilation first reduces a distribution to simple shapes (`parts.rs`): uniform, empirical,
 //! or continuous (`continuous.rs`) with bounds (`truncated.rs`). Each continuous shape gets a quantile table (`table.rs`).
 //!
-//! The network chooses the distribution of a message, and [`crate::random`] makes the draws. A sample may be as large as
+//! The network chooses the distribution of a message, and [`crate::random`] supplies the draws. A sample may be as large as
 //! `u64::MAX`, so use saturating additions.
 
 mod continuous;

@@ -124,9 +124,9 @@ mod tests {
     #[test]
     fn probabilities_match_published_values() {
         // Table 26.1 of Abramowitz and Stegun, Handbook of Mathematical Functions.
-        for (z, within) in [(1.0, 0.682_689_492_137_086), (2.0, 0.954_499_736_103_642), (3.0, 0.997_300_203_936_740)] {
-            assert!((normal_probability(-z, z) - within).abs() < 1e-14);
-            assert!((normal_probability(f64::NEG_INFINITY, -z) * 2.0 + within - 1.0).abs() < 1e-14);
+        for (z, mass_within) in [(1.0, 0.682_689_492_137_086), (2.0, 0.954_499_736_103_642), (3.0, 0.997_300_203_936_740)] {
+            assert!((normal_probability(-z, z) - mass_within).abs() < 1e-14);
+            assert!((normal_probability(f64::NEG_INFINITY, -z) * 2.0 + mass_within - 1.0).abs() < 1e-14);
             assert_eq!(normal_probability(z, f64::INFINITY), normal_probability(f64::NEG_INFINITY, -z));
         }
         // Far in the tail, the probability of a narrow interval is about the density times the width.

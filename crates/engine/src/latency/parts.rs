@@ -23,11 +23,13 @@ pub(super) struct Part {
 pub(super) enum Shape {
     /// Every whole nanosecond between the bounds, both included, is equally likely.
     Uniform { low_ns: u64, high_ns: u64 },
-    /// An empirical distribution of equally likely samples. Sorted and non-empty.
+    /// An empirical distribution of equally likely samples in ns. The list is sorted and non-empty.
     Samples(Arc<[u64]>),
-    /// Rounded to nanoseconds when sampled.
+    /// A continuous distribution, whose samples are rounded to nanoseconds.
     Continuous(TruncatedDistribution),
 }
+
+// The following functions validate the parameters of a `Distribution` variant and convert it to the normal form.
 
 pub(super) fn uniform(low_ns: u64, high_ns: u64) -> Result<Shape, InvalidDistribution> {
     if low_ns > high_ns {
@@ -43,7 +45,7 @@ pub(super) fn lognormal(median_ns: u64, p99_ns: u64) -> Result<Shape, InvalidDis
     if p99_ns < median_ns {
         return Err(InvalidDistribution::P99BelowMedian { median_ns, p99_ns });
     }
-    // Standard deviation of the logarithm.
+    // The standard deviation of the logarithm.
     let sigma = log(p99_ns as f64 / median_ns as f64) / NORMAL_QUANTILE_99;
     Ok(match sigma {
         0.0 => Shape::constant(median_ns),
@@ -125,13 +127,13 @@ pub(super) fn truncated(parts: Vec<Part>, low_ns: Option<u64>, high_ns: Option<u
         let (retained_mass, shape) = part.shape.truncated(low_ns.unwrap_or(0), high_ns)?;
         Some(Part { share: part.share * retained_mass, shape })
     };
-    let mut remaining: Vec<Part> = parts.into_iter().filter_map(truncate).collect();
-    let inside: f64 = remaining.iter().map(|part| part.share).sum();
+    let mut retained: Vec<Part> = parts.into_iter().filter_map(truncate).collect();
+    let inside: f64 = retained.iter().map(|part| part.share).sum();
     if inside < Distribution::INSIDE_MIN {
         return Err(InvalidDistribution::TruncatedTooMuch { low_ns, high_ns, inside });
     }
-    remaining.iter_mut().for_each(|part| part.share /= inside);
-    Ok(remaining)
+    retained.iter_mut().for_each(|part| part.share /= inside);
+    Ok(retained)
 }
 
 /// The latency whose `tail` has probability `p`. `p` must be at most 1/2.
@@ -140,7 +142,7 @@ pub(super) fn tail_quantile(parts: &[Part], tail: Tail, p: f64) -> f64 {
         return part.shape.tail_quantile(tail, p);
     }
     let tail_probability = |x| parts.iter().map(|part| part.share * part.shape.tail_probability(tail, x)).sum::<f64>();
-    let is_reached = |bits| match tail {
+    let is_at_or_above_quantile = |bits| match tail {
         Tail::Lower => tail_probability(f64::from_bits(bits)) >= p,
         Tail::Upper => tail_probability(f64::from_bits(bits)) <= p,
     };
@@ -150,7 +152,7 @@ pub(super) fn tail_quantile(parts: &[Part], tail: Tail, p: f64) -> f64 {
     let (mut low, mut high) = (part_quantiles().min().unwrap_or(0), part_quantiles().max().unwrap_or(0));
     while low < high {
         let middle = low + (high - low) / 2;
-        if is_reached(middle) { high = middle } else { low = middle + 1 }
+        if is_at_or_above_quantile(middle) { high = middle } else { low = middle + 1 }
     }
     f64::from_bits(high)
 }
@@ -177,7 +179,7 @@ impl Shape {
         let max_ns = match &self {
             Shape::Uniform { high_ns, .. } => *high_ns,
             Shape::Samples(samples_ns) => samples_ns[samples_ns.len() - 1],
-            Shape::Continuous(truncated) => truncated.bound_ns(),
+            Shape::Continuous(truncated) => truncated.max_finite_bound_ns(),
         };
         if by_ns.checked_add(max_ns).is_none() {
             return Err(InvalidDistribution::ShiftOverflow { by_ns, max_ns });
@@ -200,11 +202,11 @@ impl Shape {
             Shape::Samples(samples_ns) => {
                 let from = samples_ns.partition_point(|&ns| ns < low_ns);
                 let to = high_ns.map_or(samples_ns.len(), |high_ns| samples_ns.partition_point(|&ns| ns <= high_ns));
-                let inside = samples_ns.get(from..to).filter(|inside| !inside.is_empty())?;
-                Some((inside.len() as f64 / samples_ns.len() as f64, Shape::Samples(inside.into())))
+                let retained = samples_ns.get(from..to).filter(|retained| !retained.is_empty())?;
+                Some((retained.len() as f64 / samples_ns.len() as f64, Shape::Samples(retained.into())))
             }
             Shape::Continuous(truncated) => {
-                truncated.truncated(low_ns, high_ns).map(|(share, inside)| (share, Shape::Continuous(inside)))
+                truncated.truncated(low_ns, high_ns).map(|(share, retained)| (share, Shape::Continuous(retained)))
             }
         }
     }

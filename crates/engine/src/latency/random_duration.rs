@@ -1,4 +1,4 @@
-//! Random durations of the setup: a distribution together with its sampler.
+//! A random duration in the configuration of a run: a distribution together with its sampler.
 
 use super::{Distribution, Sampler};
 use std::sync::{Arc, OnceLock};
@@ -31,7 +31,7 @@ impl RandomDuration {
         self.get_or_build().clone()
     }
 
-    /// Maps 64 random bits to a duration in ns. On hot paths, hold a [`RandomDuration::sampler`] instead.
+    /// Maps 64 random bits to a duration in ns. Hot paths should keep the result of [`RandomDuration::sampler`] instead.
     pub(crate) fn sample(&self, draw: u64) -> u64 {
         self.get_or_build().sample(draw)
     }

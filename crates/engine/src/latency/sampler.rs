@@ -12,6 +12,7 @@ use std::sync::Arc;
 /// Constant and uniform distributions are exact to the nanosecond and need no table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sampler {
+    /// The minimum of a constant or uniform distribution.
     low_ns: u64,
     /// The maximum latency minus the minimum: 0 for a constant.
     span_ns: u64,
@@ -22,7 +23,7 @@ pub struct Sampler {
 #[derive(Debug, PartialEq, Eq)]
 enum SamplerKind {
     Table(Table),
-    /// Sorted and non-empty.
+    /// The samples of an empirical distribution in ns: sorted and non-empty.
     Samples(Arc<[u64]>),
     Mixture(Mixture),
 }
@@ -70,7 +71,7 @@ impl Sampler {
     #[inline(always)]
     pub fn sample(&self, draw: u64) -> u64 {
         match &self.kind {
-            None => self.low_ns + scale(draw, self.span_ns),
+            None => self.low_ns + scale_draw(draw, self.span_ns),
             Some(kind) => kind.sample(draw),
         }
     }
@@ -94,7 +95,7 @@ impl SamplerKind {
     #[inline(never)]
     fn sample_without_table(&self, draw: u64) -> u64 {
         match self {
-            SamplerKind::Samples(samples_ns) => samples_ns[scale(draw, samples_ns.len() as u64 - 1) as usize],
+            SamplerKind::Samples(samples_ns) => samples_ns[scale_draw(draw, samples_ns.len() as u64 - 1) as usize],
             SamplerKind::Mixture(mixture) => mixture.component(lane(draw, COMPONENT_LANE)).sample(draw),
             SamplerKind::Table(_) => unreachable!("tables are handled by the caller"),
         }
@@ -120,7 +121,7 @@ impl Mixture {
 
 /// Maps `draw` onto `0..=span` as `draw` * (`span` + 1) / 2^64, without overflow. The bias is at most 2^-64.
 #[inline]
-fn scale(draw: u64, span: u64) -> u64 {
+fn scale_draw(draw: u64, span: u64) -> u64 {
     let product = u128::from(draw) * u128::from(span);
     let (_, carry) = (product as u64).overflowing_add(draw);
     (product >> 64) as u64 + u64::from(carry)

@@ -21,15 +21,15 @@ use crate::random::TWO_POW_64;
 /// The base-2 logarithm of the number of cells per octave.
 const CELL_BITS: u32 = 5;
 const CELLS_PER_OCTAVE: usize = 1 << CELL_BITS;
-/// Octaves from 1/2 to the smallest tail probability in the table.
+/// The number of octaves from 1/2 to the smallest tail probability in the table.
 const OCTAVES: usize = 47;
-/// The smallest tail probability, 2^-48, scaled by 2^64 like a draw.
+/// The smallest distance from an end of the unit interval: the tail probability 2^-48, scaled by 2^64 like a draw.
 const DISTANCE_MIN: u64 = 1 << (63 - OCTAVES);
 /// The number of cells in each half of the table.
 const HALF_CELLS: usize = OCTAVES * CELLS_PER_OCTAVE;
 const EDGE_COUNT: usize = 2 * HALF_CELLS + 1;
 
-/// The table takes 24 kB, but nearly all draws use the same 2.5 kB.
+/// A quantile table. It takes 24 kB, but nearly all draws read the same 2.5 kB, so it is cache-friendly.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Table {
     /// The latencies at the cell edges, from the lower end to the upper. Invariant: sorted, so that sampling is monotonic.
@@ -102,7 +102,7 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// From nearly constant distributions to a 99th percentile of 10^8 medians, each with its tolerance within cells.
+    /// Test cases, from nearly constant to a p99 of 10^8 times the median, each with its tolerated relative error within cells.
     fn distributions() -> Vec<(Distribution, f64)> {
         let mut distributions = vec![
             (Distribution::Uniform { low_ns: 0, high_ns: 1_000_000_000 * MS }, 1e-4),
@@ -120,7 +120,7 @@ mod tests {
         for (mean_ns, stddev_ns) in [(0, MS), (MS, 1 << 40), (5 * MS, 5 * MS), (5 * MS, MS), (8 * MS, MS), (50 * MS, MS)] {
             distributions.push((Distribution::Normal { mean_ns, stddev_ns }, 1e-3));
         }
-        // Published distributions, and shapes around 1, at which the mean becomes infinite.
+        // Published distributions, and shapes around 1, where the mean becomes infinite.
         for (shape, tolerance) in
             [(0.3, 2e-3), (0.5, 1e-3), (1.0, 3e-4), (1.51, 2e-4), (3.35, 1e-4), (3.8, 1e-4), (10.0, 1e-4), (1e6, 1e-4)]
         {
@@ -179,7 +179,7 @@ mod tests {
         // Interpolation is inaccurate in the cell whose outer edge saturates at `u64::MAX`.
         let is_saturated = exact > u64::MAX as f64 / 2.0 && sampled > u64::MAX as f64 / 4.0;
         let is_close = (sampled - exact).abs() <= tolerance * exact + 1.0;
-        assert!(is_saturated || is_close, "{distribution:?} {tail:?} {distance:#x}: {sampled} for {exact}");
+        assert!(is_saturated || is_close, "{distribution:?} {tail:?} {distance:#x}: {sampled}, expected {exact}");
     }
 
     #[test]
@@ -269,7 +269,11 @@ mod tests {
             let width = u64::MAX / POINTS + 1;
             let sum: u128 = (0..POINTS).map(|n| u128::from(table.sample(n * width + width / 2))).sum();
             let mean = sum as f64 / POINTS as f64;
-            assert!((mean / distribution.mean() - 1.0).abs() < tolerance, "{distribution:?}: {mean} for {}", distribution.mean());
+            assert!(
+                (mean / distribution.mean() - 1.0).abs() < tolerance,
+                "{distribution:?}: {mean}, expected {}",
+                distribution.mean()
+            );
         }
     }
 

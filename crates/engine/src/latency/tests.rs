@@ -74,9 +74,12 @@ fn quantiles_and_means_agree_with_arbitrary_precision() {
     for (distribution, quantiles, mean) in references() {
         for (p, expected) in PROBABILITIES.into_iter().zip(quantiles) {
             let quantile = distribution.quantile(p);
-            assert!((quantile - expected).abs() <= 1e-9 * expected + 1e-6, "{distribution:?} at {p}: {quantile} for {expected}");
+            assert!(
+                (quantile - expected).abs() <= 1e-9 * expected + 1e-6,
+                "{distribution:?} at {p}: {quantile}, expected {expected}"
+            );
         }
-        assert!((distribution.mean() / mean - 1.0).abs() < 1e-8, "{distribution:?}: {} for {mean}", distribution.mean());
+        assert!((distribution.mean() / mean - 1.0).abs() < 1e-8, "{distribution:?}: {}, expected {mean}", distribution.mean());
     }
 }
 
@@ -89,7 +92,10 @@ fn samples_agree_with_arbitrary_precision() {
         let sampler = Sampler::new(&distribution);
         for (p, expected) in PROBABILITIES.into_iter().zip(quantiles) {
             let sampled = sampler.sample((p * TWO_POW_64) as u64) as f64;
-            assert!((sampled - expected).abs() <= 1e-3 * expected + 1.0, "{distribution:?} at {p}: {sampled} for {expected}");
+            assert!(
+                (sampled - expected).abs() <= 1e-3 * expected + 1.0,
+                "{distribution:?} at {p}: {sampled}, expected {expected}"
+            );
         }
     }
 }
@@ -98,7 +104,7 @@ fn is_mixture(distribution: &Distribution) -> bool {
     distribution.valid_parts().len() > 1
 }
 
-/// All kinds of distributions, also combined.
+/// One example of each kind of distribution, and some combinations.
 fn examples() -> Vec<Distribution> {
     let empirical = || Distribution::empirical(vec![5 * MS, MS, MS, 9 * MS]);
     let mut distributions: Vec<_> = references().into_iter().map(|(distribution, ..)| distribution).collect();
@@ -134,14 +140,14 @@ fn greater_draws_never_give_lower_latencies() {
 #[test]
 fn samples_of_truncated_distributions_are_within_the_bounds() {
     let draws = draws_of_all_magnitudes(20_000);
-    let at_2_pow_60 = normal(1 << 60, 1 << 59);
+    let huge_normal = normal(1 << 60, 1 << 59);
     for (distribution, low_ns, high_ns) in [
         (lognormal(), 4_999_001, 5_001_001),
         (hdd(), 2 * MS, 3 * MS),
         (yammer().shifted(MS), 2 * MS, 9 * MS),
         (pareto(7, 0.1), 8, u64::MAX),
         // Floats of this size are 128 apart.
-        (at_2_pow_60, (1 << 60) + 77, (1 << 60) + (1 << 45) + 77),
+        (huge_normal, (1 << 60) + 77, (1 << 60) + (1 << 45) + 77),
         (Distribution::empirical(vec![1, 2, 3, 4, 5]), 2, 4),
         (Distribution::Uniform { low_ns: 0, high_ns: 9 }, 2, 4),
     ] {
@@ -199,14 +205,15 @@ fn samples_have_the_exact_distribution_function() {
             let key = RandomStreams::from_seed(seed).stream(Purpose::Network);
             let mut samples: Vec<u64> = (0..COUNT as u32).map(|n| sampler.sample(key.draw(7, n))).collect();
             samples.sort_unstable();
-            let (_, largest_gap) = samples.chunk_by(|a, b| a == b).fold((0_usize, 0.0_f64), |(count_below, difference), ties| {
-                let (ns, count_up_to) = (ties[0] as f64, count_below + ties.len());
-                let share = |count: usize| count as f64 / COUNT as f64;
-                let (gap_before, gap_after) =
-                    (cdf(&distribution, ns - 1.0) - share(count_below), cdf(&distribution, ns) - share(count_up_to));
-                (count_up_to, difference.max(gap_before.abs()).max(gap_after.abs()))
-            });
-            assert!(largest_gap <= dkw_bound(COUNT), "{distribution:?}, seed {seed}: off by {}", largest_gap);
+            let (_, largest_gap) =
+                samples.chunk_by(|a, b| a == b).fold((0_usize, 0.0_f64), |(count_below, largest_gap), ties| {
+                    let (ns, count_up_to) = (ties[0] as f64, count_below + ties.len());
+                    let share = |count: usize| count as f64 / COUNT as f64;
+                    let (gap_before, gap_after) =
+                        (cdf(&distribution, ns - 1.0) - share(count_below), cdf(&distribution, ns) - share(count_up_to));
+                    (count_up_to, largest_gap.max(gap_before.abs()).max(gap_after.abs()))
+                });
+            assert!(largest_gap <= dkw_bound(COUNT), "{distribution:?}, seed {seed}: off by {largest_gap}");
         }
     }
 }
@@ -248,7 +255,7 @@ fn components_and_latencies_are_independent() {
         let count = samples.len();
         let difference = |(index, &ns): (usize, &u64)| (index as f64 / count as f64 - ns as f64 / 1e6).abs();
         let worst = samples.iter().enumerate().map(difference).fold(0.0, f64::max);
-        assert!(worst <= dkw_bound(count), "off by {worst} among {count}");
+        assert!(worst <= dkw_bound(count), "off by {worst} in {count} samples");
     }
 }
 
@@ -284,7 +291,7 @@ fn truncation_makes_infinite_means_finite() {
     assert!([1.0, 1.0 + 1e-12, 1.0 - 1e-12].iter().all(|&shape| (bounded(shape) / exact - 1.0).abs() < 1e-9));
 }
 
-/// Numbers of all magnitudes, often extreme ones.
+/// Generates durations of all magnitudes, with a bias towards extreme values.
 fn any_ns() -> impl Strategy<Value = u64> {
     prop_oneof![
         1 => Just(0),
@@ -300,7 +307,7 @@ fn any_pair() -> impl Strategy<Value = (u64, u64)> {
     (any_ns(), any_ns()).prop_map(|(one, other)| (one.min(other), one.max(other)))
 }
 
-fn any_number() -> impl Strategy<Value = f64> {
+fn any_float() -> impl Strategy<Value = f64> {
     prop_oneof![
         36 => 0.0..20.0,
         4 => (-320.0..320.0).prop_map(|exponent| libm::pow(10.0, exponent)),
@@ -319,12 +326,12 @@ fn any_distribution() -> impl Strategy<Value = Distribution> {
         any_pair().prop_map(|(median_ns, p99_ns)| Distribution::Lognormal { median_ns, p99_ns }),
         any_ns().prop_map(exponential),
         (any_ns(), any_ns()).prop_map(|(mean_ns, stddev_ns)| normal(mean_ns, stddev_ns)),
-        (any_ns(), any_number()).prop_map(|(scale_ns, shape)| pareto(scale_ns, shape)),
+        (any_ns(), any_float()).prop_map(|(scale_ns, shape)| pareto(scale_ns, shape)),
         prop::collection::vec(any_ns(), 0..5).prop_map(Distribution::empirical),
     ];
     simple.prop_recursive(4, 12, 3, |inner| {
         prop_oneof![
-            prop::collection::vec((any_number(), inner.clone()), 0..4).prop_map(Distribution::mixture),
+            prop::collection::vec((any_float(), inner.clone()), 0..4).prop_map(Distribution::mixture),
             (inner.clone(), any_ns()).prop_map(|(inner, by_ns)| inner.shifted(by_ns)),
             (inner, any_pair(), any::<(bool, bool)>()).prop_map(|(inner, (low_ns, high_ns), (has_low, has_high))| {
                 inner.truncated(has_low.then_some(low_ns), has_high.then_some(high_ns))
@@ -343,12 +350,12 @@ proptest! {
         let sampler = Sampler::new(&distribution);
         let samples: Vec<u64> = draws_of_all_magnitudes(200).into_iter().map(|draw| sampler.sample(draw)).collect();
         prop_assert!(is_mixture(&distribution) || samples.is_sorted());
-        let (least, greatest) = (distribution.quantile(0.0), distribution.quantile(1.0));
+        let (min, max) = (distribution.quantile(0.0), distribution.quantile(1.0));
         // Allow some slack: bisection is less precise within a low-probability part of a distribution.
-        let within = least * (1.0 - 1e-9) - 1.0..=greatest * (1.0 + 1e-9) + 1.0;
-        prop_assert!(samples.iter().all(|&ns| within.contains(&(ns as f64)) || ns == u64::MAX), "{within:?}");
+        let support = min * (1.0 - 1e-9) - 1.0..=max * (1.0 + 1e-9) + 1.0;
+        prop_assert!(samples.iter().all(|&ns| support.contains(&(ns as f64)) || ns == u64::MAX), "{support:?}");
         let mean = distribution.mean();
-        prop_assert!(within.contains(&mean), "mean {mean}, {within:?}");
+        prop_assert!(support.contains(&mean), "mean {mean}, {support:?}");
         let quantiles: Vec<f64> = (0..=64).map(|n| distribution.quantile(f64::from(n) / 64.0)).collect();
         prop_assert!(quantiles.windows(2).all(|pair| pair[0] <= pair[1] * (1.0 + 1e-9)), "{quantiles:?}");
         if let Distribution::Truncated { low_ns, high_ns, .. } = distribution {

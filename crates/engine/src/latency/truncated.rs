@@ -16,9 +16,9 @@ pub(super) struct TruncatedDistribution {
     /// Invariant: adding the shift to either bound does not overflow.
     shift_ns: u64,
     /// The probability mass below the lower bound, above the upper bound, and between the bounds.
-    below: f64,
-    above: f64,
-    inside: f64,
+    mass_below: f64,
+    mass_above: f64,
+    mass_inside: f64,
 }
 
 impl TruncatedDistribution {
@@ -34,12 +34,13 @@ impl TruncatedDistribution {
         shift_ns: u64,
     ) -> TruncatedDistribution {
         let (low, high) = (low_ns as f64, upper_bound_or_infinity(high_ns));
-        let (below, above) = (distribution.tail_probability(Tail::Lower, low), distribution.tail_probability(Tail::Upper, high));
-        let inside = distribution.probability_between(low, high);
-        TruncatedDistribution { distribution, low_ns, high_ns, shift_ns, below, above, inside }
+        let (mass_below, mass_above) =
+            (distribution.tail_probability(Tail::Lower, low), distribution.tail_probability(Tail::Upper, high));
+        let mass_inside = distribution.probability_between(low, high);
+        TruncatedDistribution { distribution, low_ns, high_ns, shift_ns, mass_below, mass_above, mass_inside }
     }
 
-    /// The caller must ensure that `by_ns` plus [`TruncatedDistribution::bound_ns`] does not overflow.
+    /// The caller must ensure that `by_ns` plus [`TruncatedDistribution::max_finite_bound_ns`] does not overflow.
     pub(super) fn shifted(self, by_ns: u64) -> TruncatedDistribution {
         TruncatedDistribution { shift_ns: self.shift_ns + by_ns, ..self }
     }
@@ -55,11 +56,11 @@ impl TruncatedDistribution {
             return None;
         }
         let truncated = TruncatedDistribution::with_bounds(self.distribution, low_ns, high_ns, self.shift_ns);
-        (truncated.inside > 0.0).then(|| (truncated.inside / self.inside, truncated))
+        (truncated.mass_inside > 0.0).then(|| (truncated.mass_inside / self.mass_inside, truncated))
     }
 
     /// The largest finite bound after the shift: the upper bound if there is one, otherwise the lower bound.
-    pub(super) fn bound_ns(&self) -> u64 {
+    pub(super) fn max_finite_bound_ns(&self) -> u64 {
         self.shift_ns + self.high_ns.unwrap_or(self.low_ns)
     }
 
@@ -70,7 +71,7 @@ impl TruncatedDistribution {
 
     /// As [`Self::tail_quantile`], rounded to the nearest nanosecond. Saturates.
     pub(super) fn tail_quantile_ns(&self, tail: Tail, p: f64) -> u64 {
-        // Clamps again, because bounds above 2^53 are not exact as floats.
+        // Clamp again, because bounds above 2^53 are not exact as floats.
         let ns = round_to_ns(self.unshifted_quantile(tail, p)).clamp(self.low_ns, self.high_ns.unwrap_or(u64::MAX));
         ns.saturating_add(self.shift_ns)
     }
@@ -78,14 +79,14 @@ impl TruncatedDistribution {
     /// The quantile before the shift, computed from the nearer tail of the untruncated distribution for accuracy.
     fn unshifted_quantile(&self, tail: Tail, p: f64) -> f64 {
         let (excluded_near_tail, excluded_far_tail, opposite_tail) = match tail {
-            Tail::Lower => (self.below, self.above, Tail::Upper),
-            Tail::Upper => (self.above, self.below, Tail::Lower),
+            Tail::Lower => (self.mass_below, self.mass_above, Tail::Upper),
+            Tail::Upper => (self.mass_above, self.mass_below, Tail::Lower),
         };
-        let near_probability = excluded_near_tail + p * self.inside;
+        let near_probability = excluded_near_tail + p * self.mass_inside;
         let latency = if near_probability <= 0.5 {
             self.distribution.tail_quantile(tail, near_probability)
         } else {
-            self.distribution.tail_quantile(opposite_tail, (excluded_far_tail + (1.0 - p) * self.inside).min(1.0))
+            self.distribution.tail_quantile(opposite_tail, (excluded_far_tail + (1.0 - p) * self.mass_inside).min(1.0))
         };
         latency.clamp(self.low_ns as f64, upper_bound_or_infinity(self.high_ns))
     }
@@ -98,7 +99,7 @@ impl TruncatedDistribution {
             Tail::Lower => self.distribution.probability_between(low, x),
             Tail::Upper => self.distribution.probability_between(x, high),
         };
-        probability / self.inside
+        probability / self.mass_inside
     }
 
     pub(super) fn mean(&self) -> f64 {

@@ -1,5 +1,7 @@
-//! Admission control for a nemesis: drops or shrinks planned faults that conflict with earlier faults, with the scenario's own
-//! faults, or with the limit on unavailable nodes. Uses no randomness.
+//! Admission control for a nemesis (a generator of random faults): drops or shrinks planned faults that conflict with earlier
+//! faults, with the scenario's own faults, or with the limit on unavailable nodes. Admission uses no randomness.
+//!
+//! A *dynamic target* is a node that is looked up only when the fault starts, such as the current leader.
 
 use super::NemesisContext;
 use super::partitions::PlannedPartition;
@@ -16,8 +18,9 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 pub(super) struct AdmittedFault {
     pub(super) start: Time,
     pub(super) end: Time,
+    /// The id of the fault kind that planned this fault.
     pub(super) kind: u32,
-    pub(super) number: u32,
+    pub(super) index_in_kind: u32,
     /// See [`PlannedFault::repetition`].
     pub(super) repetition: u32,
     pub(super) effect: AdmittedEffect,
@@ -32,6 +35,7 @@ pub(super) enum AdmittedEffect {
     DamageDisks(DiskDamage, Vec<NodeId>),
     /// The offset of each clock in ns, and whether the clocks jump back at the end.
     JumpClocks(Vec<(NodeId, i64)>, bool),
+    /// An effect on the node that last stated the named fact.
     OnDynamicTarget(&'static str, Box<AdmittedEffect>),
 }
 
@@ -46,16 +50,16 @@ pub(super) fn admit_faults(
         max_unavailable: max_unavailable.map(u64::from),
         scenario: ScenarioFaults::new(context.scenario_faults),
         expiries: BinaryHeap::new(),
-        occupied: BTreeSet::new(),
+        claimed: BTreeSet::new(),
         unavailable: BTreeMap::new(),
         partitions: Vec::new(),
-        dynamic_unavailable: Vec::new(),
+        dynamic_reservations: Vec::new(),
     };
     let admit = |planned: PlannedFault| {
         admission.expire(planned.start);
-        let PlannedFault { start, end, kind, number, repetition, effect } = planned;
+        let PlannedFault { start, end, kind, index_in_kind, repetition, effect } = planned;
         let effect = admission.admit(start, end, kind, effect)?;
-        Some(AdmittedFault { start, end, kind, number, repetition, effect })
+        Some(AdmittedFault { start, end, kind, index_in_kind, repetition, effect })
     };
     faults.into_iter().filter_map(admit).collect()
 }
@@ -67,14 +71,14 @@ struct Admission<'a> {
     scenario: ScenarioFaults<'a>,
     /// A min-heap of active node states as (end time, fault kind, node, whether the state makes the node unavailable).
     expiries: BinaryHeap<Reverse<(Time, u32, NodeId, bool)>>,
-    /// The (fault kind, node) pairs with an active state. A kind affects each node at most once at a time.
-    occupied: BTreeSet<(u32, NodeId)>,
+    /// The (fault kind, node) pairs with an active fault. A kind affects each node at most once at a time.
+    claimed: BTreeSet<(u32, NodeId)>,
     /// How many faults currently make each node unavailable.
     unavailable: BTreeMap<NodeId, u32>,
     /// The active partitions with their end times.
     partitions: Vec<(Time, Partition)>,
-    /// For each active fault with a dynamic target: its end time, and the most nodes that it can make unavailable.
-    dynamic_unavailable: Vec<(Time, u64)>,
+    /// For each active fault with a dynamic target: its end time, and the maximum number of nodes that it can make unavailable.
+    dynamic_reservations: Vec<(Time, u64)>,
 }
 
 impl Admission<'_> {
@@ -85,13 +89,13 @@ impl Admission<'_> {
                 self.expiries.push(Reverse((end, kind, node, makes_unavailable)));
                 break;
             }
-            self.occupied.remove(&(kind, node));
+            self.claimed.remove(&(kind, node));
             if makes_unavailable {
                 self.release(node);
             }
         }
         self.partitions.retain(|(end, _)| *end > now);
-        self.dynamic_unavailable.retain(|(end, _)| *end > now);
+        self.dynamic_reservations.retain(|(end, _)| *end > now);
     }
 
     fn release(&mut self, node: NodeId) {
@@ -106,7 +110,7 @@ impl Admission<'_> {
     fn admit(&mut self, start: Time, end: Time, kind: u32, effect: FaultEffect) -> Option<AdmittedEffect> {
         match effect {
             FaultEffect::SetState { state, nodes, atomic } => {
-                let nodes = self.occupy(start, end, kind, state.aspect(), nodes, atomic);
+                let nodes = self.claim(start, end, kind, state.aspect(), nodes, atomic);
                 (!nodes.is_empty()).then_some(AdmittedEffect::SetState(state, nodes))
             }
             FaultEffect::Partition(planned) => self.admit_partition(start, end, &planned).map(AdmittedEffect::Partition),
@@ -128,18 +132,18 @@ impl Admission<'_> {
                 is_admitted.then_some(AdmittedEffect::SetState(state, nodes))
             }
             FaultEffect::Partition(planned) => {
-                let partition = planned.partition(self.context.node_count, self.remaining_unavailable(start, end))?;
+                let partition = planned.partition(self.context.node_count, self.unavailability_budget(start, end))?;
                 self.reserve_dynamic(start, end, count_isolated(&partition)).then_some(AdmittedEffect::Partition(partition))
             }
             effect => self.admit(start, end, kind, effect),
         }
     }
 
-    /// Claims and returns as many free `nodes` as the unavailability limit allows. With `atomic`, claims all or none.
-    fn occupy(&mut self, start: Time, end: Time, kind: u32, aspect: Aspect, nodes: Vec<NodeId>, atomic: bool) -> Vec<NodeId> {
-        let scenario_states = self.scenario.states(start, end).filter(|(held_aspect, _)| *held_aspect == aspect);
-        let held_by_scenario = NodeSet::from_ranges(scenario_states.flat_map(|(_, nodes)| nodes.ranges()).copied());
-        let is_free = |node: &NodeId| !self.occupied.contains(&(kind, *node)) && !held_by_scenario.contains(*node);
+    /// Claims and returns as many unclaimed `nodes` as the unavailability limit allows. With `atomic`, claims all or none.
+    fn claim(&mut self, start: Time, end: Time, kind: u32, aspect: Aspect, nodes: Vec<NodeId>, atomic: bool) -> Vec<NodeId> {
+        let scenario_states = self.scenario.states(start, end).filter(|(scenario_aspect, _)| *scenario_aspect == aspect);
+        let scenario_nodes = NodeSet::from_ranges(scenario_states.flat_map(|(_, nodes)| nodes.ranges()).copied());
+        let is_free = |node: &NodeId| !self.claimed.contains(&(kind, *node)) && !scenario_nodes.contains(*node);
         let free_nodes: Vec<NodeId> = nodes.into_iter().filter(is_free).collect();
         let makes_unavailable = aspect.affects_availability();
         let mut admitted = Vec::with_capacity(free_nodes.len());
@@ -158,7 +162,7 @@ impl Admission<'_> {
             admitted.drain(..).for_each(|node| self.release(node));
         }
         for &node in &admitted {
-            self.occupied.insert((kind, node));
+            self.claimed.insert((kind, node));
             self.expiries.push(Reverse((end, kind, node, makes_unavailable)));
         }
         admitted
@@ -166,22 +170,22 @@ impl Admission<'_> {
 
     /// Counts `node_count` unknown nodes as unavailable until `end`. Returns `false` if that would exceed the limit.
     fn reserve_dynamic(&mut self, start: Time, end: Time, node_count: u64) -> bool {
-        self.dynamic_unavailable.push((end, node_count));
+        self.dynamic_reservations.push((end, node_count));
         let is_admitted = !self.exceeds_limit(start, end, None);
         if !is_admitted {
-            self.dynamic_unavailable.pop();
+            self.dynamic_reservations.pop();
         }
         is_admitted
     }
 
     /// How many more nodes may become unavailable.
-    fn remaining_unavailable(&self, start: Time, end: Time) -> u64 {
+    fn unavailability_budget(&self, start: Time, end: Time) -> u64 {
         self.max_unavailable.map_or(u64::MAX, |max| max.saturating_sub(self.count_unavailable(start, end, None)))
     }
 
     /// Admits a partition, shrinking its isolated side if the limit requires it.
     fn admit_partition(&mut self, start: Time, end: Time, planned_partition: &PlannedPartition) -> Option<Partition> {
-        let partition = planned_partition.partition(self.context.node_count, self.remaining_unavailable(start, end))?;
+        let partition = planned_partition.partition(self.context.node_count, self.unavailability_budget(start, end))?;
         if self.exceeds_limit(start, end, Some(&partition)) || self.has_too_many_classes(start, end, &partition) {
             return None;
         }
@@ -204,17 +208,17 @@ impl Admission<'_> {
     /// `extra_partition` overlap.
     fn count_unavailable(&self, start: Time, end: Time, extra_partition: Option<&Partition>) -> u64 {
         let unavailable_states = self.scenario.states(start, end).filter(|(aspect, _)| aspect.affects_availability());
-        let held_by_scenario = NodeSet::from_ranges(unavailable_states.flat_map(|(_, nodes)| nodes.ranges()).copied());
+        let scenario_nodes = NodeSet::from_ranges(unavailable_states.flat_map(|(_, nodes)| nodes.ranges()).copied());
         let partitions = self.partitions_during(start, end, extra_partition);
         let node_count = u64::from(self.context.node_count);
-        let is_available = |node| !held_by_scenario.contains(node) && !self.unavailable.contains_key(&node);
+        let is_available = |node| !scenario_nodes.contains(node) && !self.unavailable.contains_key(&node);
         let available_count = if partitions.is_empty() {
-            let other_unavailable = self.unavailable.keys().filter(|node| !held_by_scenario.contains(**node));
-            node_count - held_by_scenario.len() - other_unavailable.count() as u64
+            let other_unavailable = self.unavailable.keys().filter(|node| !scenario_nodes.contains(**node));
+            node_count - scenario_nodes.len() - other_unavailable.count() as u64
         } else {
             count_reachable(self.context.node_count, &partitions, is_available)
         };
-        node_count - available_count + self.dynamic_unavailable.iter().map(|(_, nodes)| nodes).sum::<u64>()
+        node_count - available_count + self.dynamic_reservations.iter().map(|(_, nodes)| nodes).sum::<u64>()
     }
 
     /// Whether the partition would create more classes (see [`group_by_sides`]) than the engine supports.
@@ -231,7 +235,8 @@ impl Admission<'_> {
     }
 }
 
-/// The most nodes that the partition can isolate for any dynamic target: the size of the smallest side, ignoring shared nodes.
+/// The maximum number of nodes that the partition can isolate for any dynamic target: the size of the smallest side, not
+/// counting nodes that are on several sides.
 fn count_isolated(partition: &Partition) -> u64 {
     let sets = partition.sets();
     let exclusive_size = |side: usize| {
@@ -251,7 +256,7 @@ fn group_by_sides(node_count: u32, partitions: &[&Partition]) -> BTreeMap<Vec<u6
     classes
 }
 
-/// The largest number of available nodes, itself included, with which any available node can communicate in both directions.
+/// The size of the largest group of available nodes that one of them can reach in both directions, including that node itself.
 fn count_reachable(node_count: u32, partitions: &[&Partition], is_available: impl Fn(NodeId) -> bool) -> u64 {
     let count = |nodes: Vec<NodeId>| nodes.into_iter().filter(|node| is_available(*node)).count() as u64;
     let counts: Vec<_> = group_by_sides(node_count, partitions).into_iter().map(|(class, nodes)| (class, count(nodes))).collect();

@@ -1,11 +1,11 @@
-//! Nodes that repeatedly leave and return, independently of each other.
+//! The churn pattern of a nemesis: nodes repeatedly leave and return, independently of each other.
 
 use super::draws::{self, EpisodeDraws};
 use super::planned_fault::{FaultEffect, NodeState};
 use super::{Absence, PatternGenerator, add_duration};
 use crate::latency::RandomDuration;
 
-/// Each node has its own random draws, so that adding a node changes no draw of the others.
+/// Plans each node's absences. Each node has its own random draws, so adding a node does not affect the others.
 pub(super) fn generate(
     generator: &mut PatternGenerator<'_>,
     up_time: &RandomDuration,
@@ -17,7 +17,7 @@ pub(super) fn generate(
         let mut up_since = generator.from;
         for repetition in 0.. {
             let first_lane = draws::FIRST_REPETITION_LANE + 2 * repetition;
-            let leaves_at = add_duration(up_since, generator.slowdown.scale(up_time.sample(draws.lane(first_lane))));
+            let leaves_at = add_duration(up_since, generator.interval_factor.scale(up_time.sample(draws.lane(first_lane))));
             if leaves_at >= generator.until {
                 break;
             }

@@ -1,4 +1,5 @@
-//! Crashes and pauses of nodes: single ones, crash storms, rolling restarts and outages.
+//! Nemesis patterns that crash several nodes: crash storms, rolling restarts and outages. An episode is one occurrence of a
+//! pattern.
 
 use super::draws;
 use super::planned_fault::{FaultEffect, NodeState};
@@ -12,7 +13,12 @@ fn crashed(tail: UnsyncedTail) -> NodeState {
 }
 
 /// During each episode, nodes crash one after another, cycling through a random order.
-pub(super) fn crash_storm(generator: &mut PatternGenerator<'_>, gap: &RandomDuration, down: &RandomDuration, tail: UnsyncedTail) {
+pub(super) fn crash_storm(
+    generator: &mut PatternGenerator<'_>,
+    gap: &RandomDuration,
+    downtime: &RandomDuration,
+    tail: UnsyncedTail,
+) {
     generator.for_each_episode(|generator, draws, start, end| {
         let order = draws.choose_nodes(&generator.candidates(), u32::MAX);
         let mut crash_at = start;
@@ -21,14 +27,14 @@ pub(super) fn crash_storm(generator: &mut PatternGenerator<'_>, gap: &RandomDura
                 break;
             }
             let first_lane = draws::FIRST_REPETITION_LANE + 2 * repetition;
-            let restart_at = add_duration(crash_at, down.sample(draws.lane(first_lane)));
+            let restart_at = add_duration(crash_at, downtime.sample(draws.lane(first_lane)));
             generator.plan(crash_at, restart_at, FaultEffect::set_state(crashed(tail), vec![*node]));
             crash_at = add_duration(crash_at, gap.sample(draws.lane(first_lane + 1)));
         }
     });
 }
 
-/// In each episode, every node restarts once.
+/// In each episode, every node restarts once, in turn, with `gap` between one restart and the next crash.
 pub(super) fn rolling_restart(generator: &mut PatternGenerator<'_>, gap: &RandomDuration, tail: UnsyncedTail) {
     generator.for_each_self_timed_episode(|generator, draws, start| {
         let mut crash_at = start;

@@ -1,5 +1,5 @@
-//! The random draws of a nemesis. A draw depends only on the fault kind, the episode and a lane (an index for the draw's
-//! purpose), so draws do not affect each other.
+//! The random draws of a nemesis. A draw depends only on the fault kind, the episode (one occurrence of that kind) and a lane
+//! (an index that identifies the draw's purpose), so draws do not affect each other.
 
 use crate::clock::Spread;
 use crate::id::{NodeId, NodeSet};
@@ -7,6 +7,7 @@ use crate::random::{Draw, StreamKey, lane};
 
 /// Per episode: the time since the previous episode.
 pub(super) const INTERVAL_LANE: u32 = 0;
+/// Per episode: its duration.
 pub(super) const DURATION_LANE: u32 = 1;
 /// Per episode: the shape of the partition.
 pub(super) const SHAPE_LANE: u32 = 2;
@@ -15,7 +16,7 @@ pub(super) const SIDE_LANE: u32 = 3;
 /// Per run: whether the fault kind is enabled.
 pub(super) const ENABLED_LANE: u32 = 0;
 /// Per run: the factor that scales the time between episodes.
-pub(super) const SLOWDOWN_LANE: u32 = 1;
+pub(super) const INTERVAL_FACTOR_LANE: u32 = 1;
 /// The first lane for repeated events within an episode, such as the crashes of a storm. Each repetition uses two lanes.
 pub(super) const FIRST_REPETITION_LANE: u32 = 1 << 8;
 /// The first lane for per-node values, such as clock offsets. Each chosen node uses one lane.
@@ -23,6 +24,7 @@ const FIRST_VALUE_LANE: u32 = 2 << 30;
 /// The first lane for choosing nodes. Each chosen node uses one lane.
 const FIRST_CHOICE_LANE: u32 = 3 << 30;
 
+/// The source of all random values of one episode.
 #[derive(Clone, Copy)]
 pub(super) struct EpisodeDraws(u64);
 
@@ -31,16 +33,17 @@ impl EpisodeDraws {
         EpisodeDraws(key.draw(kind, episode))
     }
 
-    /// The draws that a fault kind makes once per run. No kind has the number `u32::MAX`, so episode draws cannot collide.
+    /// The draws that a fault kind makes once per run. No kind has the id `u32::MAX`, so episode draws cannot collide.
     pub(super) fn once_per_run(key: StreamKey, kind: u32) -> EpisodeDraws {
         EpisodeDraws(key.draw(u32::MAX, kind))
     }
 
-    /// The draw for one purpose: one of the lanes above.
+    /// Returns 64 random bits. `purpose` is one of the lanes above.
     pub(super) fn lane(self, purpose: u32) -> u64 {
         lane(self.0, purpose)
     }
 
+    /// Returns a uniform value in `0..bound`.
     pub(super) fn below(self, purpose: u32, bound: u64) -> u64 {
         Draw(self.lane(purpose)).below(bound)
     }

@@ -1,4 +1,4 @@
-//! Random degradations of links.
+//! The nemesis pattern that degrades links, for example with extra latency or loss.
 
 use super::PatternGenerator;
 use super::planned_fault::FaultEffect;

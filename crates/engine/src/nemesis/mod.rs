@@ -1,9 +1,9 @@
 //! A nemesis generates a random fault schedule from a seed and a [`NemesisContext`]. The generated faults are then merged with
 //! the scenario's own faults.
 //!
-//! Generation has three steps. First, each fault kind plans its faults independently, so adding a kind does not change the draws
-//! of other kinds. Second, `admission` drops faults that conflict or would make too many nodes unavailable. Third, `timeline`
-//! turns the remaining, possibly overlapping intervals into start and end faults that do not undo each other.
+//! Generation has three steps. First, each fault kind plans its episodes (occurrences) independently, so adding a kind does not
+//! change the draws of other kinds. Second, `admission` drops faults that conflict or would make too many nodes unavailable.
+//! Third, `timeline` turns the remaining, possibly overlapping intervals into start and end events that do not undo each other.
 //!
 //! To add a pattern, add a variant in `pattern.rs` and a generator in the file of its family, such as `crashes.rs`. The compiler
 //! points out the remaining places.
@@ -31,6 +31,7 @@ pub use partitions::{PartitionShape, RING_MAX};
 pub use pattern::{Absence, PATTERNS, Pattern, TargetNodes};
 use planned_fault::{FaultEffect, PlannedFault};
 
+/// The configuration of a nemesis: when it is active, and which kinds of faults it injects.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Nemesis {
     /// No fault starts before this time.
@@ -54,7 +55,7 @@ pub struct Nemesis {
 pub struct FaultKind {
     /// The kind's id, which selects its random draws. Must be unique and below [`FAULT_KINDS_MAX`].
     pub number: u32,
-    /// Time from the end of one episode, or from the start of the nemesis, to the next episode: at least 1 ns.
+    /// Time from the end of one episode, or from the start of the nemesis, to the next episode. At least 1 ns.
     pub interval: RandomDuration,
     /// Duration of an episode: at least 1 ns. Unused by patterns that define their own durations (see [`Pattern::has_duration`]).
     pub duration: RandomDuration,
@@ -85,52 +86,54 @@ pub struct NemesisContext<'a> {
 impl Nemesis {
     /// Generates the faults of the run with this seed, in ascending order of time.
     pub fn schedule(&self, seed: u64, context: &NemesisContext<'_>) -> Vec<ScheduledFault> {
-        assert!(self.from < self.until, "a nemesis must start before it ends, not at {} and {}", self.from, self.until);
+        assert!(self.from < self.until, "a nemesis must start before it ends, but runs from {} until {}", self.from, self.until);
         let key = RandomStreams::from_seed(seed).stream(Purpose::Nemesis);
         let mut planned_faults: Vec<PlannedFault> = Vec::new();
         for kind in &self.kinds {
             let number = kind.number;
-            assert!(number < FAULT_KINDS_MAX, "a kind has the number {number}, above the maximum of {}", FAULT_KINDS_MAX - 1);
-            if let Some(slowdown) = self.slowdown(key, kind) {
+            assert!(number < FAULT_KINDS_MAX, "fault kind id {number} exceeds the maximum of {}", FAULT_KINDS_MAX - 1);
+            if let Some(interval_factor) = self.interval_factor(key, kind) {
                 let (from, until) = (self.from, self.until);
-                let mut generator = PatternGenerator { kind, context, from, until, key, slowdown, planned_faults: Vec::new() };
+                let mut generator =
+                    PatternGenerator { kind, context, from, until, key, interval_factor, planned_faults: Vec::new() };
                 kind.pattern.generate(&mut generator);
                 generator.planned_faults.sort_by_key(|fault| fault.start);
                 planned_faults.extend(generator.planned_faults);
             }
         }
         planned_faults.sort_by_key(|fault| (fault.start, fault.kind));
-        assign_numbers(&mut planned_faults);
+        assign_indices(&mut planned_faults);
         timeline::build(&admission::admit_faults(planned_faults, context, self.max_unavailable), context, seed)
     }
 
     /// Draws the kind's interval factor for this run. Returns `None` if the run disables the kind.
-    fn slowdown(&self, key: StreamKey, kind: &FaultKind) -> Option<Slowdown> {
+    fn interval_factor(&self, key: StreamKey, kind: &FaultKind) -> Option<IntervalFactor> {
         if !self.swarm {
-            return Some(Slowdown::ONE);
+            return Some(IntervalFactor::ONE);
         }
         let draws = EpisodeDraws::once_per_run(key, kind.number);
         (draws.below(draws::ENABLED_LANE, 2) == 1)
-            .then(|| Slowdown::ALL[draws.below(draws::SLOWDOWN_LANE, Slowdown::ALL.len() as u64) as usize])
+            .then(|| IntervalFactor::ALL[draws.below(draws::INTERVAL_FACTOR_LANE, IntervalFactor::ALL.len() as u64) as usize])
     }
 }
 
-/// Numbers the faults of each kind separately, so that adding a kind does not change the numbers of the others.
-fn assign_numbers(planned_faults: &mut [PlannedFault]) {
+/// Indexes the faults of each kind separately, so that adding a kind does not change the indices of the others.
+fn assign_indices(planned_faults: &mut [PlannedFault]) {
     let mut counts = [0; FAULT_KINDS_MAX as usize];
     for fault in planned_faults {
-        fault.number = counts[fault.kind as usize];
+        fault.index_in_kind = counts[fault.kind as usize];
         counts[fault.kind as usize] += 1;
     }
 }
 
 /// A factor on the time between episodes, in units of 1/4: 4 leaves the time unchanged, 2 halves it, and 8 doubles it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Slowdown(u64);
+struct IntervalFactor(u64);
 
-impl Slowdown {
-    const ONE: Slowdown = Slowdown(4);
-    const ALL: [Slowdown; 5] = [Slowdown(1), Slowdown(2), Slowdown(4), Slowdown(8), Slowdown(16)];
+impl IntervalFactor {
+    const ONE: IntervalFactor = IntervalFactor(4);
+    const ALL: [IntervalFactor; 5] =
+        [IntervalFactor(1), IntervalFactor(2), IntervalFactor(4), IntervalFactor(8), IntervalFactor(16)];
 
     fn scale(self, nanos: u64) -> u64 {
         u64::try_from(u128::from(nanos) * u128::from(self.0) / 4).unwrap_or(u64::MAX)
@@ -141,10 +144,11 @@ impl Slowdown {
 struct PatternGenerator<'a> {
     kind: &'a FaultKind,
     context: &'a NemesisContext<'a>,
+    /// The period in which the nemesis is active.
     from: Time,
     until: Time,
     key: StreamKey,
-    slowdown: Slowdown,
+    interval_factor: IntervalFactor,
     planned_faults: Vec<PlannedFault>,
 }
 
@@ -161,9 +165,9 @@ impl PatternGenerator<'_> {
     /// Like [`PatternGenerator::for_each_episode`], but `episode` decides when the episode ends and returns that time.
     fn for_each_self_timed_episode(&mut self, mut episode: impl FnMut(&mut Self, EpisodeDraws, Time) -> Time) {
         let mut time = self.from;
-        for number in 0.. {
-            let draws = EpisodeDraws::new(self.key, self.kind.number, number);
-            time = add_duration(time, self.slowdown.scale(self.kind.interval.sample(draws.lane(draws::INTERVAL_LANE))));
+        for episode_index in 0.. {
+            let draws = EpisodeDraws::new(self.key, self.kind.number, episode_index);
+            time = add_duration(time, self.interval_factor.scale(self.kind.interval.sample(draws.lane(draws::INTERVAL_LANE))));
             if time >= self.until {
                 return;
             }
@@ -189,11 +193,12 @@ impl PatternGenerator<'_> {
                 TargetNodes::Nodes(_) => effect,
                 TargetNodes::LastToState(fact) => FaultEffect::OnDynamicTarget(fact, Box::new(effect)),
             };
-            self.planned_faults.push(PlannedFault { start, end, kind: self.kind.number, number: 0, repetition, effect });
+            self.planned_faults.push(PlannedFault { start, end, kind: self.kind.number, index_in_kind: 0, repetition, effect });
         }
     }
 
-    /// The nodes that the kind may affect. With a dynamic target, node ids are offsets from the target, which is node 0.
+    /// The nodes that the kind may affect. If the target is dynamic (looked up during the run), node ids are offsets from the
+    /// target, so node 0 is the target itself.
     fn candidates(&self) -> NodeSet {
         match &self.kind.targets {
             TargetNodes::Nodes(nodes) => nodes.clone(),
@@ -202,7 +207,7 @@ impl PatternGenerator<'_> {
     }
 }
 
-/// Adds a duration of at least 1 ns, without overflow.
+/// Adds `nanos`, but at least 1 ns so that time advances. Saturates.
 fn add_duration(at: Time, nanos: u64) -> Time {
     Time(at.0.saturating_add(nanos.max(1)))
 }

@@ -1,4 +1,4 @@
-//! Faults of single nodes: crashes, pauses, slow hosts, disk and clock faults, and byzantine behaviour.
+//! Nemesis patterns for individual nodes: crashes, pauses, slow hosts, disk and clock faults, and byzantine behaviour.
 
 use super::PatternGenerator;
 use super::draws::EpisodeDraws;
@@ -29,11 +29,11 @@ pub(super) fn damage_disks(generator: &mut PatternGenerator<'_>, damage: DiskDam
 /// In each episode, some random wall clocks jump, each by its own random offset.
 pub(super) fn jump_clocks(generator: &mut PatternGenerator<'_>, by_ns: &Spread, jumps_back: bool) {
     generator.for_each_self_timed_episode(|generator, draws, start| {
-        let until = if jumps_back { generator.episode_end(draws, start) } else { start };
+        let end = if jumps_back { generator.episode_end(draws, start) } else { start };
         let jumps = choose_affected(generator, draws).into_iter().enumerate();
         let by_ns = jumps.map(|(index, node)| (node, draws.value(by_ns, index))).collect();
-        generator.plan(start, until, FaultEffect::JumpClocks { by_ns, jumps_back });
-        until
+        generator.plan(start, end, FaultEffect::JumpClocks { by_ns, jumps_back });
+        end
     });
 }
 

@@ -1,4 +1,4 @@
-//! Partitions of different shapes, and flapping links.
+//! The nemesis patterns for partitions of different shapes and for flapping links. An episode is one occurrence of a pattern.
 
 use super::draws::{self, EpisodeDraws};
 use super::planned_fault::FaultEffect;
@@ -27,7 +27,8 @@ pub enum PartitionShape {
     Region,
 }
 
-/// The largest ring with one node per slice. The engine supports 64 partition classes, and clients may need one class.
+/// The largest ring in which each node is its own slice. The engine supports 64 partition classes (groups of nodes that are on
+/// the same sides of every partition), and the clients may need a class of their own.
 pub const RING_MAX: u64 = 63;
 
 /// The number of slices of a ring with more than [`RING_MAX`] nodes.
@@ -52,7 +53,7 @@ impl PartitionShape {
         }
     }
 
-    /// The number of nodes that this shape requires.
+    /// The minimum number of nodes that this shape requires.
     pub fn nodes_min(self) -> u64 {
         match self {
             PartitionShape::Isolate | PartitionShape::OneWay | PartitionShape::Region => 1,
@@ -64,13 +65,13 @@ impl PartitionShape {
     }
 }
 
-/// A partition whose nodes are chosen. Admission may still shrink it to respect the limit on unavailable nodes.
+/// A partition whose nodes have been chosen. Admission may still shrink it to respect the limit on unavailable nodes.
 #[derive(Clone, Debug)]
 pub(super) enum PlannedPartition {
     Halves(Vec<NodeId>),
     Isolate(Vec<NodeId>),
-    LostOutgoing(Vec<NodeId>),
-    LostIncoming(Vec<NodeId>),
+    DropOutgoing(Vec<NodeId>),
+    DropIncoming(Vec<NodeId>),
     /// The first node reaches both halves of the others.
     Bridge(Vec<NodeId>),
     Ring(Vec<NodeId>),
@@ -95,11 +96,14 @@ impl PlannedPartition {
                 let others = all_except(&isolated);
                 (vec![isolated, others], None)
             }
-            PlannedPartition::LostOutgoing(nodes) | PlannedPartition::LostIncoming(nodes) => {
+            PlannedPartition::DropOutgoing(nodes) | PlannedPartition::DropIncoming(nodes) => {
                 let isolated = isolate(nodes);
                 let others = all_except(&isolated);
-                let outgoing = matches!(self, PlannedPartition::LostOutgoing(_));
-                (vec![isolated.clone(), others.clone()], Some(if outgoing { (isolated, others) } else { (others, isolated) }))
+                let drops_outgoing = matches!(self, PlannedPartition::DropOutgoing(_));
+                (
+                    vec![isolated.clone(), others.clone()],
+                    Some(if drops_outgoing { (isolated, others) } else { (others, isolated) }),
+                )
             }
             PlannedPartition::Bridge(nodes) => {
                 let (bridge, others) = nodes.split_first()?;
@@ -111,8 +115,8 @@ impl PlannedPartition {
             PlannedPartition::Pair(one, other) => (vec![NodeSet::one(*one), NodeSet::one(*other)], None),
             PlannedPartition::Region(nodes) => (vec![nodes.clone(), all_except(nodes)], None),
         };
-        let is_one_sided = groups.iter().any(NodeSet::is_empty);
-        (!is_one_sided).then(|| one_way.map_or(Partition::Groups(groups), |(from, to)| Partition::OneWay(from, to)))
+        let has_empty_side = groups.iter().any(NodeSet::is_empty);
+        (!has_empty_side).then(|| one_way.map_or(Partition::Groups(groups), |(from, to)| Partition::OneWay(from, to)))
     }
 }
 
@@ -156,8 +160,8 @@ fn plan_partition(generator: &PatternGenerator<'_>, draws: EpisodeDraws, shape: 
     Some(match shape {
         PartitionShape::Halves => PlannedPartition::Halves(shuffled_nodes()),
         PartitionShape::Isolate => PlannedPartition::Isolate(affected_nodes()),
-        PartitionShape::OneWay if draws.below(draws::SIDE_LANE, 2) == 0 => PlannedPartition::LostOutgoing(affected_nodes()),
-        PartitionShape::OneWay => PlannedPartition::LostIncoming(affected_nodes()),
+        PartitionShape::OneWay if draws.below(draws::SIDE_LANE, 2) == 0 => PlannedPartition::DropOutgoing(affected_nodes()),
+        PartitionShape::OneWay => PlannedPartition::DropIncoming(affected_nodes()),
         PartitionShape::Bridge => PlannedPartition::Bridge(shuffled_nodes()),
         PartitionShape::RingOfMajorities => PlannedPartition::Ring(shuffled_nodes()),
         PartitionShape::Partial => plan_pair(generator, draws)?,
@@ -165,7 +169,7 @@ fn plan_partition(generator: &PatternGenerator<'_>, draws: EpisodeDraws, shape: 
     })
 }
 
-/// Chooses nodes in random order. A dynamic target always comes first.
+/// Chooses `count` nodes in random order. A dynamic target (a node looked up during the run) is node 0 and always comes first.
 fn random_order(generator: &PatternGenerator<'_>, draws: EpisodeDraws, count: u32) -> Vec<NodeId> {
     match &generator.kind.targets {
         TargetNodes::Nodes(nodes) => draws.choose_nodes(nodes, count),
@@ -190,7 +194,7 @@ pub(super) fn random_region<'a>(generator: &PatternGenerator<'a>, draws: Episode
 }
 
 /// In each episode, the link between two random nodes repeatedly fails and recovers.
-pub(super) fn flapping_link(generator: &mut PatternGenerator<'_>, down: &RandomDuration, up: &RandomDuration) {
+pub(super) fn flapping_link(generator: &mut PatternGenerator<'_>, downtime: &RandomDuration, uptime: &RandomDuration) {
     generator.for_each_episode(|generator, draws, start, end| {
         let Some(partition) = plan_pair(generator, draws) else { return };
         let mut fails_at = start;
@@ -199,9 +203,9 @@ pub(super) fn flapping_link(generator: &mut PatternGenerator<'_>, down: &RandomD
                 break;
             }
             let first_lane = draws::FIRST_REPETITION_LANE + 2 * repetition;
-            let restored_at = add_duration(fails_at, down.sample(draws.lane(first_lane))).min(end);
+            let restored_at = add_duration(fails_at, downtime.sample(draws.lane(first_lane))).min(end);
             generator.plan_repetition(fails_at, restored_at, repetition, FaultEffect::Partition(partition.clone()));
-            fails_at = add_duration(restored_at, up.sample(draws.lane(first_lane + 1)));
+            fails_at = add_duration(restored_at, uptime.sample(draws.lane(first_lane + 1)));
         }
     });
 }

@@ -1,4 +1,4 @@
-//! The patterns of faults that a nemesis can cause, as data.
+//! The fault patterns that a nemesis (a generator of random faults) can inject. An episode is one occurrence of a pattern.
 
 use super::partitions::PartitionShape;
 use super::planned_fault::{DiskDamage, NodeState};
@@ -13,7 +13,7 @@ use crate::latency::RandomDuration;
 pub enum TargetNodes {
     /// Random nodes of this set.
     Nodes(NodeSet),
-    /// The replica that most recently stated a fact with this name, looked up anew for each fault. Not supported by
+    /// The replica that last reported a fact (such as "elected") with this name, looked up for each fault. Not supported by
     /// [`Pattern::RollingRestart`], [`Pattern::Churn`], [`PartitionShape::RingOfMajorities`] and [`PartitionShape::Region`]. A
     /// fault of another kind that hits the same replica may end this fault early.
     LastToState(&'static str),
@@ -48,6 +48,7 @@ pub enum Pattern {
     CrashStorm {
         /// Time from one crash to the next.
         gap: RandomDuration,
+        /// How long each node stays down.
         down: RandomDuration,
         tail: UnsyncedTail,
     },
@@ -63,13 +64,13 @@ pub enum Pattern {
         of_region: bool,
         tail: UnsyncedTail,
     },
-    /// Each node alternates between up and away, independently of the others, from the start of the nemesis.
+    /// Each node alternates between `up` and `away` periods, independently of the others. `how` is the kind of absence.
     Churn { up: RandomDuration, away: RandomDuration, how: Absence },
     /// Nodes pause, and resume at the end of the episode.
     Pause,
     /// Multiplies the service times of hosts by a factor in thousandths.
     Slow(u32),
-    /// Multiplies the duration of forced writes by a factor in thousandths.
+    /// Multiplies the duration of forced writes (`fsync`) by a factor in thousandths.
     SlowDisk(u32),
     /// Disks reject new records.
     FullDisk,
@@ -92,23 +93,23 @@ pub enum Pattern {
 
 /// The names of all patterns in scenario files, each with a description.
 pub const PATTERNS: &[(&str, &str)] = &[
-    ("partition", "Partitions, each with a random shape from a list."),
-    ("flapping-link", "A link between two nodes repeatedly fails and recovers for a while."),
+    ("partition", "Partitions the network, each time in a random shape from a list."),
+    ("flapping-link", "The link between two nodes repeatedly fails and recovers for a while."),
     ("degrade", "Messages of some nodes are lost, delayed, duplicated, reordered or corrupted for a while."),
-    ("crash", "Nodes, or the leader, crash and restart."),
-    ("crash-storm", "Nodes crash one after another for a while."),
-    ("rolling-restart", "Each node restarts once, one after the other."),
-    ("outage", "All nodes of a region, or all nodes, crash at once."),
+    ("crash", "Random nodes or the leader crash and later restart."),
+    ("crash-storm", "Nodes crash in quick succession for a while."),
+    ("rolling-restart", "Every node restarts once, one at a time."),
+    ("outage", "All nodes of one region, or of the whole cluster, crash at once."),
     ("churn", "Each node repeatedly leaves and returns, independently of the others."),
-    ("pause", "Nodes, or the leader, pause for a while."),
-    ("slow", "Hosts work more slowly for a while."),
-    ("slow-disk", "Forced writes take longer for a while."),
-    ("full-disk", "Disks accept no new records for a while."),
-    ("corrupt", "Bits of durable records flip."),
-    ("wipe", "Disks are deleted."),
-    ("clock-jump", "Wall clocks jump."),
+    ("pause", "Random nodes or the leader pause for a while."),
+    ("slow", "Nodes process their work more slowly for a while."),
+    ("slow-disk", "Forced writes (fsync) take longer for a while."),
+    ("full-disk", "Disks reject new records for a while."),
+    ("corrupt", "Random bits flip in the records on disk."),
+    ("wipe", "Disks lose all their records."),
+    ("clock-jump", "Wall clocks jump by a random offset."),
     ("drift", "Clocks run fast or slow for a while."),
-    ("byzantine", "Some nodes, the same throughout a run, stay silent, delay messages, equivocate, replay or forge messages."),
+    ("byzantine", "A fixed set of nodes stays silent, equivocates, or delays, replays or forges messages."),
 ];
 
 impl Pattern {

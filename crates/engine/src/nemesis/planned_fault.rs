@@ -1,4 +1,4 @@
-//! Planned faults of a nemesis, before `admission` decides which of them happen.
+//! The faults that a nemesis (a generator of random faults) has planned, before `admission` decides which of them happen.
 
 use super::Absence;
 use super::partitions::PlannedPartition;
@@ -12,11 +12,12 @@ pub(super) struct PlannedFault {
     pub(super) start: Time,
     /// Equal to `start` for instantaneous faults.
     pub(super) end: Time,
-    /// The number of the `FaultKind` that planned the fault.
+    /// The id of the `FaultKind` that planned the fault.
     pub(super) kind: u32,
-    /// Index among the faults of this kind.
-    pub(super) number: u32,
-    /// With a dynamic target, the fault reuses the node that fault `number - repetition` of this kind resolved.
+    /// The position among the faults of this kind, in order of start time.
+    pub(super) index_in_kind: u32,
+    /// How many faults back this fault's series began, such as the failures of one flapping link; 0 for the first. All faults of
+    /// a series share one dynamic target (a node that is looked up during the run, such as the leader).
     pub(super) repetition: u32,
     pub(super) effect: FaultEffect,
 }
@@ -33,7 +34,7 @@ pub(super) enum FaultEffect {
     DamageDisks(DiskDamage, Vec<NodeId>),
     /// Moves wall clocks by an offset in ns at the start, and with `jumps_back` moves them back at the end.
     JumpClocks { by_ns: Vec<(NodeId, i64)>, jumps_back: bool },
-    /// Applies the inner effect to the node that last stated this fact. Node ids in the inner effect are offsets from that node
+    /// Applies the inner effect to the node that last reported the named fact. Node ids in that effect are offsets from that node
     /// (see [`DynamicTarget::members`](crate::fault::DynamicTarget::members)).
     OnDynamicTarget(&'static str, Box<FaultEffect>),
 }
@@ -56,14 +57,16 @@ pub(super) enum NodeState {
     Byzantine(Behaviour),
 }
 
-/// The part of a node that a state affects. A node has at most one state per aspect.
+/// The property of a node that a [`NodeState`] changes. A node has at most one state per aspect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Aspect {
+    /// Whether the node runs at all.
     Presence,
     HostSpeed,
     DiskSpeed,
     DiskSpace,
     Clock,
+    /// Whether the node is byzantine.
     Honesty,
 }
 
@@ -87,7 +90,7 @@ impl Aspect {
     }
 }
 
-/// Damage to a disk: this many flipped bits, or the loss of all records.
+/// Damage to a disk: a number of flipped bits, or the loss of all records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum DiskDamage {
     Corrupt(u32),

@@ -1,4 +1,4 @@
-//! Converts the scenario's own faults into time intervals, so that a nemesis can avoid interfering with them.
+//! Converts the scenario's own faults into time intervals, so that the random faults of a nemesis can avoid them.
 
 use super::planned_fault::Aspect;
 use crate::fault::{Fault, Partition, ScheduledFault};
@@ -54,9 +54,9 @@ impl<'a> IntervalBuilder<'a> {
     fn add(&mut self, scheduled_fault: &'a ScheduledFault) {
         let at = scheduled_fault.at;
         match &scheduled_fault.fault {
-            Fault::Partition(number, partition) => self.open_partitions.push((at, *number, partition)),
-            Fault::Heal(number) => {
-                let healed = self.open_partitions.extract_if(.., |(_, open_number, _)| open_number == number);
+            Fault::Partition(id, partition) => self.open_partitions.push((at, *id, partition)),
+            Fault::Heal(id) => {
+                let healed = self.open_partitions.extract_if(.., |(_, open_id, _)| open_id == id);
                 self.closed.partitions.extend(healed.map(|(start, _, partition)| (start, at, partition)));
             }
             Fault::Crash(nodes, _) | Fault::Pause(nodes) | Fault::Leave(nodes) => self.start(at, Aspect::Presence, nodes),
@@ -71,13 +71,14 @@ impl<'a> IntervalBuilder<'a> {
                 self.closed.states.push((Time::ZERO, at, Aspect::Presence, absent_from_start));
                 self.end(at, Aspect::Presence, nodes);
             }
+            // Factors are in thousandths, so 1000 restores normal speed.
             Fault::Slow(nodes, 1000) => self.end(at, Aspect::HostSpeed, nodes),
             Fault::Slow(nodes, _) => self.start(at, Aspect::HostSpeed, nodes),
             Fault::SlowDisk(nodes, 1000) => self.end(at, Aspect::DiskSpeed, nodes),
             Fault::SlowDisk(nodes, _) => self.start(at, Aspect::DiskSpeed, nodes),
             Fault::FullDisk(nodes) => self.start(at, Aspect::DiskSpace, nodes),
             Fault::RoomOnDisk(nodes) => self.end(at, Aspect::DiskSpace, nodes),
-            // The drift stays an open interval until the scenario resets it, because the nemesis could not restore its value.
+            // The interval lasts until the scenario resets the drift, because the nemesis can only restore the initial drift.
             Fault::Drift(nodes, _) => self.start(at, Aspect::Clock, nodes),
             Fault::Byzantine(nodes, _) => self.start(at, Aspect::Honesty, nodes),
             Fault::Honest(nodes) => self.end(at, Aspect::Honesty, nodes),
@@ -93,7 +94,7 @@ impl<'a> IntervalBuilder<'a> {
 
     /// Closes the open intervals of `nodes` in `aspect`. The intervals of other nodes stay open.
     fn end(&mut self, at: Time, aspect: Aspect, nodes: &NodeSet) {
-        for (start, _, open_nodes) in self.open_states.iter_mut().filter(|(_, open, _)| *open == aspect) {
+        for (start, _, open_nodes) in self.open_states.iter_mut().filter(|(_, open_aspect, _)| *open_aspect == aspect) {
             let remaining = open_nodes.without(nodes);
             let ended = open_nodes.without(&remaining);
             *open_nodes = remaining;

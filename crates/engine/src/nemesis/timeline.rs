@@ -1,5 +1,6 @@
-//! Turns admitted fault intervals into start and end faults at fixed times. If intervals overlap on a node, the most severe state
-//! applies, and the latest start breaks ties. At equal times, ends come before starts.
+//! The last step of a nemesis: turns admitted fault intervals into the scheduled faults that start and end them, such as a crash
+//! and a restart. If intervals overlap on a node, the most severe state applies, and the latest start breaks ties. At equal
+//! times, ends come before starts.
 
 use super::admission::{AdmittedEffect, AdmittedFault};
 use super::planned_fault::{Aspect, DiskDamage, NodeState};
@@ -11,6 +12,7 @@ use crate::time::Time;
 use crate::world::configured_drift;
 use std::collections::BTreeMap;
 
+/// Returns the scheduled faults in order of time.
 pub(super) fn build(intervals: &[AdmittedFault], context: &NemesisContext<'_>, seed: u64) -> Vec<ScheduledFault> {
     let starts = intervals.iter().enumerate().map(|(index, interval)| (interval.start, Boundary::Start, index));
     // Instantaneous faults have no end.
@@ -37,6 +39,7 @@ enum Boundary {
 struct TimelineBuilder<'a> {
     intervals: &'a [AdmittedFault],
     context: &'a NemesisContext<'a>,
+    /// The random stream that determines each node's initial drift.
     clock_key: StreamKey,
     /// The indices of the intervals that currently affect each aspect of each node, in order of start.
     active: BTreeMap<(Aspect, NodeId), Vec<usize>>,
@@ -55,7 +58,7 @@ impl<'a> TimelineBuilder<'a> {
             };
             for &node in nodes {
                 let key = (state.aspect(), node);
-                let previous = self.applicable_state(key);
+                let previous = self.effective_state(key);
                 previous_states.entry(key).or_insert(previous);
                 let active_intervals = self.active.entry(key).or_default();
                 match boundary {
@@ -66,7 +69,7 @@ impl<'a> TimelineBuilder<'a> {
         }
         let (mut ends, mut starts) = (Vec::new(), Vec::new());
         for (key, old_state) in previous_states {
-            let (end, start) = self.transition(key.1, old_state, self.applicable_state(key));
+            let (end, start) = self.transition(key.1, old_state, self.effective_state(key));
             merge_node_into(&mut ends, end, key.1);
             merge_node_into(&mut starts, start, key.1);
             if self.active[&key].is_empty() {
@@ -77,8 +80,8 @@ impl<'a> TimelineBuilder<'a> {
         self.faults.extend(changes.map(|(fault, nodes)| ScheduledFault::new(at, with_nodes(fault, &nodes))));
     }
 
-    /// The state that applies to an aspect of a node.
-    fn applicable_state(&self, key: (Aspect, NodeId)) -> Option<&'a NodeState> {
+    /// The most severe active state of one aspect of a node.
+    fn effective_state(&self, key: (Aspect, NodeId)) -> Option<&'a NodeState> {
         let states = self.active.get(&key)?.iter().filter_map(|&index| match &self.intervals[index].effect {
             AdmittedEffect::SetState(state, _) => Some(state),
             _ => None,
@@ -87,7 +90,7 @@ impl<'a> TimelineBuilder<'a> {
         states.max_by_key(|state| severity(state))
     }
 
-    /// Returns the fault that ends a node's `old` state and the fault that starts its `new` state, where either is needed.
+    /// Returns the fault that ends a node's `old` state and the fault that starts its `new` state, each only if needed.
     fn transition(&self, node: NodeId, old: Option<&NodeState>, new: Option<&NodeState>) -> (Option<Fault>, Option<Fault>) {
         let severity_of = |state: Option<&NodeState>| state.map_or(0, severity);
         match (old, new) {
@@ -122,14 +125,14 @@ impl<'a> TimelineBuilder<'a> {
         };
         // The id must be unique and must not change when other kinds are added. Repetitions of a fault with a dynamic target
         // reuse the first fault's id, and therefore its target.
-        let fault_index = interval.number - if target_fact.is_some() { interval.repetition } else { 0 };
+        let fault_index = interval.index_in_kind - if target_fact.is_some() { interval.repetition } else { 0 };
         let index = u64::from(fault_index) * u64::from(FAULT_KINDS_MAX) + u64::from(interval.kind);
-        let number =
+        let id =
             u32::try_from(u64::from(self.context.first_number) + index).expect("a nemesis plans fewer than 16 million faults");
-        for mut fault in faults_for_effect(effect, number, boundary) {
+        for mut fault in faults_for_effect(effect, id, boundary) {
             let target = target_fact.map(|fact| {
                 let members = fault.sets_mut().into_iter().map(std::mem::take).collect();
-                DynamicTarget { selector: TargetSelector::LastToState(fact), number, members }
+                DynamicTarget { selector: TargetSelector::LastToState(fact), number: id, members }
             });
             self.faults.push(ScheduledFault { at, trigger: None, target, fault });
         }
@@ -146,20 +149,21 @@ fn merge_node_into(faults: &mut Vec<(Fault, Vec<NodeId>)>, fault: Option<Fault>,
 }
 
 fn with_nodes(mut fault: Fault, nodes: &[NodeId]) -> Fault {
-    *fault.affected_nodes_mut().expect("faults of states have nodes") = nodes.iter().copied().collect();
+    *fault.affected_nodes_mut().expect("a fault that changes a node's state has a node set") = nodes.iter().copied().collect();
     fault
 }
 
-fn faults_for_effect(effect: &AdmittedEffect, number: u32, boundary: Boundary) -> Vec<Fault> {
+/// The faults that start or end an effect. `id` pairs a partition or degradation with the fault that ends it.
+fn faults_for_effect(effect: &AdmittedEffect, id: u32, boundary: Boundary) -> Vec<Fault> {
     let no_nodes = NodeSet::default();
     match (effect, boundary) {
         (AdmittedEffect::OnDynamicTarget(..), _) => unreachable!("dynamic targets are not nested"),
         (AdmittedEffect::SetState(state, nodes), Boundary::Start) => vec![with_nodes(start_fault(state), nodes)],
         (AdmittedEffect::SetState(state, nodes), Boundary::End) => vec![with_nodes(end_fault(state), nodes)],
-        (AdmittedEffect::Partition(partition), Boundary::Start) => vec![Fault::Partition(number, partition.clone())],
-        (AdmittedEffect::Partition(_), Boundary::End) => vec![Fault::Heal(number)],
-        (AdmittedEffect::Degrade(degradation), Boundary::Start) => vec![Fault::Degrade(number, degradation.clone())],
-        (AdmittedEffect::Degrade(_), Boundary::End) => vec![Fault::Mend(number)],
+        (AdmittedEffect::Partition(partition), Boundary::Start) => vec![Fault::Partition(id, partition.clone())],
+        (AdmittedEffect::Partition(_), Boundary::End) => vec![Fault::Heal(id)],
+        (AdmittedEffect::Degrade(degradation), Boundary::Start) => vec![Fault::Degrade(id, degradation.clone())],
+        (AdmittedEffect::Degrade(_), Boundary::End) => vec![Fault::Mend(id)],
         (AdmittedEffect::DamageDisks(DiskDamage::Corrupt(bits), nodes), _) => {
             vec![with_nodes(Fault::Corrupt(no_nodes, *bits), nodes)]
         }
@@ -198,6 +202,7 @@ fn start_fault(state: &NodeState) -> Fault {
     }
 }
 
+/// The fault that ends a state, without its nodes.
 fn end_fault(state: &NodeState) -> Fault {
     let no_nodes = NodeSet::default();
     match state {

@@ -1,17 +1,17 @@
-//! Unbiased choices among `bound` alternatives from a single draw.
+//! Unbiased choices among `bound` alternatives from a single draw (64 random bits).
 //!
 //! Uses Lemire's method: multiply the draw by the bound, take the high word, and reject the few draws that would bias the result
 //! (Daniel Lemire, "Fast Random Integer Generation in an Interval", ACM TOMACS 29(1), 2019). A rejected draw is replaced by a
-//! value derived from that draw and the attempt number, so a choice always consumes exactly one counter value.
+//! value derived from that draw and the attempt number, so every choice consumes exactly one draw of its random stream.
 
-use super::mixer::retry;
+use super::mixer::redraw;
 
 /// 64 random bits from which to make a choice. Stateless: the same draw always gives the same choice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Draw(pub u64);
 
 impl Draw {
-    /// A number in `0..bound`. All are equally likely.
+    /// Returns a uniformly distributed number in `0..bound`.
     ///
     /// # Panics
     /// If `bound` is 0.
@@ -35,7 +35,7 @@ const fn below_with_rejection(draw: u64, bound: u64) -> u64 {
     let mut attempt = 0;
     // Each attempt is rejected with a probability of at most 1/2, so 2^32 rejections in a row do not happen.
     while (product as u64) < rejection_threshold {
-        product = retry(draw, attempt) as u128 * bound as u128;
+        product = redraw(draw, attempt) as u128 * bound as u128;
         attempt += 1;
     }
     (product >> 64) as u64
@@ -58,10 +58,12 @@ mod tests {
             let expected = draws as f64 / bound as f64;
             let chi_square: f64 =
                 counts.iter().map(|&count| (count as f64 - expected) * (count as f64 - expected) / expected).sum();
-            // The mean is `bound` - 1, and the standard deviation sqrt(2 (`bound` - 1)). Allows seven deviations, plus 25 for
-            // skewness.
-            let df = (bound - 1) as f64;
-            assert!(chi_square <= df + 7.0 * (2.0 * df).sqrt() + 25.0, "bound {bound}: chi-square {chi_square}");
+            // The mean is `bound` - 1 and the standard deviation sqrt(2 (`bound` - 1)). Allow 7 deviations, plus 25 for skewness.
+            let degrees_of_freedom = (bound - 1) as f64;
+            assert!(
+                chi_square <= degrees_of_freedom + 7.0 * (2.0 * degrees_of_freedom).sqrt() + 25.0,
+                "bound {bound}: chi-square {chi_square}"
+            );
         }
     }
 
@@ -71,13 +73,13 @@ mod tests {
         // would be twice as likely as the others.
         let bound = 3 << 62;
         let key = StreamKey::new(3, 4);
-        let mut thirds = [0_i64; 3];
+        let mut residue_counts = [0_i64; 3];
         let draws = 300_000;
         for counter in 0..draws {
-            thirds[(Draw(key.draw(0, counter)).below(bound) % 3) as usize] += 1;
+            residue_counts[(Draw(key.draw(0, counter)).below(bound) % 3) as usize] += 1;
         }
-        // The standard deviation is 258. At a level of 1e-6, the limit is 4.9 deviations.
-        for (residue, count) in thirds.into_iter().enumerate() {
+        // The standard deviation is 258. At a significance level of 1e-6, the limit is 4.9 deviations.
+        for (residue, count) in residue_counts.into_iter().enumerate() {
             assert!((count - i64::from(draws) / 3).abs() < 1_265, "residue {residue}: {count}");
         }
     }

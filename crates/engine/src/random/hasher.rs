@@ -35,8 +35,8 @@ impl Hasher64 {
     /// Hashes a word. This method and [`Hasher64::finish64`] work without importing the `Hasher` trait.
     #[inline]
     pub const fn write_u64(&mut self, word: u64) {
-        let spread = word.wrapping_mul(WORD_MULTIPLIER);
-        self.state = (self.state.rotate_left(26) ^ spread ^ spread >> 32).wrapping_mul(STATE_MULTIPLIER);
+        let scrambled = word.wrapping_mul(WORD_MULTIPLIER);
+        self.state = (self.state.rotate_left(26) ^ scrambled ^ scrambled >> 32).wrapping_mul(STATE_MULTIPLIER);
     }
 
     /// The hash of everything written so far.
@@ -53,7 +53,7 @@ impl Default for Hasher64 {
     }
 }
 
-/// Methods that hash an integer as one word. Signed integers are sign-extended.
+/// Defines methods that hash an integer as one word. Signed integers are sign-extended.
 macro_rules! write_as_word {
     ($($method:ident: $integer:ty),*) => {
         $(#[inline]
@@ -133,22 +133,22 @@ mod tests {
 
     #[test]
     fn hashes_match_golden_values() {
-        for (input, expected) in WORDS {
+        for (input, expected) in GOLDEN_WORDS {
             assert_eq!(hash_words(input), expected, "{input:?}: {:#x}", hash_words(input));
         }
-        for (input, expected) in TEXTS {
+        for (input, expected) in GOLDEN_TEXTS {
             assert_eq!(hash_bytes(input.as_bytes()), expected, "{input:?}: {:#x}", hash_bytes(input.as_bytes()));
         }
         assert_eq!(StableHasherBuilder.hash_one(7_u64), hash_words(&[7]));
     }
 
-    const WORDS: [(&[u64], u64); 4] = [
+    const GOLDEN_WORDS: [(&[u64], u64); 4] = [
         (&[], 0x1c09_2271_98d0_16a1),
         (&[0], 0xfad4_92c8_c76b_09e0),
         (&[1, 2, 3], 0x6736_70b1_bfc2_4a53),
         (&[u64::MAX], 0xf6a5_9bf8_61ba_ea94),
     ];
-    const TEXTS: [(&str, u64); 4] = [
+    const GOLDEN_TEXTS: [(&str, u64); 4] = [
         ("", 0xfad4_92c8_c76b_09e0),
         ("quorate", 0x48f7_c6b8_b545_7937),
         ("quorate!", 0x051b_8d6c_188f_690e),
@@ -173,11 +173,11 @@ mod tests {
 
     #[test]
     fn lengths_order_and_zeros_affect_the_hash() {
-        let mut joined = Hasher64::default();
-        joined.write(b"ab");
-        joined.write(b"c");
+        let mut two_writes = Hasher64::default();
+        two_writes.write(b"ab");
+        two_writes.write(b"c");
         let hashes = [
-            joined.finish(),
+            two_writes.finish(),
             hash_bytes(b"abc"),
             hash_bytes(b"acb"),
             hash_bytes(b""),

@@ -9,7 +9,8 @@ use super::StreamKey;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-/// What a random draw is used for. Each purpose has its own key. Never change the numbers: published results depend on them.
+/// What a random draw is used for. Each purpose has its own key. *Counter* below names the counter that selects a draw (see
+/// [`StreamKey::draw`]). Never change the numbers: published results depend on them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u32)]
 pub enum Purpose {
@@ -23,12 +24,13 @@ pub enum Purpose {
     Workload = 3,
     /// Random faults and their times.
     Nemesis = 4,
+    /// Random graphs.
     Topology = 5,
     /// Initial state and random jumps of clocks. Counter: per clock.
     Clock = 6,
     /// The order of nodes for events at the same time.
     Order = 7,
-    /// Keys of nodes in the digest of a run.
+    /// The per-node keys with which the digest of a run is computed.
     Digest = 8,
     /// Service times of hosts. Counter: number of requests served by the host.
     Service = 9,
@@ -41,7 +43,7 @@ pub enum Purpose {
 }
 
 impl Purpose {
-    /// In the order of their numbers.
+    /// All purposes, in the order of their numbers.
     pub const ALL: [Purpose; 13] = {
         use Purpose::*;
         [Network, Actor, Timer, Workload, Nemesis, Topology, Clock, Order, Digest, Service, Disk, Byzantine, Options]
@@ -62,13 +64,13 @@ impl RandomStreams {
         RandomStreams { seed }
     }
 
-    /// The key for the frequent draws of a purpose. Takes about 100 ns, so call it once at the start of a run.
+    /// The key for a purpose's counter-based draws. Takes about 100 ns, so call it once at the start of a run.
     pub fn stream(&self, purpose: Purpose) -> StreamKey {
         let [low, high] = first_words(&self.key(), purpose as u64);
         StreamKey::new(low, high)
     }
 
-    /// A new sequential generator for infrequent draws.
+    /// Returns a conventional, stateful generator for infrequent draws.
     ///
     /// For an unbiased choice, use `Draw(generator.next_u64()).below(bound)`.
     pub fn sequential_generator(&self, purpose: Purpose) -> impl Rng + Clone + use<> {
@@ -85,7 +87,7 @@ impl RandomStreams {
     }
 }
 
-/// The first 16 bytes of a ChaCha20 stream. [`ChaCha20Rng`] would compute four blocks for them, and a short run derives nine keys.
+/// The first 16 bytes of a ChaCha20 stream. [`ChaCha20Rng`] would compute four blocks, too slow for a short run's nine keys.
 fn first_words(key: &[u8; 32], stream: u64) -> [u64; 2] {
     // The words are: four constants, the key, a 64-bit block counter, and the number of the stream.
     let mut input = [0_u32; 16];
@@ -126,8 +128,8 @@ mod tests {
     #[test]
     fn keys_match_golden_values() {
         for (seed, purpose, low, high, first) in GOLDEN {
-            let keys = RandomStreams::from_seed(seed);
-            let actual = (keys.stream(purpose), keys.sequential_generator(purpose).next_u64());
+            let streams = RandomStreams::from_seed(seed);
+            let actual = (streams.stream(purpose), streams.sequential_generator(purpose).next_u64());
             assert_eq!(actual, (StreamKey::new(low, high), first), "seed {seed}, {purpose:?}: {actual:#x?}");
         }
     }
@@ -141,7 +143,7 @@ mod tests {
     ];
 
     #[test]
-    fn the_first_words_are_those_of_chacha20() {
+    fn first_words_match_chacha20() {
         for (seed, stream) in [(0, 0), (1, 12), (u64::MAX, 7 << 32 | 3)] {
             let key = RandomStreams::from_seed(seed).key();
             let mut generator = ChaCha20Rng::from_seed(key);
@@ -155,10 +157,10 @@ mod tests {
         let mut words = std::collections::BTreeSet::new();
         let mut expected = 0;
         for seed in (0..100).chain([u64::MAX - 1, u64::MAX]) {
-            let keys = RandomStreams::from_seed(seed);
+            let streams = RandomStreams::from_seed(seed);
             for purpose in Purpose::ALL {
-                let stream = keys.stream(purpose);
-                words.extend([stream.low, stream.high, keys.sequential_generator(purpose).next_u64()]);
+                let stream = streams.stream(purpose);
+                words.extend([stream.low, stream.high, streams.sequential_generator(purpose).next_u64()]);
                 expected += 3;
             }
         }

@@ -1,4 +1,4 @@
-//! The counter-based generator behind all frequent random draws: maps (key, node, counter) to 64 random bits without any state.
+//! The counter-based generator behind nearly all random draws: maps (key, node, counter) to 64 random bits without any state.
 //!
 //! The building block is the folded multiplication of wyhash and wyrand (Wang Yi, "wyhash final version 3", released into the
 //! public domain): the XOR of the two halves of a 64×64→128-bit product. A draw takes three rounds. The first two each XOR in
@@ -19,12 +19,12 @@ const C3: u64 = 0x5899_65cc_7537_4cc3;
 
 /// The exclusive or of the two halves of the 128-bit product.
 #[inline(always)]
-const fn fold(a: u64, b: u64) -> u64 {
+const fn folded_multiply(a: u64, b: u64) -> u64 {
     let product = a as u128 * b as u128;
     product as u64 ^ (product >> 64) as u64
 }
 
-/// The 128-bit key of one purpose, from which all its frequent draws in a run are derived.
+/// The 128-bit key of one random stream (see [`super::Purpose`]), from which all draws of that stream are derived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct StreamKey {
     pub(super) low: u64,
@@ -32,7 +32,7 @@ pub struct StreamKey {
 }
 
 impl StreamKey {
-    /// For tests and tools. Otherwise use [`super::RandomStreams::stream`].
+    /// Builds a key directly, for tests and tools. The engine gets its keys from [`super::RandomStreams::stream`].
     pub const fn new(low: u64, high: u64) -> StreamKey {
         StreamKey { low, high }
     }
@@ -43,7 +43,7 @@ impl StreamKey {
     #[inline]
     pub const fn draw(&self, node: u32, counter: u32) -> u64 {
         let position = (node as u64) << 32 | counter as u64;
-        finish_mix(fold(position ^ self.low, C0), self.high)
+        finish_mix(folded_multiply(position ^ self.low, C0), self.high)
     }
 
     /// A number in `0..bound`, with all values equally likely. Uses only one value of the counter.
@@ -69,15 +69,15 @@ impl StreamKey {
 #[inline]
 pub const fn lane(draw: u64, number: u32) -> u64 {
     let position = draw.wrapping_add((number as u64 + 1).wrapping_mul(C0));
-    fold(position, position ^ C1)
+    folded_multiply(position, position ^ C1)
 }
 
 /// The replacement for a draw that was rejected `attempt` + 1 times. Computed like a lane but with other constants, so that
-/// retries and lanes are independent.
+/// redraws and lanes are independent.
 #[inline]
-pub(super) const fn retry(draw: u64, attempt: u32) -> u64 {
+pub(super) const fn redraw(draw: u64, attempt: u32) -> u64 {
     let position = draw.wrapping_add((attempt as u64 + 1).wrapping_mul(C2));
-    fold(position, position ^ C3)
+    folded_multiply(position, position ^ C3)
 }
 
 /// Combines two words into one. The order of the words matters, and each bit of both affects all bits of the result.
@@ -85,14 +85,14 @@ pub(super) const fn retry(draw: u64, attempt: u32) -> u64 {
 /// Used to combine hashes and to derive keys. Collisions are rare, but can be constructed.
 #[inline]
 pub const fn mix(a: u64, b: u64) -> u64 {
-    finish_mix(fold(a ^ C0, C2), b)
+    finish_mix(folded_multiply(a ^ C0, C2), b)
 }
 
 /// The last two rounds of [`mix`] and of a draw. With one round, the low bits of `b` would bias the low bits of the result.
 #[inline(always)]
-const fn finish_mix(spread: u64, b: u64) -> u64 {
-    let combined = fold(spread ^ b, C3);
-    fold(combined, combined ^ C1)
+const fn finish_mix(mixed_a: u64, b: u64) -> u64 {
+    let combined = folded_multiply(mixed_a ^ b, C3);
+    folded_multiply(combined, combined ^ C1)
 }
 
 #[cfg(test)]
@@ -105,9 +105,9 @@ mod tests {
         for (node, counter, expected) in DRAWS {
             assert_eq!(key.draw(node, counter), expected, "draw of node {node}, counter {counter}");
         }
-        for (draw, number, expected_lane, expected_retry) in LANES {
+        for (draw, number, expected_lane, expected_redraw) in LANES {
             assert_eq!(lane(draw, number), expected_lane, "lane {number} of {draw:#x}");
-            assert_eq!(retry(draw, number), expected_retry, "retry {number} of {draw:#x}");
+            assert_eq!(redraw(draw, number), expected_redraw, "redraw {number} of {draw:#x}");
         }
         for (a, b, expected) in MIXES {
             assert_eq!(mix(a, b), expected, "mix of {a:#x} and {b:#x}");

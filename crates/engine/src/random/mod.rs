@@ -2,11 +2,10 @@
 //!
 //! The seed gives one key per [`Purpose`] (`keys`), and each key gives two kinds of draws:
 //!
-//! - *Frequent draws*, [`StreamKey::draw`], mix the key with a node and a counter. The only state is the counter, which the
+//! - *Counter-based draws*, [`StreamKey::draw`], mix the key with a node and a counter. The only state is the counter, which the
 //!   caller stores with the node. Each draw has independent *lanes* ([`lane`]), so that one draw can decide loss, latency,
 //!   duplication and reordering of a message, and new features do not affect the draws of existing ones.
-//! - *Other draws*, [`RandomStreams::sequential_generator`], come from a sequential generator for topologies, workloads and
-//!   nemeses.
+//! - *Sequential draws*, [`RandomStreams::sequential_generator`], come from a stateful generator, for example for random graphs.
 //!
 //! [`Draw::below`] makes unbiased choices, [`Probability`] decides with a given probability, [`Permutation`] orders nodes for
 //! simultaneous events, and [`Hasher64`] is the stable hasher of digests and maps. [`crate::latency`] samples distributions.

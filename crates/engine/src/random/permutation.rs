@@ -16,10 +16,10 @@ pub struct Permutation {
     factors: [u32; ROUNDS],
     /// Invariant: `factors[i] * inverses[i] == 1` modulo 2^32.
     inverses: [u32; ROUNDS],
-    /// The bits of the high half that are xored into the low half: all, or none for the identity.
-    fold_mask: u32,
-    /// Xored into the result.
-    flip: u32,
+    /// The mask of the xorshift step: 0xffff normally, and 0 for the identity permutation.
+    xorshift_mask: u32,
+    /// XORed into the result.
+    final_xor: u32,
 }
 
 const ROUNDS: usize = 3;
@@ -32,43 +32,43 @@ impl Permutation {
             offset: (word(1) >> 32) as u32,
             factors,
             inverses: factors.map(inverse),
-            fold_mask: 0xffff,
-            flip: (word(2) >> 32) as u32,
+            xorshift_mask: 0xffff,
+            final_xor: (word(2) >> 32) as u32,
         }
     }
 
     /// The permutation that orders nodes by id: `rank(id) == id`.
     pub const fn identity() -> Permutation {
-        Permutation { offset: 0, factors: [1; ROUNDS], inverses: [1; ROUNDS], fold_mask: 0, flip: 0 }
+        Permutation { offset: 0, factors: [1; ROUNDS], inverses: [1; ROUNDS], xorshift_mask: 0, final_xor: 0 }
     }
 
-    /// The rank of a node, which is unique.
+    /// The rank of a node. No two nodes have the same rank.
     #[inline]
     pub const fn rank(&self, id: u32) -> u32 {
         let [first, second, third] = self.factors;
         let mixed = id.wrapping_add(self.offset).wrapping_mul(first);
-        let mixed = self.fold(mixed).wrapping_mul(second);
-        self.fold(mixed).wrapping_mul(third) ^ self.flip
+        let mixed = self.xorshift(mixed).wrapping_mul(second);
+        self.xorshift(mixed).wrapping_mul(third) ^ self.final_xor
     }
 
     /// The inverse of [`Permutation::rank`].
     #[inline]
     pub const fn id(&self, rank: u32) -> u32 {
         let [first, second, third] = self.inverses;
-        let mixed = self.fold((rank ^ self.flip).wrapping_mul(third));
-        let mixed = self.fold(mixed.wrapping_mul(second));
+        let mixed = self.xorshift((rank ^ self.final_xor).wrapping_mul(third));
+        let mixed = self.xorshift(mixed.wrapping_mul(second));
         mixed.wrapping_mul(first).wrapping_sub(self.offset)
     }
 
     /// XORs the high half into the low half. This function is its own inverse, because the high half does not change.
     #[inline]
-    const fn fold(&self, value: u32) -> u32 {
-        value ^ (value >> 16 & self.fold_mask)
+    const fn xorshift(&self, value: u32) -> u32 {
+        value ^ (value >> 16 & self.xorshift_mask)
     }
 }
 
-/// The inverse of an odd number modulo 2^32, by Newton's method. An odd number is its own inverse modulo 8. Each step doubles the
-/// correct bits.
+/// The inverse of an odd number modulo 2^32, by Newton's method. An odd number is its own inverse modulo 8, and each step doubles
+/// the number of correct bits.
 const fn inverse(odd: u32) -> u32 {
     let mut inverse = odd;
     let mut correct_bits = 3;
@@ -123,8 +123,8 @@ mod tests {
         }
 
         #[test]
-        fn inverses_of_odd_numbers(half: u32) {
-            let odd = half | 1;
+        fn odd_numbers_times_their_inverses_are_one(number: u32) {
+            let odd = number | 1;
             prop_assert_eq!(odd.wrapping_mul(inverse(odd)), 1);
         }
     }
@@ -138,12 +138,12 @@ mod tests {
     #[test]
     fn each_node_is_first_and_last_equally_often() {
         const KEYS: u32 = 200_000;
-        let ids: [[u32; 8]; 3] = [
+        let id_sets: [[u32; 8]; 3] = [
             [0, 1, 2, 3, 4, 5, 6, 7],
             [0, 1 << 16, 2 << 16, 3 << 16, 4 << 16, 5 << 16, 6 << 16, 7 << 16],
             [5, 1_000, 99, 65_536, 1_000_000, 4_096, 12_345, u32::MAX],
         ];
-        for ids in ids {
+        for ids in id_sets {
             let (mut firsts, mut lasts, mut before_counts) = ([0; 8], [0; 8], [[0; 8]; 8]);
             for number in 0..KEYS {
                 let key = StreamKey::new(u64::from(number), 0);

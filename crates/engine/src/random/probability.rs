@@ -47,7 +47,7 @@ impl Probability {
         self.threshold == u64::MAX
     }
 
-    /// The probability multiplied by 2^64.
+    /// The probability in fixed point, that is, multiplied by 2^64.
     pub const fn of_two_pow_64(self) -> u128 {
         if self.is_always() { 1 << 64 } else { self.threshold as u128 }
     }
@@ -91,12 +91,12 @@ mod tests {
         assert_eq!(Probability::from_f64(1.0), Ok(Probability::always()));
         assert!(Probability::never().is_never() && Probability::always().is_always());
         assert_eq!(Probability::default(), Probability::never());
-        let of_two_pow_64 = [0.0, 0.25, 1.0].map(|value| Probability::from_f64(value).unwrap().of_two_pow_64());
-        assert_eq!(of_two_pow_64, [0, 1 << 62, 1 << 64]);
+        let fixed_point = [0.0, 0.25, 1.0].map(|value| Probability::from_f64(value).unwrap().of_two_pow_64());
+        assert_eq!(fixed_point, [0, 1 << 62, 1 << 64]);
     }
 
     #[test]
-    fn values_close_to_zero_and_one_are_different_from_them() {
+    fn values_close_to_zero_or_one_are_not_rounded_to_them() {
         let almost_one = Probability::from_f64(1.0 - f64::EPSILON / 2.0).unwrap();
         assert!(almost_one.happens(u64::MAX - 2_048) && !almost_one.happens(u64::MAX - 2_047));
         let almost_zero = Probability::from_f64(f64::MIN_POSITIVE).unwrap();
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn values_can_be_recovered() {
+    fn floats_survive_a_round_trip() {
         for value in [0.0, 0.25, 0.5, 0.1, 0.01, 1e-9, 0.999, 1.0] {
             let probability = Probability::from_f64(value).unwrap();
             // Rounded down to a multiple of 2^-64.

@@ -7,8 +7,9 @@
 use super::{Hasher64, StreamKey, lane, mix};
 
 const SAMPLES: u32 = 4_096;
-const DEVIATIONS: f64 = 6.7;
+const DEVIATIONS_MAX: f64 = 6.7;
 
+/// How often each of the 64 bits was set.
 struct BitCounts([u32; 64]);
 
 impl BitCounts {
@@ -23,10 +24,10 @@ impl BitCounts {
     }
 
     fn assert_fair(&self, total: u32, subject: &str) {
-        let allowed = DEVIATIONS * f64::from(total).sqrt() / 2.0;
+        let allowed = DEVIATIONS_MAX * f64::from(total).sqrt() / 2.0;
         for (bit, &count) in self.0.iter().enumerate() {
             let excess = f64::from(count) - f64::from(total) / 2.0;
-            assert!(excess.abs() <= allowed, "{subject}: output bit {bit} in {count} of {total}");
+            assert!(excess.abs() <= allowed, "{subject}: output bit {bit} is set in {count} of {total}");
         }
     }
 }
@@ -51,7 +52,7 @@ fn assert_avalanche<const WORDS: usize>(
 }
 
 /// Returns the `number`th test key, generated without using the mixer under test.
-fn key(number: u32) -> [u64; 2] {
+fn test_key(number: u32) -> [u64; 2] {
     // The middle bits of a linear congruential generator (Knuth's MMIX), at distant positions.
     let step = |state: u64| state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
     let start = step(step(u64::from(number) << 20 | 7));
@@ -66,19 +67,19 @@ fn draw([low, high, node, counter]: [u64; 4]) -> u64 {
 #[test]
 fn all_inputs_of_a_draw_have_an_avalanche_effect() {
     let widths = [64, 64, 32, 32];
-    let over_keys = |sample| [key(sample)[0], key(sample)[1], 3, 5];
+    let over_keys = |sample| [test_key(sample)[0], test_key(sample)[1], 3, 5];
     assert_avalanche("over keys", widths, over_keys, draw);
-    let over_nodes = |sample| [key(1)[0], key(1)[1], u64::from(sample), 5];
+    let over_nodes = |sample| [test_key(1)[0], test_key(1)[1], u64::from(sample), 5];
     assert_avalanche("over nodes", widths, over_nodes, draw);
-    let over_counters = |sample| [key(2)[0], key(2)[1], 3, u64::from(sample)];
+    let over_counters = |sample| [test_key(2)[0], test_key(2)[1], 3, u64::from(sample)];
     assert_avalanche("over counters", widths, over_counters, draw);
 }
 
 #[test]
 fn both_words_of_a_mix_have_an_avalanche_effect() {
-    let mixes = |[a, b]: [u64; 2]| mix(a, b);
-    assert_avalanche("mix of random words", [64, 64], key, mixes);
-    assert_avalanche("mix of small words", [64, 64], |sample| [u64::from(sample) / 64, u64::from(sample) % 64], mixes);
+    let mix_words = |[a, b]: [u64; 2]| mix(a, b);
+    assert_avalanche("mix of random words", [64, 64], test_key, mix_words);
+    assert_avalanche("mix of small words", [64, 64], |sample| [u64::from(sample) / 64, u64::from(sample) % 64], mix_words);
 }
 
 #[test]
@@ -88,13 +89,13 @@ fn all_words_of_a_hash_have_an_avalanche_effect() {
         words.into_iter().for_each(|word| hasher.write_u64(word));
         hasher.finish64()
     };
-    assert_avalanche("hash of random words", [64, 64], key, hash);
+    assert_avalanche("hash of random words", [64, 64], test_key, hash);
 }
 
 /// The exclusive or of draws with neighbouring inputs must be as random as a single draw.
 #[test]
 fn draws_with_neighbouring_inputs_are_independent() {
-    let [low, high] = key(0);
+    let [low, high] = test_key(0);
     let draw = |node, counter| StreamKey::new(low, high).draw(node, counter);
     let draw_count = 64 * SAMPLES;
     let draw_with_key = |low, high| StreamKey::new(low, high).draw(1, 1);
@@ -117,13 +118,13 @@ fn draws_with_neighbouring_inputs_are_independent() {
 /// Lanes must stay uniform when conditioned on another lane, for example among the 1 in 16 messages that a link loses.
 #[test]
 fn lanes_are_independent() {
-    let [low, high] = key(3);
+    let [low, high] = test_key(3);
     let draws = || (0..64 * SAMPLES).map(|counter| StreamKey::new(low, high).draw(9, counter));
-    for selecting in [0, 1] {
-        let selected: Vec<u64> = draws().filter(|&draw| lane(draw, selecting) < 1 << 60).collect();
-        for other in [0, 1, 2, 3].into_iter().filter(|&other| other != selecting) {
+    for condition_lane in [0, 1] {
+        let selected: Vec<u64> = draws().filter(|&draw| lane(draw, condition_lane) < 1 << 60).collect();
+        for other in [0, 1, 2, 3].into_iter().filter(|&other| other != condition_lane) {
             BitCounts::count(selected.iter().map(|&draw| lane(draw, other)))
-                .assert_fair(selected.len() as u32, &format!("lane {other} selected by lane {selecting}"));
+                .assert_fair(selected.len() as u32, &format!("lane {other} selected by lane {condition_lane}"));
         }
     }
 }
@@ -135,7 +136,7 @@ type PairSource<'a> = &'a dyn Fn(u32) -> (u64, u64);
 /// (standard deviation 90.5) must be within 5.5 deviations.
 #[test]
 fn pairs_of_draws_are_uniform() {
-    let [low, high] = key(4);
+    let [low, high] = test_key(4);
     let draw = |node, counter| StreamKey::new(low, high).draw(node, counter);
     let pairs: [(&str, PairSource<'_>); 4] = [
         ("counters", &|n| (draw(0, 2 * n), draw(0, 2 * n + 1))),

@@ -4,7 +4,7 @@ use super::{Certificate, Signatures, Signed};
 use crate::id::NodeId;
 use crate::wire::Wire;
 
-/// The adversary's capabilities, passed to [`crate::Message::forge_signed`]. Byzantine nodes collude: they share their keys and
+/// What a byzantine node can sign, passed to [`crate::Message::forge_signed`]. Byzantine nodes collude: they share their keys and
 /// the signatures that they have verified. The adversary can therefore replay an honest node's signature, but cannot attach it to
 /// different content.
 pub struct Forger<'a> {
@@ -30,7 +30,7 @@ impl Forger<'_> {
         self.nodes
     }
 
-    /// Whether the node is or was byzantine.
+    /// Whether the adversary has the node's key, which it does if the node is or ever was byzantine.
     pub fn has_key_of(&self, node: NodeId) -> bool {
         self.signatures.compromised_nodes.contains(&node)
     }
@@ -57,11 +57,11 @@ impl Forger<'_> {
 
     /// The signed values of type `T` that byzantine nodes have recently verified, most recent first.
     pub fn overheard<T: 'static>(&self) -> impl Iterator<Item = &T> {
-        self.signatures.overheard.iter().filter_map(|known| known.content.downcast_ref())
+        self.signatures.observed_values.iter().filter_map(|observed| observed.content.downcast_ref())
     }
 
     fn can_sign<T: 'static>(&self, signer: NodeId, digest: u64) -> bool {
-        self.has_key_of(signer)
-            || self.signatures.overheard.iter().any(|known| known.has_content::<T>(digest) && known.signers.contains(&signer))
+        let mut observed = self.signatures.observed_values.iter();
+        self.has_key_of(signer) || observed.any(|value| value.has_content::<T>(digest) && value.signers.contains(&signer))
     }
 }

@@ -63,14 +63,14 @@ impl<A: Actor> Context<'_, A> {
     /// If this is not the request that the handler received.
     pub fn signed_request(&self, operation: OpId, request: A::Request) -> Signed<(OpId, A::Request)> {
         let received = self.signatures.request.filter(|received| received.matches(operation, &request));
-        let received = received.expect("a client has signed only the request that `Actor::request` is handling");
+        let received = received.expect("`signed_request` accepts only the request that `Actor::request` is handling");
         Signed::new(received.client, (operation, request), self.signatures.costs.bytes, |_| true)
     }
 
-    /// Whether [`Signed::signer`] made this signature.
+    /// Whether the signature is genuine, that is, made by [`Signed::signer`].
     #[must_use]
     pub fn verify<T: Clone + 'static>(&mut self, signed: &Signed<T>) -> bool {
-        self.signatures.overhear(self.node, signed);
+        self.signatures.leak_to_adversary(self.node, signed);
         self.signatures.record_verification(self.node, self.now, signed.is_genuine())
     }
 

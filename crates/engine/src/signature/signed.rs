@@ -11,14 +11,13 @@ use std::rc::Rc;
 #[derive(PartialEq, Eq, Hash)]
 pub struct Signed<T>(Rc<SignedContent<NodeId, T>>);
 
-/// A value with the aggregated signatures of several nodes. On the wire it takes one signature and a bit for each node.
+/// A value with the aggregated signatures of several nodes. Its wire size is one signature plus one bit per replica.
 #[derive(PartialEq, Eq, Hash)]
 pub struct Certificate<T>(Rc<SignedContent<Vec<NodeId>, T>>);
 
 #[derive(PartialEq, Eq)]
 struct SignedContent<S, T> {
-    /// The digest of the whole encoding. It is the first field, so that the derived `PartialEq` rejects most unequal values
-    /// early.
+    /// The digest of the whole encoding. Declared first, so that the derived `PartialEq` rejects most unequal values early.
     digest: u64,
     wire_len: u64,
     content_digest: u64,
@@ -28,20 +27,13 @@ struct SignedContent<S, T> {
 }
 
 impl<S: Wire, T: Wire> SignedContent<S, T> {
-    /// `signature_bytes` is the wire size of the signature and its signers. `is_genuine` is called with the digest of the
-    /// content.
+    /// `signature_bytes` is the wire size of the signature and its signers. `is_genuine` is called with the content's digest.
     fn new(signers: S, content: T, signature_bytes: u64, is_genuine: impl FnOnce(u64) -> bool) -> Rc<SignedContent<S, T>> {
         let content_digest = content.wire_digest();
         let is_genuine = is_genuine(content_digest);
         let digest = (&signers, (content_digest, is_genuine)).wire_digest();
-        Rc::new(SignedContent {
-            digest,
-            wire_len: content.wire_len() + signature_bytes,
-            content_digest,
-            is_genuine,
-            signers,
-            content,
-        })
+        let wire_len = content.wire_len() + signature_bytes;
+        Rc::new(SignedContent { digest, wire_len, content_digest, is_genuine, signers, content })
     }
 }
 
@@ -127,6 +119,7 @@ macro_rules! impl_wrapper_traits {
 
 impl_wrapper_traits!(Signed, Certificate);
 
+/// Lets the `Debug` implementation treat one signer and a list of signers alike.
 trait Signers {
     fn as_nodes(&self) -> &[NodeId];
 }

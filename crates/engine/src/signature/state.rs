@@ -9,9 +9,8 @@ use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
-/// The number of signed values that the adversary remembers. Forgeries only need recent messages, and the limit bounds look-up
-/// time.
-const OVERHEARD_MAX: usize = 256;
+/// How many signed values the adversary remembers. Forgeries need only recent messages, and the limit bounds look-up time.
+const OBSERVED_VALUES_MAX: usize = 256;
 
 #[derive(Clone)]
 pub(crate) struct Signatures {
@@ -24,7 +23,7 @@ pub(crate) struct Signatures {
     /// The nodes that are or were byzantine. The adversary never loses a key.
     pub(super) compromised_nodes: BTreeSet<NodeId>,
     /// The genuine signatures that compromised nodes have verified, grouped by signed value, most recent first.
-    pub(super) overheard: VecDeque<Overheard>,
+    pub(super) observed_values: VecDeque<ObservedValue>,
 }
 
 #[derive(Clone, Copy)]
@@ -42,13 +41,13 @@ impl ReceivedRequest {
 
 /// A value, and the nodes whose signatures of that value the adversary has seen.
 #[derive(Clone)]
-pub(super) struct Overheard {
+pub(super) struct ObservedValue {
     digest: u64,
     pub(super) content: Rc<dyn Any>,
     pub(super) signers: BTreeSet<NodeId>,
 }
 
-impl Overheard {
+impl ObservedValue {
     /// Compares the type as well as the digest, because values of different types may have the same encoding.
     pub(super) fn has_content<T: 'static>(&self, digest: u64) -> bool {
         self.digest == digest && self.content.is::<T>()
@@ -63,7 +62,7 @@ impl Signatures {
             request: None,
             busy_until: BTreeMap::new(),
             compromised_nodes: BTreeSet::new(),
-            overheard: VecDeque::new(),
+            observed_values: VecDeque::new(),
         }
     }
 
@@ -77,7 +76,7 @@ impl Signatures {
         self.busy_until.get(&node).filter(|until| **until > now).map(|until| until.since(now))
     }
 
-    /// Discards the work of a node that crashes.
+    /// Discards the queued signing and verification of a node that crashes.
     pub(crate) fn crash(&mut self, node: NodeId) {
         self.busy_until.remove(&node);
     }
@@ -114,18 +113,18 @@ impl Signatures {
         }
     }
 
-    /// Records a genuine signature for the adversary, if `node`, which received the signature, is compromised.
-    pub(super) fn overhear<T: Clone + 'static>(&mut self, node: NodeId, signed: &Signed<T>) {
+    /// Lets the adversary learn a genuine signature if its receiver, `node`, is compromised.
+    pub(super) fn leak_to_adversary<T: Clone + 'static>(&mut self, node: NodeId, signed: &Signed<T>) {
         if !self.compromised_nodes.contains(&node) || !signed.is_genuine() {
             return;
         }
         let digest = signed.content_digest();
-        if let Some(known) = self.overheard.iter_mut().find(|known| known.has_content::<T>(digest)) {
-            known.signers.insert(signed.signer());
+        if let Some(observed) = self.observed_values.iter_mut().find(|observed| observed.has_content::<T>(digest)) {
+            observed.signers.insert(signed.signer());
             return;
         }
-        self.overheard.truncate(OVERHEARD_MAX - 1);
+        self.observed_values.truncate(OBSERVED_VALUES_MAX - 1);
         let content: Rc<dyn Any> = Rc::new(T::clone(signed));
-        self.overheard.push_front(Overheard { digest, content, signers: BTreeSet::from([signed.signer()]) });
+        self.observed_values.push_front(ObservedValue { digest, content, signers: BTreeSet::from([signed.signer()]) });
     }
 }

@@ -13,7 +13,7 @@ pub(super) fn erdos_renyi(nodes: u32, probability: f64, rng: &mut TopologyRng<im
         return edges;
     }
     let log_unlinked = log1p(-probability);
-    // Enumerate the pairs (lower, upper) in the order (0, 1), (0, 2), (1, 2), (0, 3), …; each `upper` occurs in `upper` pairs.
+    // Enumerate the pairs (lower, upper) in the order (0, 1), (0, 2), (1, 2), (0, 3), …; there are `upper` pairs per `upper`.
     let (mut upper, mut lower) = (1, 0_u64);
     loop {
         lower = lower.saturating_add(draw_gap(log_unlinked, rng));
@@ -29,8 +29,8 @@ pub(super) fn erdos_renyi(nodes: u32, probability: f64, rng: &mut TopologyRng<im
     }
 }
 
-/// Draws the number of pairs to skip before the next edge, which is at least k with probability (1 - p)^k. `log_unlinked` is ln(1
-/// - p). The uniform variate has 53 bits and is never 0, so gaps are capped at 37 / p; larger gaps have probability 10^-16.
+/// Draws the number of pairs to skip before the next edge, which is at least k with probability (1 - p)^k. `log_unlinked` is
+/// ln(1 - p). The uniform variate has 53 bits and is never 0, so gaps are capped at 37 / p; larger gaps have probability 10^-16.
 fn draw_gap(log_unlinked: f64, rng: &mut TopologyRng<impl Rng>) -> u64 {
     let uniform = ((rng.draw() >> 11) + 1) as f64 / (1_u64 << 53) as f64;
     // At p = 1, the divisor is minus infinity and the result 0. Large results saturate.

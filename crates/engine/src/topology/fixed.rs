@@ -45,8 +45,8 @@ fn group_start(nodes: u32, groups: u32, group: u32) -> u32 {
     (u64::from(nodes) * u64::from(group) / u64::from(groups)) as u32
 }
 
-/// Links all gateways to each other, and the nodes within each group according to `inside`.
-pub(super) fn two_level(nodes: u32, groups: u32, gateways: u32, inside: GroupLinks) -> Vec<Edge> {
+/// Links all gateways (the first nodes of each group) to each other, and the nodes within each group according to `group_links`.
+pub(super) fn two_level(nodes: u32, groups: u32, gateways: u32, group_links: GroupLinks) -> Vec<Edge> {
     let group_ranges = || (0..groups).map(|group| group_start(nodes, groups, group)..group_start(nodes, groups, group + 1));
     let all_gateways: Vec<u32> = group_ranges().flat_map(|range| range.start..range.start + gateways).collect();
     let gateway_edges =
@@ -55,7 +55,7 @@ pub(super) fn two_level(nodes: u32, groups: u32, gateways: u32, inside: GroupLin
         // The gateways are already linked to each other.
         let members = range.start + gateways..range.end;
         members.flat_map(move |member| {
-            let neighbours = match inside {
+            let neighbours = match group_links {
                 GroupLinks::Mesh => range.start..member,
                 GroupLinks::Star => range.start..range.start + gateways,
             };
@@ -66,12 +66,12 @@ pub(super) fn two_level(nodes: u32, groups: u32, gateways: u32, inside: GroupLin
 }
 
 /// An upper bound on the number of edges of [`two_level`], assuming that every group is as large as the largest group.
-pub(super) fn two_level_edge_bound(nodes: u32, groups: u32, gateways: u32, inside: GroupLinks) -> u64 {
+pub(super) fn two_level_edge_bound(nodes: u32, groups: u32, gateways: u32, group_links: GroupLinks) -> u64 {
     let pairs = |count: u64| count * count.saturating_sub(1) / 2;
     let largest_group = u64::from(nodes.div_ceil(groups));
-    let within = match inside {
+    let group_edges = match group_links {
         GroupLinks::Mesh => u64::from(groups) * pairs(largest_group),
         GroupLinks::Star => u64::from(nodes) * u64::from(gateways),
     };
-    pairs(u64::from(groups) * u64::from(gateways)).saturating_add(within)
+    pairs(u64::from(groups) * u64::from(gateways)).saturating_add(group_edges)
 }

@@ -49,6 +49,7 @@ impl Graph {
         Graph { row_starts: row_starts.into(), adjacency: adjacency.into() }
     }
 
+    /// The number of nodes.
     pub fn len(&self) -> u32 {
         self.row_starts.len() as u32 - 1
     }
@@ -68,7 +69,7 @@ impl Graph {
         self.row_starts[node.index() + 1] - self.row_starts[node.index()]
     }
 
-    /// Whether two nodes are linked. Searches the neighbours of the node with the lower degree, because the other may be a hub.
+    /// Whether two nodes are linked. Searches the shorter neighbour list, because one of the nodes may be a hub.
     #[inline]
     pub fn has_edge(&self, a: NodeId, b: NodeId) -> bool {
         let (node, other) = if self.degree(a) <= self.degree(b) { (a, b) } else { (b, a) };
@@ -104,8 +105,8 @@ impl Graph {
     /// Whether every node can reach every other. True if there is at most one node.
     pub fn is_connected(&self) -> bool {
         let mut components = UnionFind::new(self.len() as usize);
-        let joins = self.edges().filter(|&(a, b)| components.union(a, b)).count();
-        joins + 1 >= self.len() as usize
+        let merges = self.edges().filter(|&(a, b)| components.union(a, b)).count();
+        merges + 1 >= self.len() as usize
     }
 }
 

@@ -1,13 +1,12 @@
-//! Topologies: which nodes are linked. [`Topology`] describes one as data, [`Graph`] stores the links, which every send reads,
+//! Network topologies, which define the nodes that are directly linked. [`Topology`] describes one, [`Graph`] stores its links,
 //! and [`Routes`] finds shortest paths.
 //!
 //! The topology of a scenario is first validated ([`Topology::validate`]) and then built once per run ([`Topology::graph`]).
 //! Graphs are undirected and simple: no node is linked to itself, and no two nodes are linked twice. Random graphs are drawn from
 //! the seed by our own generators, so that a seed gives the same links on every platform and in every version.
 //!
-//! `petgraph` provides the connectivity check and serves as a test oracle for components and shortest paths. It is not used
-//! further, because it lacks these generators and a search that prefers the lowest next hop, and its graphs take several times
-//! the memory.
+//! `petgraph` provides only the connectivity check and a test oracle for components and shortest paths. It lacks these generators
+//! and a search that prefers the lowest next hop, and its graphs take several times as much memory.
 //!
 //! Topologies are independent of latencies, faults and partitions: a link exists even if its ends are down. Clients are not part
 //! of a topology.
@@ -42,7 +41,7 @@ pub enum Topology {
     /// All nodes are linked. No graph is built for it, because a million nodes would have 5 * 10^11 edges.
     #[default]
     Mesh,
-    /// Every other node is linked only to the hub.
+    /// Each node is linked only to the hub.
     Star { hub: NodeId },
     /// A tree with the root 0, whose levels are filled from the left. Node `i` has the parent `(i - 1) / branching`.
     Tree {
@@ -72,6 +71,7 @@ pub enum Topology {
         gateways: u32,
         inside: GroupLinks,
     },
+    /// A graph drawn from a random graph model.
     Random {
         model: RandomGraphModel,
         /// Whether to regenerate the graph until it is connected, at most [`TRIES_MAX`] times. The result then follows the
@@ -200,10 +200,10 @@ impl EdgeDensity {
     }
 }
 
-/// Two linked nodes in either order.
+/// The ids of two linked nodes, in either order.
 type Edge = (u32, u32);
 
-/// The random generator of all topologies.
+/// The source of randomness for all random graph models.
 struct TopologyRng<R>(R);
 
 impl<R: Rng> TopologyRng<R> {

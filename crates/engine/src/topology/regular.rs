@@ -13,13 +13,13 @@ use super::{Edge, TopologyRng};
 use rand_chacha::rand_core::Rng;
 
 /// After this many consecutive rejections, rejection sampling gives way to enumerating all valid pairs.
-const FAILED_DRAWS_MAX: u32 = 1_000;
+const REJECTIONS_MAX: u32 = 1_000;
 
 /// Generates the edges of a random graph in which every node has `degree` neighbours.
 pub(super) fn regular(nodes: u32, degree: u32, rng: &mut TopologyRng<impl Rng>) -> Vec<Edge> {
     let complement_degree = nodes - 1 - degree;
     let pairing = loop {
-        if let Some(pairing) = Pairing::draw(nodes, degree.min(complement_degree), rng) {
+        if let Some(pairing) = Pairing::try_generate(nodes, degree.min(complement_degree), rng) {
             break pairing;
         }
     };
@@ -44,13 +44,14 @@ struct Pairing {
     points: Vec<u32>,
     /// The neighbour lists of all nodes, with `degree` slots per node.
     adjacency: Vec<u32>,
+    /// The number of neighbours that each node has so far.
     degrees: Vec<u32>,
     edges: Vec<Edge>,
 }
 
 impl Pairing {
     /// Makes one attempt to generate a graph. Returns `None` if the remaining points cannot be paired.
-    fn draw(nodes: u32, degree: u32, rng: &mut TopologyRng<impl Rng>) -> Option<Pairing> {
+    fn try_generate(nodes: u32, degree: u32, rng: &mut TopologyRng<impl Rng>) -> Option<Pairing> {
         let points: Vec<u32> = (0..nodes).flat_map(|node| (0..degree).map(move |_| node)).collect();
         let mut pairing = Pairing {
             degree: degree as usize,
@@ -68,17 +69,17 @@ impl Pairing {
 
     /// Returns the indices of two random points whose nodes can be linked, or `None` if no such pair exists.
     fn draw_new_edge(&self, rng: &mut TopologyRng<impl Rng>) -> Option<(usize, usize)> {
-        for _ in 0..FAILED_DRAWS_MAX {
+        for _ in 0..REJECTIONS_MAX {
             let (first_point, second_point) = (rng.below(self.points.len()), rng.below(self.points.len()));
             if self.can_link(first_point, second_point) {
                 return Some((first_point, second_point));
             }
         }
         // Valid pairs are this rare only when few points remain, so enumerating them is cheap.
-        let firsts = 0..self.points.len();
-        let pairs = firsts.flat_map(|one| (one + 1..self.points.len()).map(move |other| (one, other)));
-        let possible: Vec<_> = pairs.filter(|&(one, other)| self.can_link(one, other)).collect();
-        if possible.is_empty() { None } else { Some(possible[rng.below(possible.len())]) }
+        let point_count = self.points.len();
+        let pairs = (0..point_count).flat_map(|one| (one + 1..point_count).map(move |other| (one, other)));
+        let valid_pairs: Vec<_> = pairs.filter(|&(one, other)| self.can_link(one, other)).collect();
+        if valid_pairs.is_empty() { None } else { Some(valid_pairs[rng.below(valid_pairs.len())]) }
     }
 
     /// Whether an edge between the nodes of two points would be new.
@@ -92,7 +93,7 @@ impl Pairing {
     }
 
     fn link(&mut self, first_point: usize, second_point: usize) {
-        // The higher index first, because `swap_remove` moves the last point.
+        // Remove the higher index first, because `swap_remove` moves the last point.
         let u = self.points.swap_remove(first_point.max(second_point));
         let v = self.points.swap_remove(first_point.min(second_point));
         self.add_neighbour(u, v);

@@ -24,7 +24,7 @@ pub struct Routes {
     /// For each destination, the next hop of every node; empty if not cached.
     next_hops: Vec<Box<[u32]>>,
     /// The cached destinations, oldest first.
-    cached: VecDeque<NodeId>,
+    cached_destinations: VecDeque<NodeId>,
     /// Broadcast trees by source. Never iterated, so hash order cannot affect a run.
     trees: HashMap<NodeId, Arc<BroadcastTree>>,
     breadth_first_search: BreadthFirstSearch,
@@ -35,10 +35,10 @@ impl Routes {
         Routes::default()
     }
 
-    /// Must be called when the graph changes.
+    /// Empties the cache. Must be called whenever the graph changes.
     pub fn clear(&mut self) {
         self.next_hops.clear();
-        self.cached.clear();
+        self.cached_destinations.clear();
         self.trees.clear();
     }
 
@@ -89,13 +89,13 @@ impl Routes {
     #[cold]
     fn compute_next_hops(&mut self, graph: &Graph, to: NodeId) {
         self.next_hops.resize_with(graph.len() as usize, Box::default);
-        if (self.cached.len() as u64 + 1).saturating_mul(u64::from(graph.len()) * 4) > MEMORY_MAX
-            && let Some(oldest) = self.cached.pop_front()
+        if (self.cached_destinations.len() as u64 + 1).saturating_mul(u64::from(graph.len()) * 4) > MEMORY_MAX
+            && let Some(oldest) = self.cached_destinations.pop_front()
         {
             self.next_hops[oldest.index()] = Box::default();
         }
         self.next_hops[to.index()] = self.breadth_first_search.next_hops(graph, to);
-        self.cached.push_back(to);
+        self.cached_destinations.push_back(to);
     }
 }
 
@@ -107,32 +107,32 @@ pub struct BroadcastTree {
     /// The next node on the path to the source.
     parents: Box<[u32]>,
     /// The offset of each node's first child in `children`, followed by the total length.
-    starts: Box<[u32]>,
+    child_offsets: Box<[u32]>,
     /// The children of all nodes, ordered by parent.
     children: Box<[NodeId]>,
 }
 
 impl BroadcastTree {
     fn new(source: NodeId, next_hops: &[u32]) -> BroadcastTree {
-        let mut starts = vec![0u32; next_hops.len() + 1];
+        let mut child_offsets = vec![0u32; next_hops.len() + 1];
         let edges = || (0..).zip(next_hops).filter(|&(node, &parent)| parent != NO_PATH && NodeId(node) != source);
-        edges().for_each(|(_, &parent)| starts[parent as usize + 1] += 1);
+        edges().for_each(|(_, &parent)| child_offsets[parent as usize + 1] += 1);
         for node in 0..next_hops.len() {
-            starts[node + 1] += starts[node];
+            child_offsets[node + 1] += child_offsets[node];
         }
-        let mut next_positions = starts.clone();
-        let mut children = vec![NodeId(0); starts[next_hops.len()] as usize];
+        let mut next_positions = child_offsets.clone();
+        let mut children = vec![NodeId(0); child_offsets[next_hops.len()] as usize];
         for (node, &parent) in edges() {
             let position = &mut next_positions[parent as usize];
             children[*position as usize] = NodeId(node);
             *position += 1;
         }
-        BroadcastTree { source, parents: next_hops.into(), starts: starts.into(), children: children.into() }
+        BroadcastTree { source, parents: next_hops.into(), child_offsets: child_offsets.into(), children: children.into() }
     }
 
     /// The nodes to which `node` forwards a broadcast, in ascending order.
     pub fn children(&self, node: NodeId) -> &[NodeId] {
-        &self.children[self.starts[node.index()] as usize..self.starts[node.index() + 1] as usize]
+        &self.children[self.child_offsets[node.index()] as usize..self.child_offsets[node.index() + 1] as usize]
     }
 
     /// The node that forwards broadcasts to `node`; `None` for the source and for nodes that cannot be reached.
@@ -153,7 +153,7 @@ impl BroadcastTree {
     }
 }
 
-/// Buffers of the search, reused by later searches.
+/// Scratch buffers for breadth-first searches, kept to avoid allocations.
 #[derive(Clone, Debug, Default)]
 struct BreadthFirstSearch {
     distance: Vec<u32>,

@@ -20,7 +20,7 @@ pub(super) fn small_world(nodes: u32, degree: u32, rewire: Probability, rng: &mu
     graph.edges().collect()
 }
 
-/// Each node owns `edges_per_node` edges and stores only their far ends. An edge links both nodes, whichever owns it.
+/// Each node owns `edges_per_node` edges and stores only their far ends. Edges are undirected, regardless of the owner.
 struct SmallWorld {
     nodes: u32,
     edges_per_node: usize,
@@ -42,7 +42,7 @@ impl SmallWorld {
         self.far_ends_of(a).contains(&b) || self.far_ends_of(b).contains(&a)
     }
 
-    /// Rewires the `edge`th edge that `node` owns to a random non-neighbour.
+    /// Rewires the edge with index `edge` among those that `node` owns to a random non-neighbour.
     fn rewire_edge(&mut self, node: u32, edge: usize, rng: &mut TopologyRng<impl Rng>) {
         // A node that is linked to all others keeps its edges.
         if self.degrees[node as usize] == self.nodes - 1 {

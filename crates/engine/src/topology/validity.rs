@@ -1,6 +1,6 @@
-//! Validates topologies, and describes errors for users.
+//! Validates the parameters of a topology against the number of nodes, and formats the errors for users.
 
-use super::{EDGES_MAX, EdgeDensity, GroupLinks, RandomGraphModel, TRIES_MAX, Topology, fixed};
+use super::{EDGES_MAX, EdgeDensity, GroupLinks, RandomGraphModel, Topology, fixed};
 use crate::collections::HashMap;
 use std::fmt;
 
@@ -120,8 +120,8 @@ impl fmt::Display for InvalidTopology {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         use InvalidTopology::*;
         match *self {
-            Hub { hub, nodes } => write!(f, "the hub {hub} does not exist; {}", describe_nodes(nodes)),
-            NoBranching => f.write_str("the branching of a tree must be at least 1"),
+            Hub { hub, nodes } => write!(f, "the hub, node {hub}, does not exist; {}", describe_nodes(nodes)),
+            NoBranching => f.write_str("the branching factor of a tree must be at least 1"),
             Reach { reach, nodes } => {
                 let max = (nodes / 2).max(1);
                 write!(f, "the reach of a ring of {nodes} nodes must be 1 to {max}, not {reach}")
@@ -129,46 +129,43 @@ impl fmt::Display for InvalidTopology {
             Columns { columns, nodes } => {
                 write!(f, "a grid of {nodes} nodes must have 1 to {nodes} columns, not {columns}")
             }
-            Groups { groups, nodes } => write!(f, "{nodes} nodes must have 1 to {nodes} groups, not {groups}"),
+            Groups { groups, nodes } => write!(f, "the number of groups must be 1 to {nodes} (the node count), not {groups}"),
             Gateways { gateways, smallest } => {
-                write!(f, "each group must have 1 to {smallest} gateways, the size of the smallest, not {gateways}")
+                write!(f, "the gateways per group must be 1 to {smallest} (the size of the smallest group), not {gateways}")
             }
             NoDegree => f.write_str("the degree must be at least 1"),
             DegreeTooLarge { degree, nodes } => {
-                write!(f, "the degree must be below the number of nodes, {nodes}, not {degree}")
+                write!(f, "the degree must be below {nodes} (the node count), not {degree}")
             }
             OddDegree { degree } => {
                 let (below, above) = (degree - 1, degree + 1);
-                write!(f, "the degree of a small world must be even, not {degree}; write {below} or {above}")
+                write!(f, "the degree of a small-world graph must be even, not {degree}; write {below} or {above}")
             }
             OddDegreeSum { degree, nodes } => write!(
                 f,
-                "{nodes} nodes of degree {degree} would have {} ends of edges, but every edge has two; make the degree or the \
-                 number of nodes even",
+                "no regular graph has {nodes} nodes of degree {degree}, because the sum of degrees, {}, is odd; make the \
+                 degree or the number of nodes even",
                 u64::from(degree) * u64::from(nodes)
             ),
             SeparatePairs { nodes } => {
-                write!(f, "{nodes} nodes of degree 1 are only linked in pairs; raise the degree, or write connected = false")
+                write!(f, "{nodes} nodes of degree 1 form disconnected pairs; raise the degree or write connected = false")
             }
             MeanDegree { mean, others } => {
-                write!(f, "the mean degree must be 0 to {others}, the number of other nodes, not {mean}")
+                write!(f, "the mean degree must be 0 to {others} (the node count minus 1), not {mean}")
             }
-            EdgesPerNode { edges, nodes } => write!(
-                f,
-                "each node must join with at least 1 edge and with fewer than there are nodes, {nodes}, not with {edges}"
-            ),
+            EdgesPerNode { edges, nodes } => {
+                write!(f, "the edges per new node must be at least 1 and below {nodes} (the node count), not {edges}")
+            }
             NoEdges => f.write_str("the edge list is empty; write at least one edge, such as [[0, 1]]"),
             UnknownNode { node, nodes, .. } => write!(f, "node {node} does not exist; {}", describe_nodes(nodes)),
             SelfLoop { node, .. } => write!(f, "an edge links node {node} to itself"),
             RepeatedEdge { first, edge: (a, b), .. } => {
-                write!(f, "nodes {a} and {b} are already linked by edge {first} of the list (counted from 0)")
+                write!(f, "nodes {a} and {b} are already linked by edge {first} of the list (counting from 0)")
             }
             TooManyEdges { edges } => write!(f, "the topology could have {edges} edges; the maximum is {EDGES_MAX}"),
-            Unconnected { tries } => write!(
-                f,
-                "none of {tries} random graphs was connected (the maximum is {TRIES_MAX} attempts); ask for more edges, or write \
-                 connected = false"
-            ),
+            Unconnected { tries } => {
+                write!(f, "none of {tries} random graphs was connected; make the graph denser or write connected = false")
+            }
         }
     }
 }

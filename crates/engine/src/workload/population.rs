@@ -9,11 +9,11 @@ use crate::time::{Nanos, Time};
 /// A group of clients with the same behaviour.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Population {
-    /// Keys the population's random draws, so that they are independent of other populations. Must be unique.
+    /// The population's id, which selects its own independent random streams. Must be unique.
     pub number: u32,
-    /// At least 1.
+    /// The number of clients: at least 1.
     pub clients: u32,
-    /// The home replicas, to which the clients are assigned round robin. Must not be empty. See
+    /// The home replicas: each client is located next to one of them, assigned round robin. Must not be empty. See
     /// [`crate::setup::Network::clients_at_sites`].
     pub homes: NodeSet,
     /// When the population starts. The first operation follows after one interval or think time.
@@ -88,7 +88,7 @@ pub enum LoadModel {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListedOperation {
     pub at: Time,
-    /// The client's number in its population.
+    /// The client's index within its population.
     pub client: u32,
     /// The replica to contact first.
     pub to: NodeId,
@@ -117,7 +117,7 @@ pub struct OperationMix {
     pub leaves: u32,
     /// Commands that transfer leadership to a random node.
     pub transfers: u32,
-    /// The minimum (at least 1) and maximum number of operations in a transaction. They are reads and updates in the ratio of
+    /// The minimum (at least 1) and maximum number of operations in a transaction. These are reads and updates in the ratio of
     /// `reads` to `updates`, or 1:1 if both weights are 0.
     pub transaction_length: (u32, u32),
 }
@@ -148,10 +148,10 @@ impl OperationMix {
 #[derive(Clone, PartialEq, Debug)]
 pub enum KeyDistribution {
     Uniform {
-        /// At least 1.
+        /// The number of keys: at least 1.
         keys: u32,
     },
-    /// The k-th key, from 1, has a probability proportional to `1 / k^skew`.
+    /// The k-th most popular key has a probability proportional to `1 / k^skew`.
     Zipf(Zipf),
 }
 
@@ -171,11 +171,12 @@ pub enum ReplicaChoice {
 pub struct RetryPolicy {
     /// Maximum number of attempts per operation, including the first: at least 2.
     pub attempts: u32,
-    /// How long a client waits before an attempt counts as failed. Restarts with each round of the attempt and each redirect.
+    /// How long a client waits before an attempt counts as failed. The timer restarts at each new request round and redirect.
     pub attempt_timeout: Nanos,
     pub backoff: Backoff,
     /// Whether the next attempt goes to the next replica rather than to the same one.
     pub use_next_replica: bool,
+    /// Whether clients also retry operations that were refused, that is, certainly had no effect.
     pub retry_refused: bool,
     /// The population's retry budget, as a fraction of first attempts; `None` means no limit. The budget is a token bucket that
     /// starts full with ten tokens: each first attempt adds this fraction of a token, and each retry takes a whole token. When

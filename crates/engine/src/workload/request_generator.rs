@@ -1,6 +1,6 @@
-//! Generates a population's operations, their timing and their first replica. Each random draw depends only on the population,
-//! the client and the operation's number. The operations are therefore independent of what happens in the run, with two
-//! exceptions: the expected value of a compare-and-set, and whether a lock operation acquires or releases.
+//! Generates the operations of a population (a group of clients), with their timing and their first replica. Each random draw
+//! depends only on the population, the client and the operation's sequence number. The operations are therefore independent of
+//! what happens in the run, except for the expected value of a compare-and-set and whether a lock operation acquires or releases.
 
 use super::{AdminCommand, ClientOperation, KeyDistribution, LoadModel, Population, ReplicaChoice};
 use crate::id::{NodeId, NodeSet};
@@ -8,7 +8,7 @@ use crate::latency::{RandomDuration, Sampler};
 use crate::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
 use crate::time::Nanos;
 
-/// Random lanes of an operation. The think time before it uses the draw itself.
+// Lanes are independent random values derived from an operation's draw. The think time uses the draw itself.
 const OPERATION_KIND_LANE: u32 = 1;
 const KEY_LANE: u32 = 2;
 const REPLICA_LANE: u32 = 3;
@@ -19,7 +19,7 @@ const FIRST_BACKOFF_LANE: u32 = 1 << 16;
 /// The parts of a transaction: two lanes each, for the kind and the key.
 const FIRST_PART_LANE: u32 = 1 << 30;
 
-/// A pseudo client id that keys the arrival times of an open loop.
+/// A pseudo client id whose random draws give the arrival times of an open loop.
 const ARRIVALS_CLIENT: u32 = u32::MAX;
 
 #[derive(Clone, Debug)]
@@ -41,17 +41,17 @@ impl RequestGenerator {
         let is_listed = matches!(population.load_model, LoadModel::Listed { .. });
         assert!(is_listed || mix.weights().iter().any(|weight| *weight > 0), "all weights of a population are 0: {population:?}");
         let (shortest, longest) = mix.transaction_length;
-        assert!(1 <= shortest && shortest <= longest, "invalid length of transactions: {shortest} to {longest} parts");
+        assert!(1 <= shortest && shortest <= longest, "invalid transaction length: {shortest} to {longest} operations");
         let is_closed = !matches!(population.load_model, LoadModel::Open { .. });
         assert!(mix.locks == 0 || is_closed && mix.cas == 0, "locks need a closed loop without compare-and-set: {population:?}");
         let derive_key = |purpose| {
-            let shared: StreamKey = streams.stream(purpose);
-            // `u32::MAX` is not the number of any node, so these draws are independent of other uses.
-            let half = |lane| shared.draw_lane(u32::MAX, population.number, lane);
-            StreamKey::new(half(0), half(1))
+            let parent_key: StreamKey = streams.stream(purpose);
+            // `u32::MAX` is not the id of any node, so these draws are independent of other uses.
+            let key_half = |lane| parent_key.draw_lane(u32::MAX, population.number, lane);
+            StreamKey::new(key_half(0), key_half(1))
         };
         let interval_sampler = match &population.load_model {
-            LoadModel::Open { interval: pace } | LoadModel::Closed { think_time: pace } => pace.sampler(),
+            LoadModel::Open { interval } | LoadModel::Closed { think_time: interval } => interval.sampler(),
             LoadModel::Listed { .. } => RandomDuration::constant(0).sampler(),
         };
         RequestGenerator {
@@ -63,26 +63,26 @@ impl RequestGenerator {
         }
     }
 
-    pub(crate) fn think_time(&self, client: u32, number: u32) -> Nanos {
-        self.interval_sampler.sample(self.workload_key.draw(client, number))
+    pub(crate) fn think_time(&self, client: u32, sequence: u32) -> Nanos {
+        self.interval_sampler.sample(self.workload_key.draw(client, sequence))
     }
 
-    /// The time from the previous open-loop arrival to arrival `number`, counted from 0.
-    pub(crate) fn arrival_interval(&self, number: u32) -> Nanos {
-        self.interval_sampler.sample(self.workload_key.draw(ARRIVALS_CLIENT, number)).max(1)
+    /// The time from the previous open-loop arrival to arrival `sequence`, counted from 0.
+    pub(crate) fn arrival_interval(&self, sequence: u32) -> Nanos {
+        self.interval_sampler.sample(self.workload_key.draw(ARRIVALS_CLIENT, sequence)).max(1)
     }
 
-    /// Generates the client's operation `number`. `last_seen` returns the value that the client last observed for a key. `lock`
+    /// Generates the client's operation `sequence`. `last_seen` returns the value that the client last observed for a key. `lock`
     /// is the (key, token) of the lock that the client last requested as `owner`; the token is 0 if unknown.
     pub(crate) fn next_operation(
         &self,
         client: u32,
-        number: u32,
+        sequence: u32,
         last_seen: impl Fn(u32) -> Option<u64>,
         owner: u32,
         lock: Option<(u32, u64)>,
     ) -> ClientOperation {
-        let draw = self.workload_key.draw(client, number);
+        let draw = self.workload_key.draw(client, sequence);
         let mix = &self.population.mix;
         let key = self.choose_key(lane(draw, KEY_LANE));
         let weights = mix.weights().map(u64::from);
@@ -135,9 +135,9 @@ impl RequestGenerator {
             0 => (1, 2),
             total_weight => (u64::from(mix.reads), total_weight),
         };
-        let part = |number: u32| {
-            let key = self.choose_key(lane(draw, FIRST_PART_LANE + 2 * number + 1));
-            let is_read = Draw(lane(draw, FIRST_PART_LANE + 2 * number)).below(total_weight) < read_weight;
+        let part = |index: u32| {
+            let key = self.choose_key(lane(draw, FIRST_PART_LANE + 2 * index + 1));
+            let is_read = Draw(lane(draw, FIRST_PART_LANE + 2 * index)).below(total_weight) < read_weight;
             if is_read { ClientOperation::Read { key } } else { ClientOperation::Update { key, amount: 1 } }
         };
         ClientOperation::Transaction((0..length).map(part).collect())
@@ -154,23 +154,23 @@ impl RequestGenerator {
         }
     }
 
-    /// The first replica to contact for the client's operation with this number. `preferred_replica` is for
+    /// The first replica to contact for the client's operation `sequence`. `preferred_replica` is used only by
     /// [`ReplicaChoice::Sticky`].
-    pub(crate) fn first_replica(&self, client: u32, number: u32, preferred_replica: NodeId) -> NodeId {
+    pub(crate) fn first_replica(&self, client: u32, sequence: u32, preferred_replica: NodeId) -> NodeId {
         match self.population.replica_choice {
             ReplicaChoice::Home => self.population.home(client),
-            ReplicaChoice::Random => self.random_node(self.workload_key.draw(client, number), REPLICA_LANE),
+            ReplicaChoice::Random => self.random_node(self.workload_key.draw(client, sequence), REPLICA_LANE),
             ReplicaChoice::RoundRobin => {
                 let home = self.population.home(client).0;
-                NodeId(((u64::from(home) + u64::from(number)) % u64::from(self.node_count)) as u32)
+                NodeId(((u64::from(home) + u64::from(sequence)) % u64::from(self.node_count)) as u32)
             }
             ReplicaChoice::Sticky => preferred_replica,
         }
     }
 
     /// The random draw for the wait before a retry. `attempt` is at least 2.
-    pub(crate) fn backoff_draw(&self, client: u32, number: u32, attempt: u32) -> u64 {
-        self.workload_key.draw_lane(client, number, FIRST_BACKOFF_LANE + (attempt & 0xffff))
+    pub(crate) fn backoff_draw(&self, client: u32, sequence: u32, attempt: u32) -> u64 {
+        self.workload_key.draw_lane(client, sequence, FIRST_BACKOFF_LANE + (attempt & 0xffff))
     }
 }
 

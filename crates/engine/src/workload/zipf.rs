@@ -1,5 +1,5 @@
-//! Zipf's law: the k-th of `n` keys, from 1, has the probability `k^-s / H(n, s)`, where `H(n, s)` is the sum of `k^-s` over all
-//! keys (Knuth, The Art of Computer Programming 3, §6.1).
+//! Zipf's law: the k-th most popular of `n` keys has the probability `k^-s / H(n, s)`, where `H(n, s)` is the sum of `k^-s` over
+//! all keys (Knuth, The Art of Computer Programming 3, §6.1).
 //!
 //! Up to [`TABLE_KEYS_MAX`] keys, a table stores the cumulative probabilities, multiplied by 2^64. For more keys,
 //! rejection-inversion (Hörmann and Derflinger, "Rejection-Inversion to Generate Variates from Monotone Discrete Distributions",
@@ -9,7 +9,7 @@
 use crate::random::lane;
 use std::sync::{Arc, OnceLock};
 
-/// The largest number of keys with a table. Building the table takes a millisecond or two.
+/// The largest number of keys for which a table is used. Building the table takes a millisecond or two.
 const TABLE_KEYS_MAX: u32 = 1 << 14;
 
 /// A distribution of keys by Zipf's law. Clones share the lazily built table.
@@ -17,11 +17,11 @@ const TABLE_KEYS_MAX: u32 = 1 << 14;
 pub struct Zipf {
     keys: u32,
     skew: f64,
-    method: Arc<OnceLock<Method>>,
+    method: Arc<OnceLock<SamplingMethod>>,
 }
 
 #[derive(Debug)]
-enum Method {
+enum SamplingMethod {
     /// The cumulative probability of each key except the last, multiplied by 2^64. The probability of each key has an absolute
     /// error of at most 2^-64 and a relative error of at most 2^-50.
     Table(Box<[u64]>),
@@ -48,13 +48,13 @@ impl Zipf {
     /// Returns the key for a random draw. Key 0 is the most frequent.
     #[inline]
     pub fn key(&self, draw: u64) -> u32 {
-        let method = || match self.keys {
-            ..=TABLE_KEYS_MAX => Method::Table(cumulative_probabilities(self.keys, self.skew)),
-            _ => Method::RejectionInversion(RejectionInversion::new(self.keys, self.skew)),
+        let build_method = || match self.keys {
+            ..=TABLE_KEYS_MAX => SamplingMethod::Table(cumulative_probabilities(self.keys, self.skew)),
+            _ => SamplingMethod::RejectionInversion(RejectionInversion::new(self.keys, self.skew)),
         };
-        match self.method.get_or_init(method) {
-            Method::Table(cumulative) => cumulative.partition_point(|end| *end <= draw) as u32,
-            Method::RejectionInversion(rejection) => rejection.key(draw),
+        match self.method.get_or_init(build_method) {
+            SamplingMethod::Table(cumulative) => cumulative.partition_point(|end| *end <= draw) as u32,
+            SamplingMethod::RejectionInversion(rejection) => rejection.key(draw),
         }
     }
 }
@@ -70,7 +70,7 @@ const FIRST_WEIGHT: f64 = (1u128 << 79) as f64;
 
 /// The cumulative probabilities of all keys except the last, multiplied by 2^64.
 fn cumulative_probabilities(keys: u32, skew: f64) -> Box<[u64]> {
-    // Sums integers, because a sum of floats would accumulate rounding errors.
+    // Sum integers, because a sum of floats would accumulate rounding errors.
     let weight = |key: u32| (libm::pow(f64::from(key), -skew) * FIRST_WEIGHT) as u128;
     let total: u128 = (1..=keys).map(weight).sum();
     let mut sum = 0;
@@ -103,7 +103,7 @@ impl RejectionInversion {
         let mut zipf = RejectionInversion { keys: f64::from(keys), skew, lower: 0.0, upper: 0.0, accepted_distance: 0.0 };
         zipf.lower = zipf.integral(1.5) - 1.0;
         zipf.upper = zipf.integral(zipf.keys + 0.5);
-        zipf.accepted_distance = 2.0 - zipf.inverse(zipf.integral(2.5) - zipf.weight(2.0));
+        zipf.accepted_distance = 2.0 - zipf.inverse_integral(zipf.integral(2.5) - zipf.weight(2.0));
         zipf
     }
 
@@ -112,13 +112,13 @@ impl RejectionInversion {
             // 53 random bits, plus half a step to exclude 0 and 1.
             let uniform = ((lane(draw, attempt) >> 11) as f64 + 0.5) / (1u64 << 53) as f64;
             let area = self.upper + uniform * (self.lower - self.upper);
-            let point = self.inverse(area);
+            let point = self.inverse_integral(area);
             let key = libm::floor(point + 0.5).clamp(1.0, self.keys);
             if key - point <= self.accepted_distance || area >= self.integral(key + 0.5) - self.weight(key) {
                 return key as u32 - 1;
             }
         }
-        unreachable!("most points are accepted")
+        unreachable!("the loop ends only by accepting a point")
     }
 
     fn weight(&self, x: f64) -> f64 {
@@ -134,7 +134,7 @@ impl RejectionInversion {
     }
 
     /// The inverse function of `integral`.
-    fn inverse(&self, area: f64) -> f64 {
+    fn inverse_integral(&self, area: f64) -> f64 {
         let scaled = ((1.0 - self.skew) * area).max(-1.0);
         libm::exp(if scaled.abs() > 1e-8 { libm::log1p(scaled) / (1.0 - self.skew) } else { area * (1.0 - scaled / 2.0) })
     }
@@ -152,7 +152,7 @@ mod tests {
         weights.into_iter().map(|weight| weight / total).collect()
     }
 
-    /// The chi-square statistic and its degrees of freedom. Adjacent keys are pooled until they expect `EXPECTED_MIN` draws.
+    /// The chi-square statistic and its degrees of freedom. Adjacent keys are pooled to an expected count of `EXPECTED_MIN`.
     fn chi_square(probabilities: &[f64], counts: &[u64], draws: f64) -> (f64, f64) {
         const EXPECTED_MIN: f64 = 20.0;
         let (mut statistic, mut cells) = (0.0, 0.0);
@@ -177,19 +177,22 @@ mod tests {
 
     /// The 1 - 1e-6 quantile of the chi-square distribution, by the approximation of Wilson and Hilferty. The corresponding
     /// quantile of the normal distribution is 4.7534.
-    fn critical_value(df: f64) -> f64 {
-        let variance = 2.0 / (9.0 * df);
+    fn critical_value(degrees_of_freedom: f64) -> f64 {
+        let variance = 2.0 / (9.0 * degrees_of_freedom);
         let cube_root = 1.0 - variance + 4.7534 * libm::sqrt(variance);
-        df * cube_root * cube_root * cube_root
+        degrees_of_freedom * cube_root * cube_root * cube_root
     }
 
-    fn check(keys: u32, skew: f64, zipf: &Zipf) {
+    fn assert_follows_zipf(keys: u32, skew: f64, zipf: &Zipf) {
         const DRAWS: u32 = 400_000;
         let stream = StreamKey::new(u64::from(keys), skew.to_bits());
         let mut counts = vec![0; keys as usize];
         (0..DRAWS).for_each(|counter| counts[zipf.key(stream.draw(1, counter)) as usize] += 1);
-        let (statistic, df) = chi_square(&probabilities(keys, skew), &counts, f64::from(DRAWS));
-        assert!(df >= 1.0 && statistic < critical_value(df), "{keys} keys, skew {skew}: {statistic} over {df}");
+        let (statistic, degrees_of_freedom) = chi_square(&probabilities(keys, skew), &counts, f64::from(DRAWS));
+        assert!(
+            degrees_of_freedom >= 1.0 && statistic < critical_value(degrees_of_freedom),
+            "{keys} keys, skew {skew}: chi-square {statistic}"
+        );
     }
 
     const SKEWS: [f64; 7] = [0.01, 0.5, 0.99, 1.0, 1.01, 1.5, 3.0];
@@ -198,7 +201,7 @@ mod tests {
     fn keys_follow_the_distribution() {
         for keys in [2, 3, 10, 100, 1_000, TABLE_KEYS_MAX, TABLE_KEYS_MAX + 1, 1_000_000] {
             for skew in SKEWS {
-                check(keys, skew, &Zipf::new(keys, skew));
+                assert_follows_zipf(keys, skew, &Zipf::new(keys, skew));
             }
         }
     }
@@ -207,15 +210,8 @@ mod tests {
     fn rejection_inversion_gives_the_same_distribution_as_the_table() {
         for keys in [2, 3, 10, 1_000] {
             for skew in SKEWS {
-                check(
-                    keys,
-                    skew,
-                    &Zipf {
-                        keys,
-                        skew,
-                        method: Arc::new(OnceLock::from(Method::RejectionInversion(RejectionInversion::new(keys, skew)))),
-                    },
-                );
+                let method = SamplingMethod::RejectionInversion(RejectionInversion::new(keys, skew));
+                assert_follows_zipf(keys, skew, &Zipf { keys, skew, method: Arc::new(OnceLock::from(method)) });
             }
         }
     }
@@ -231,7 +227,7 @@ mod tests {
                     let probability = (end - previous) as f64 / libm::exp2(64.0);
                     assert!(
                         (probability - share).abs() <= share * libm::exp2(-45.0) + libm::exp2(-63.0),
-                        "{keys} {skew}: {probability} {share}"
+                        "{keys} keys, skew {skew}: {probability}, expected {share}"
                     );
                     previous = *end;
                 }

@@ -164,7 +164,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let timeout = state.generator.population.timeout;
         let is_closed_loop = matches!(state.generator.population.load_model, LoadModel::Closed { .. });
         if let Some(record) = self.active_script.as_mut().and_then(|script| script.record.as_mut()) {
-            let operation = client_operation.without_knowledge();
+            let operation = client_operation.without_client_state();
             record
                 .operations
                 .push((population, ListedOperation { at: self.now, client: index_in_population, to: target, operation }));

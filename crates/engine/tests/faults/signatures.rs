@@ -156,7 +156,7 @@ fn the_adversary_signs_only_with_its_keys_and_with_what_it_has_overheard() {
 }
 
 #[test]
-#[should_panic(expected = "a client has signed only the request")]
+#[should_panic(expected = "`signed_request` accepts only the request")]
 fn a_replica_cannot_sign_another_request_in_the_name_of_a_client() {
     run(&[(100, 0, 0)], Vec::new());
 }

@@ -67,22 +67,22 @@ fn invalid_topologies_are_explained() {
     let with_mean_degree = |mean| random(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(mean)));
     let edge_list = |edges: &[(u32, u32)]| Topology::Edges(edges.into());
     let cases = [
-        (Topology::Star { hub: NodeId(9) }, "the hub 9 does not exist; the nodes are 0 to 8"),
-        (Topology::Tree { branching: 0 }, "the branching of a tree must be at least 1"),
+        (Topology::Star { hub: NodeId(9) }, "the hub, node 9, does not exist; the nodes are 0 to 8"),
+        (Topology::Tree { branching: 0 }, "the branching factor of a tree must be at least 1"),
         (Topology::Ring { reach: 0 }, "the reach of a ring of 9 nodes must be 1 to 4, not 0"),
         (Topology::Ring { reach: 5 }, "not 5"),
         (Topology::Grid { columns: Some(0), wraps: false }, "a grid of 9 nodes must have 1 to 9 columns, not 0"),
-        (Topology::TwoLevel { groups: 0, gateways: 1, inside: GroupLinks::Mesh }, "9 nodes must have 1 to 9 groups, not 0"),
-        (Topology::TwoLevel { groups: 2, gateways: 5, inside: GroupLinks::Mesh }, "each group must have 1 to 4 gateways"),
+        (Topology::TwoLevel { groups: 0, gateways: 1, inside: GroupLinks::Mesh }, "groups must be 1 to 9"),
+        (Topology::TwoLevel { groups: 2, gateways: 5, inside: GroupLinks::Mesh }, "gateways per group must be 1 to 4"),
         (random(RandomGraphModel::Regular { degree: 0 }), "the degree must be at least 1"),
-        (random(RandomGraphModel::Regular { degree: 9 }), "must be below the number of nodes"),
-        (random(RandomGraphModel::Regular { degree: 3 }), "27 ends of edges"),
+        (random(RandomGraphModel::Regular { degree: 9 }), "must be below 9 (the node count)"),
+        (random(RandomGraphModel::Regular { degree: 3 }), "the sum of degrees, 27, is odd"),
         (random(RandomGraphModel::SmallWorld { degree: 3, rewire: Probability::never() }), "write 2 or 4"),
-        (with_mean_degree(8.5), "the mean degree must be 0 to 8, the number of other nodes, not 8.5"),
+        (with_mean_degree(8.5), "the mean degree must be 0 to 8 (the node count minus 1), not 8.5"),
         (with_mean_degree(-0.5), "not -0.5"),
         (with_mean_degree(f64::NAN), "not NaN"),
-        (random(RandomGraphModel::ScaleFree { edges: 0 }), "not with 0"),
-        (random(RandomGraphModel::ScaleFree { edges: 9 }), "fewer than there are nodes, 9, not with 9"),
+        (random(RandomGraphModel::ScaleFree { edges: 0 }), "(the node count), not 0"),
+        (random(RandomGraphModel::ScaleFree { edges: 9 }), "below 9 (the node count), not 9"),
         (edge_list(&[]), "the edge list is empty"),
         (edge_list(&[(0, 1), (8, 9)]), "node 9 does not exist; the nodes are 0 to 8"),
         (edge_list(&[(0, 1), (8, 8)]), "an edge links node 8 to itself"),
@@ -93,7 +93,7 @@ fn invalid_topologies_are_explained() {
         assert!(message.contains(expected), "{topology:?}: {message}");
     }
     let linked_in_pairs = random(RandomGraphModel::Regular { degree: 1 }).validate(10).unwrap_err().to_string();
-    assert!(linked_in_pairs.contains("10 nodes of degree 1 are only linked in pairs"), "{linked_in_pairs}");
+    assert!(linked_in_pairs.contains("10 nodes of degree 1 form disconnected pairs"), "{linked_in_pairs}");
 }
 
 #[test]
