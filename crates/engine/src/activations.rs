@@ -1,16 +1,15 @@
-//! Overlapping activations of a fault: a recurring trigger may activate a fault again before its previous activation has
-//! ended.
+//! Tracks overlapping activations of one fault: a recurring trigger may start the fault again before it has ended.
 
 use std::collections::VecDeque;
 
-/// The ongoing activations of one fault, oldest first. An activation is identified by its start number: its position among all
-/// starts.
+/// The ongoing activations of one fault, oldest first. Each has a start number, which the caller takes from an increasing
+/// counter, so that the activations of different faults can be ordered too.
 #[derive(Clone, Debug)]
 pub(crate) struct Activations {
     start_numbers: VecDeque<u64>,
 }
 
-/// Selects the activations that a heal or a mend ends.
+/// Which activations end when a partition heals or a degraded link is repaired.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum EndedActivations {
     All,
@@ -28,10 +27,10 @@ impl Activations {
     }
 
     pub(crate) fn oldest_start_number(&self) -> u64 {
-        *self.start_numbers.front().expect("an active fault has an activation")
+        *self.start_numbers.front().expect("an active fault has at least one activation")
     }
 
-    /// Ends the oldest activation. Returns whether none remains.
+    /// Ends the oldest activation. Returns `true` if it was the last one.
     pub(crate) fn end_oldest(&mut self) -> bool {
         self.start_numbers.pop_front();
         self.start_numbers.is_empty()

@@ -28,13 +28,13 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     type Timer: Timer;
     /// The records of the node's log; `()` if the protocol writes none.
     type Record: Wire + Clone + Eq + Hash + Debug + 'static;
-    /// Statements that an actor makes about itself ("elected in term 4"), for monitors, triggers and reports.
+    /// Events that an actor announces about itself ("elected in term 4"), for monitors, fault triggers and reports.
     type Fact: Fact;
     /// A client's request.
     type Request: Wire + Clone + Eq + Hash + Debug + 'static;
     /// The response to a client.
     type Response: Wire + Clone + Eq + Hash + Debug + 'static;
-    /// Checks the facts during the run; `()` checks nothing.
+    /// Checks safety properties against the facts during the run. Use `()` to check nothing.
     type Monitor: Monitor<Self>;
 
     /// Creates the initial state. [`Actor::recover`] is called next.
@@ -74,8 +74,7 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         None
     }
 
-    /// Whether this node keeps the replicated state. The convergence check ignores nodes that do not, such as a witness or a view
-    /// server.
+    /// Whether this node stores the replicated state. The convergence check ignores nodes that do not, such as a witness.
     fn keeps_state(_options: &Self::Options, _node: NodeId, _nodes: u32) -> bool {
         true
     }
@@ -85,8 +84,8 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         UpdateGuarantee::All
     }
 
-    /// Chooses the recipients of a round's request, and pushes them to `targets`. `preferred` is the node that the client would
-    /// contact by default. This method and [`Actor::on_replies`] form the client side of the protocol.
+    /// Chooses the replicas to which a client sends `request`, and pushes them to `targets`. `preferred` is the client's default
+    /// choice. This method and [`Actor::on_replies`] form the client side of the protocol, which may take several rounds.
     fn request_targets(
         _options: &Self::Options,
         _nodes: u32,
@@ -102,8 +101,8 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         ClientStep::Complete(replies[replies.len() - 1].1.clone())
     }
 
-    /// Returns a response with false content, which an equivocating or forging node sends to a client. `choice` selects among the
-    /// possible falsifications. By default such nodes tell clients the truth.
+    /// Returns a falsified response for a byzantine node to send to a client. `choice` is a random number that selects among the
+    /// possible falsifications. The default, `None`, sends the correct response.
     fn forge_response(_response: &Self::Response, _choice: u64) -> Option<Self::Response> {
         None
     }
@@ -130,8 +129,8 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         false
     }
 
-    // The engine reads the following through the options, because the actor of `crate::erased` learns them only at run time.
-    // Protocols keep the defaults.
+    // The engine calls the following methods instead of using the associated types directly, because the type-erased actor of
+    // `crate::erased` knows the wrapped protocol only at run time, from its options. Protocols should not override them.
 
     #[doc(hidden)]
     fn message_kinds(_options: &Self::Options) -> &'static [MessageKind] {
@@ -177,14 +176,14 @@ pub enum ClientStep<A: Actor> {
 
 /// A message between replicas.
 pub trait Message: Wire + Clone + Eq + Hash + Debug + 'static {
-    /// The kinds of message that the ledger counts, indexed by [`Message::kind`].
+    /// The kinds of message by which reports count traffic, indexed by [`Message::kind`].
     const KINDS: &'static [MessageKind];
 
     /// The index of this message's kind in [`Message::KINDS`].
     fn kind(&self) -> usize;
 
-    /// Returns a copy with false content, for byzantine nodes and for corruption that a checksum misses. `choice` selects among
-    /// the possible falsifications. `None` if the message has no content to falsify.
+    /// Returns a falsified copy, for byzantine nodes and for corruption that a checksum misses. `choice` is a random number that
+    /// selects among the possible falsifications. `None` if the message has no content to falsify.
     fn forge(&self, _choice: u64) -> Option<Self> {
         None
     }
@@ -196,7 +195,7 @@ pub trait Message: Wire + Clone + Eq + Hash + Debug + 'static {
     }
 }
 
-/// A kind of message that the ledger counts.
+/// A kind of message. Reports count messages and bytes by kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct MessageKind {
     /// The name in reports.
@@ -216,7 +215,7 @@ impl MessageKind {
     /// # Panics
     /// If `N` is not the total number of kinds.
     pub const fn concat<const N: usize>(inner: &[MessageKind], own: &[MessageKind]) -> [MessageKind; N] {
-        assert!(inner.len() + own.len() == N, "N must be the number of inner and own kinds together");
+        assert!(inner.len() + own.len() == N, "N must equal inner.len() + own.len()");
         let mut kinds = [MessageKind::protocol(""); N];
         let mut index = 0;
         while index < N {
@@ -227,7 +226,7 @@ impl MessageKind {
     }
 }
 
-/// The purpose of a message, so that reports can tell what coordination costs.
+/// The purpose of a message. Reports use it to break down the cost of coordination.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum MessagePurpose {
     /// Part of the protocol's normal operation.
@@ -238,7 +237,7 @@ pub enum MessagePurpose {
     Retry,
     /// Brings a node up to date.
     Recovery,
-    /// A request or a response.
+    /// A client's request, or the response to it.
     Client,
 }
 
@@ -267,9 +266,10 @@ pub trait Timer: Copy + Eq + Hash + Debug + 'static {
     fn from_index(index: usize) -> Self;
 }
 
-/// A statement that an actor makes about itself. A fault can target the node that last stated a fact of a named kind.
+/// An event that an actor announces about itself with [`Context::fact`], such as "elected in term 4". If the fact's kind has a
+/// name, a scenario can use it to trigger a fault or to select the fault's target.
 pub trait Fact: Clone + Eq + Hash + Debug + 'static {
-    /// The named kinds.
+    /// The kinds of fact that scenarios can refer to by name.
     const KINDS: &'static [FactKind] = &[];
 
     /// The index of this fact's kind in [`Fact::KINDS`]; `None` if it has no named kind.
@@ -277,8 +277,7 @@ pub trait Fact: Clone + Eq + Hash + Debug + 'static {
         None
     }
 
-    /// A sentence that describes the fact, with the node as its subject. If it is empty, the story of a run shows the raw fact
-    /// instead.
+    /// A description for the narration of a run, with the node as its implied subject. If empty, `Debug` is used instead.
     fn summary(&self) -> &'static str {
         self.kind().map_or("", |kind| Self::KINDS[kind].summary)
     }
@@ -295,7 +294,7 @@ pub trait Fact: Clone + Eq + Hash + Debug + 'static {
     }
 }
 
-/// A change of leadership that a fact states.
+/// A change of leadership that a fact announces.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Leadership {
     /// The node has become the leader.
@@ -314,7 +313,7 @@ pub struct FactKind {
     pub name: &'static str,
     /// What the fact states, for help texts.
     pub summary: &'static str,
-    /// Whether a fact of this kind announces that its node has become the leader.
+    /// Whether a fact of this kind announces that the node has become the leader.
     pub leads: bool,
 }
 
@@ -332,7 +331,7 @@ impl Timer for NoTimer {
     }
 
     fn from_index(index: usize) -> NoTimer {
-        panic!("timer {index} of a protocol without timers")
+        panic!("invalid timer index {index}: the protocol has no timers")
     }
 }
 

@@ -1,4 +1,4 @@
-//! The source of a handler's random choices: the node's random stream, or answers given by a driver.
+//! Supplies a handler's random choices from the node's random stream, unless a script or exploration dictates them.
 
 use crate::id::NodeId;
 use crate::random::StreamKey;
@@ -16,11 +16,11 @@ pub(crate) struct ChoiceSource<'a> {
     pub(crate) exploration_script: Option<&'a mut ChoiceScript>,
 }
 
-/// Predetermined answers to a handler's choices, in the order in which it makes them. Any further choice is answered with 0.
+/// Predetermined answers to a handler's choices, in call order. Choices beyond the end of the list are answered with 0.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct ChoiceScript {
     answers: Vec<u64>,
-    /// The number of options of each choice made so far.
+    /// For each choice made so far, the number of possible answers.
     bounds: Vec<u64>,
 }
 
@@ -69,7 +69,7 @@ impl ChoiceSource<'_> {
         *self.counter = self.counter.wrapping_add(1);
         match &mut self.active_script {
             None => drawn,
-            Some(script) => script.decide(NodeDraw::Choice, node, drawn, 0..=bound - 1),
+            Some(script) => script.resolve_draw(NodeDraw::Choice, node, drawn, 0..=bound - 1),
         }
     }
 
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn successors_enumerate_every_combination_once() {
-        // A handler that chooses one of 2 and then, for the first answer only, one of 3.
+        // Simulates a handler that makes a two-way choice and, if the answer is 0, a three-way choice.
         let mut combinations = Vec::new();
         let mut next_script = Some(ChoiceScript::default());
         while let Some(mut script) = next_script {

@@ -1,5 +1,6 @@
 //! The clocks of the nodes. Each node has a wall clock (with offset, drift and jumps) for timestamps, and a monotonic clock (with
-//! drift only) for timers and leases, which [`Clock::elapsed`] reads. Integer arithmetic makes all readings exact.
+//! drift only) for timers and leases. Both are functions of *true time*, the simulator's own time, which nodes cannot read. Drift
+//! is in parts per billion (ppb). Integer arithmetic makes all readings exact.
 
 use crate::random::{Draw, StreamKey};
 use crate::setup::Wander;
@@ -8,8 +9,7 @@ use crate::time::{Nanos, Time};
 /// The maximum drift in either direction. It is below 100 %, so that every clock advances.
 pub const DRIFT_PPB_MAX: i64 = 900_000_000;
 
-/// The maximum amplitude of wander (a periodic change of the drift). A clock still advances with both maximum drift and maximum
-/// wander.
+/// The maximum amplitude of wander (a periodic change of the drift). Even with maximum drift too, a clock still advances.
 pub const WANDER_PPB_MAX: i64 = 90_000_000;
 
 /// A period of wander is approximated by this many steps of constant drift.
@@ -52,19 +52,19 @@ impl Clock {
         let Wander { amplitude_ppb, period } = *wander;
         assert!(
             (0..=WANDER_PPB_MAX).contains(&amplitude_ppb),
-            "a wander of {amplitude_ppb} ppb exceeds the maximum of {WANDER_PPB_MAX}"
+            "the wander amplitude must be between 0 and {WANDER_PPB_MAX} ppb, but is {amplitude_ppb}"
         );
         assert!(period >= WANDER_STEPS, "a period of {period} ns is too short for {WANDER_STEPS} steps");
         let phase = Draw(draw).below(WANDER_STEPS) as u8;
         Clock { wander: Some(WanderWave { amplitude_ppb, step_ns: period / WANDER_STEPS, phase }), ..self }
     }
 
-    /// The wall clock's reading at a true instant, in ns since the start of the run.
+    /// The wall clock's reading at true time `now`, in ns since the start of the run.
     pub fn wall(&self, now: Time) -> i64 {
         self.wall_ns.saturating_add_unsigned(self.advance_since_drift_change(now))
     }
 
-    /// The monotonic clock's reading at a true instant, in ns.
+    /// The monotonic clock's reading at true time `now`, in ns.
     pub fn elapsed(&self, now: Time) -> u64 {
         self.elapsed_ns.saturating_add(self.advance_since_drift_change(now))
     }
@@ -79,7 +79,7 @@ impl Clock {
         }
         // advance(t) = floor(rate * (t - drift_changed_at)), so the first t with advance(t) >= target is ceil(target / rate).
         let target = u128::from(self.advance_since_drift_change(now)) + u128::from(delay);
-        let rate = rate(self.drift_ppb);
+        let rate = ns_per_second(self.drift_ppb);
         let true_duration = (target * BILLION).div_ceil(rate);
         // For a delay of zero, rounding may give an instant before `now`.
         (self.drift_changed_at + u64::try_from(true_duration).unwrap_or(u64::MAX)).max(now)
@@ -105,7 +105,7 @@ impl Clock {
     /// [`Clock::deadline_after`] for a clock with wander. Uses binary search, because the clock is monotonic but not linear.
     fn search_deadline(&self, now: Time, delay: Nanos, wave: &WanderWave) -> Time {
         let target = u128::from(self.advance_since_drift_change(now)) + u128::from(delay);
-        let slowest_rate = rate(self.drift_ppb - wave.amplitude_ppb);
+        let slowest_rate = ns_per_second(self.drift_ppb - wave.amplitude_ppb);
         let duration_max = ((u128::from(delay) + 1) * BILLION).div_ceil(slowest_rate) + 1;
         let (mut low, mut high) = (now.0, now.0.saturating_add(u64::try_from(duration_max).unwrap_or(u64::MAX)));
         while low < high {
@@ -121,9 +121,8 @@ impl Clock {
     fn advance_since_drift_change(&self, now: Time) -> u64 {
         let true_duration = now.since(self.drift_changed_at);
         if let Some(wave) = &self.wander {
-            // The products are fixed-point values: ns * ppb * 2^30. They stay below 2^126 even for `u64::MAX` ns at the maximum
-            // rate.
-            let rate = rate(self.drift_ppb) << SINE_BITS;
+            // The products are in ns * ppb * 2^30. They stay below 2^126 even for `u64::MAX` ns at the maximum rate.
+            let rate = ns_per_second(self.drift_ppb) << SINE_BITS;
             let wander_gain = wave.gain_until(now) - wave.gain_until(self.drift_changed_at);
             let advance = (u128::from(true_duration) * rate).saturating_add_signed(wander_gain) / (BILLION << SINE_BITS);
             return u64::try_from(advance).unwrap_or(u64::MAX);
@@ -131,13 +130,13 @@ impl Clock {
         if self.drift_ppb == 0 {
             return true_duration;
         }
-        let rate = rate(self.drift_ppb);
+        let rate = ns_per_second(self.drift_ppb);
         u64::try_from(u128::from(true_duration) * rate / BILLION).unwrap_or(u64::MAX)
     }
 }
 
 impl WanderWave {
-    /// The time that the wander has gained since true time 0, in units of 2^-30 ppb ns.
+    /// The time that the clock has gained through wander since true time 0, in ns scaled by 10^9 * 2^30.
     fn gain_until(&self, time: Time) -> i128 {
         let (step, ns_in_step) = (time.0 / self.step_ns, time.0 % self.step_ns);
         let first_step = usize::from(self.phase);
@@ -152,8 +151,8 @@ impl WanderWave {
 
 const BILLION: u128 = 1_000_000_000;
 
-/// The ns by which a clock with this drift advances per true second.
-fn rate(drift_ppb: i64) -> u128 {
+/// The speed of a clock with this drift, in ns per true second.
+fn ns_per_second(drift_ppb: i64) -> u128 {
     BILLION.wrapping_add_signed(i128::from(drift_ppb))
 }
 
@@ -182,7 +181,7 @@ const SINE_SUMS: [i64; SINE.len()] = {
     sums
 };
 
-/// How a property of clocks is distributed over the nodes.
+/// The distribution of a clock parameter, such as the offset or the drift, across nodes.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Spread {
     /// The same on every node.
@@ -237,19 +236,18 @@ mod tests {
     }
 
     #[test]
-    fn wander_gains_and_loses_as_its_sine_predicts() {
+    fn wander_follows_the_integral_of_a_sine() {
         let wander = Wander { amplitude_ppb: 50_000, period: 64 * SECOND };
         let clock = Clock::new(0, 0).with_wander(&wander, 0);
-        // After a quarter of the period, the gain is the amplitude times the period over two pi, up to the error of the steps.
-        // After half, it is twice that.
+        // After a quarter period, the gain is about amplitude * period / 2π. After half a period, it is twice as much.
         let gain_after = |seconds: u64| clock.elapsed(Time(seconds * SECOND)) as i64 - (seconds * SECOND) as i64;
         let expected_gain = 50_000.0 * 64.0 / std::f64::consts::TAU;
-        assert!((gain_after(16) as f64 / expected_gain - 1.0).abs() < 1e-3, "{} for {expected_gain}", gain_after(16));
+        assert!((gain_after(16) as f64 / expected_gain - 1.0).abs() < 1e-3, "got {}, expected {expected_gain}", gain_after(16));
         assert!((gain_after(32) as f64 / (2.0 * expected_gain) - 1.0).abs() < 1e-3);
         assert_eq!((gain_after(64), gain_after(640)), (0, 0), "a whole period adds nothing");
-        let phases: std::collections::BTreeSet<_> =
+        let readings: std::collections::BTreeSet<_> =
             (0..1_000).map(|n| Clock::new(0, 0).with_wander(&wander, n << 54).elapsed(Time(10 * SECOND))).collect();
-        assert!(phases.len() > 20, "phases differ");
+        assert!(readings.len() > 20, "different draws must give different phases");
     }
 
     #[test]
@@ -264,9 +262,9 @@ mod tests {
                     .flat_map(|now| [0, 1, 99, 10_003, SECOND].map(|delay| (now, delay)))
                 {
                     let due = clock.deadline_after(Time(now), delay);
-                    let passed_until = |at: u64| clock.elapsed(Time(at)) - clock.elapsed(Time(now));
-                    assert!(due >= Time(now) && passed_until(due.0) >= delay, "{clock:?}: {delay} ns after {now}");
-                    assert!(due == Time(now) || passed_until(due.0 - 1) < delay, "{clock:?}: {delay} ns after {now}");
+                    let elapsed_until = |at: u64| clock.elapsed(Time(at)) - clock.elapsed(Time(now));
+                    assert!(due >= Time(now) && elapsed_until(due.0) >= delay, "{clock:?}: {delay} ns after {now}");
+                    assert!(due == Time(now) || elapsed_until(due.0 - 1) < delay, "{clock:?}: {delay} ns after {now}");
                 }
             }
         }

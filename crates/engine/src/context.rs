@@ -1,5 +1,9 @@
-//! The context of a handler: the inputs that an actor may read, and the effects that it may request. Effects are plain data;
-//! `world/apply.rs` applies them.
+//! The context of a handler: the inputs that an actor may read, and the effects that it may request. Effects are plain data. The
+//! simulator applies them after the handler returns (`world/apply.rs`).
+//!
+//! Some effects do not change the run, but report to the simulator's checks. The convergence check relies on [`Context::publish`]
+//! (a hash of the replica's state), [`Context::accept`] (a client's operation created an update), [`Context::holds`] (the replica
+//! has applied an update) and [`Context::supersede`] (one update overwrote another). Monitors rely on [`Context::fact`].
 
 #![warn(missing_docs)]
 
@@ -19,13 +23,11 @@ pub enum Effect<A: Actor> {
     Send(NodeId, A::Message),
     /// Send a message to every other replica.
     Broadcast(A::Message),
-    /// Add a recipient for the next multicast. This is a separate effect so that no effect owns heap memory, which keeps effects
-    /// cheap to move.
+    /// Add a recipient for the next multicast. A list of recipients would need heap memory and make effects costly to move.
     AddRecipient(NodeId),
     /// Send a message to the recipients added since the previous multicast.
     Multicast(A::Message),
-    /// Arm a timer, or move its deadline if it is armed. The delay, in ns of the node's elapsed clock, is drawn from this range
-    /// (both ends included).
+    /// `SetTimer(timer, low, high)`: arm or re-arm a timer, with a delay drawn from `low..=high` ns on the monotonic clock.
     SetTimer(A::Timer, Nanos, Nanos),
     /// Disarm a timer. Does nothing if it is not armed.
     CancelTimer(A::Timer),
@@ -37,17 +39,17 @@ pub enum Effect<A: Actor> {
     Reply(OpId, A::Response),
     /// Refuse a client's operation: it did not and will not take effect.
     Refuse(OpId),
-    /// Publish the digest of the replicated state.
+    /// Report the digest (hash) of the replica's state. See [`Context::publish`].
     Publish(u64),
-    /// Leave the replicated state: convergence ignores this node until it publishes again.
+    /// Exclude this node from the convergence check until it publishes again.
     Withdraw,
-    /// Declare that the operation is this update, and that this replica holds it.
+    /// Report that the operation created this update, and that this replica has applied it. See [`Context::accept`].
     Accept(OpId, Update),
-    /// `Holds(origin, first, last)`: declare that this replica holds the updates `first..=last` of `origin`.
+    /// `Holds(origin, first, last)`: report that this replica has applied the updates `first..=last` of `origin`.
     Holds(NodeId, u32, u32),
-    /// `Supersede(old, new)`: declare that `new` replaced `old` in this replica's state.
+    /// `Supersede(old, new)`: report that `new` overwrote `old` in this replica's state.
     Supersede(Update, Update),
-    /// State a fact.
+    /// Announce an event to the monitor, to triggers and to reports. See [`Context::fact`].
     Fact(A::Fact),
     /// Make the following effects causally depend on the operation's request. See [`Context::add_cause`].
     AddCause(OpId),
@@ -106,7 +108,7 @@ impl<'a, A: Actor> Context<'a, A> {
         self.options
     }
 
-    /// The current neighbours of this replica: all others in a mesh.
+    /// The replicas that currently have a direct link to this one. In a full mesh, these are all other replicas.
     pub fn neighbours(&self) -> Peers<'a> {
         Peers { node: self.node, nodes: self.nodes, neighbours: self.links.neighbours(self.node) }
     }
@@ -116,14 +118,13 @@ impl<'a, A: Actor> Context<'a, A> {
         Peers { node: self.node, nodes: self.nodes, neighbours: None }
     }
 
-    /// Reads the node's wall clock, in ns since the start of the run. Offset, drift and jumps apply, so it may be negative and
-    /// may go backwards.
+    /// Reads the node's wall clock, in ns since the run began. With offset, drift and jumps, it may be negative or go back.
     pub fn wall(&mut self) -> i64 {
         *self.clock_reads += 1;
         self.clock.unwrap_or(&Clock::TRUE).wall(self.now)
     }
 
-    /// Reads the node's elapsed clock, in ns. It drifts, but never jumps or goes backwards, and it survives restarts.
+    /// Reads the node's monotonic clock, in ns. It drifts, but never jumps or goes backwards, even across restarts.
     pub fn elapsed(&mut self) -> u64 {
         *self.clock_reads += 1;
         self.clock.unwrap_or(&Clock::TRUE).elapsed(self.now)
@@ -134,8 +135,8 @@ impl<'a, A: Actor> Context<'a, A> {
         self.clock_bound
     }
 
-    /// The first unreadable record that recovery found, if any. Later restarts report the same damage until the node has a new
-    /// record on disk. Always `None` outside [`Actor::recover`].
+    /// The damage to the log that recovery found, if any: the first unreadable record. Later restarts report the same damage
+    /// until the node has a new record on disk. Always `None` outside [`Actor::recover`].
     pub fn damage(&self) -> Option<Damage> {
         self.damage
     }
@@ -153,8 +154,7 @@ impl<'a, A: Actor> Context<'a, A> {
         self.restarts
     }
 
-    /// Chooses a number below `bound`, uniformly. All random choices of a protocol must come from here, so that exploration can
-    /// try every answer.
+    /// Returns a uniform random number below `bound`. Use no other randomness, so that exploration can try every answer.
     ///
     /// # Panics
     /// If `bound` is 0.
@@ -164,8 +164,7 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// Sends a message to one replica. A node's messages to itself are free, immediate and never lost. If the recipient is not a
-    /// neighbour, the replicas on the path relay the message, and each hop counts as a message. If there is no path, the message
-    /// is lost.
+    /// neighbour, other replicas relay the message, and each hop counts as a message. Without a path, the message is lost.
     #[inline]
     pub fn send(&mut self, to: NodeId, message: A::Message) {
         self.effects.push(Effect::Send(to, message));
@@ -178,13 +177,12 @@ impl<'a, A: Actor> Context<'a, A> {
         self.effects.push(Effect::Multicast(message));
     }
 
-    /// Sends a message to every other replica: one message each in a mesh, otherwise one over each link of the shortest-path
-    /// tree.
+    /// Sends a message to every other replica. It is routed like a [`Context::multicast`].
     pub fn broadcast(&mut self, message: A::Message) {
         self.effects.push(Effect::Broadcast(message));
     }
 
-    /// Arms `timer` to fire `delay` ns from now on the elapsed clock. If it is armed, its deadline moves.
+    /// Arms `timer` to fire `delay` ns from now on the monotonic clock. If it is armed, its deadline moves.
     #[inline]
     pub fn set_timer(&mut self, timer: A::Timer, delay: Nanos) {
         self.effects.push(Effect::SetTimer(timer, delay, delay));
@@ -196,7 +194,7 @@ impl<'a, A: Actor> Context<'a, A> {
     /// If `low > high`.
     #[inline]
     pub fn set_timer_within(&mut self, timer: A::Timer, low: Nanos, high: Nanos) {
-        assert!(low <= high, "a timer range from {low} to {high} ns is empty");
+        assert!(low <= high, "the timer's minimum delay ({low} ns) exceeds its maximum ({high} ns)");
         self.effects.push(Effect::SetTimer(timer, low, high));
     }
 
@@ -205,12 +203,12 @@ impl<'a, A: Actor> Context<'a, A> {
         self.effects.push(Effect::CancelTimer(timer));
     }
 
-    /// Appends a record to the node's log. It survives a crash only after [`Actor::synced`] has covered it.
+    /// Appends a record to the node's log. It is durable only after a [`Context::sync`] that includes it has completed.
     pub fn append(&mut self, record: A::Record) {
         self.effects.push(Effect::Append(record));
     }
 
-    /// Forces all appended records to disk. [`Actor::synced`] is called on completion.
+    /// Forces all appended records to disk, like `fsync`. [`Actor::synced`] is called on completion.
     pub fn sync(&mut self) {
         self.effects.push(Effect::Sync);
     }
@@ -231,54 +229,55 @@ impl<'a, A: Actor> Context<'a, A> {
         self.effects.push(Effect::Redirect(operation, to));
     }
 
-    /// Stops this node as a crash does. Later effects of this handler are discarded. The node stays down until something restarts
-    /// it.
+    /// Stops this node as if it had crashed, until the simulator restarts it. Later effects of this handler are discarded.
     pub fn halt(&mut self) {
         self.effects.push(Effect::Halt);
     }
 
-    /// Publishes the digest of the replicated state. Call it whenever that state changes. Replicas with equal digests agree.
+    /// Reports a digest (hash) of this replica's state to the convergence check; no message is sent. Call this whenever the
+    /// replicated state changes. Replicas agree if their latest digests are equal.
     #[inline]
     pub fn publish(&mut self, digest: u64) {
         self.effects.push(Effect::Publish(digest));
     }
 
-    /// Declares that `operation` has become `update`, and that this replica holds the update. Any replica that learns of this
-    /// assignment may declare it too. One operation may become several updates, for example if the client retries at another
-    /// replica.
+    /// Reports that the client's `operation` created `update`, and that this replica has applied it. Once the client has its
+    /// response, the convergence check expects the update at every live replica (see [`Actor::update_guarantee`]). Other replicas
+    /// may report the same pair. One operation may create several updates, for example if the client retries at another replica.
     ///
-    /// An update must never be reassigned to another operation: that violates [`crate::monitor::UNIQUE_UPDATES`], and only the
-    /// first operation counts. A replica that could forget the update's number in a crash must therefore make it durable first.
+    /// Reusing an update for a different operation violates [`crate::monitor::UNIQUE_UPDATES`], and only the first operation
+    /// counts. A replica that could forget the update's number in a crash must therefore make that number durable first.
     pub fn accept(&mut self, operation: OpId, update: Update) {
         self.effects.push(Effect::Accept(operation, update));
     }
 
-    /// States that this replica's state includes `update`.
+    /// Reports to the convergence check that this replica has applied `update`. Call this when an update arrives from another
+    /// replica, and again after recovery, because a crash clears these reports. `update` must have been [accepted](Self::accept).
     #[inline]
     pub fn holds(&mut self, update: Update) {
         self.effects.push(Effect::Holds(update.origin, update.number, update.number));
     }
 
-    /// States that this replica's state includes the updates `first..=last` of `origin`.
+    /// Calls [`Context::holds`] for the updates `first..=last` of `origin`.
     pub fn holds_range(&mut self, origin: NodeId, first: u32, last: u32) {
         if first <= last {
             self.effects.push(Effect::Holds(origin, first, last));
         }
     }
 
-    /// States that `new` replaced `old` in this replica's state, as a later write to a register does. If the author of `old` had
-    /// already seen `new`, `old` counts as a lost update.
+    /// Reports that `new` overwrote `old` in this replica's state, as a later write to a register does. The convergence check
+    /// then expects `new` instead of `old`. If the author of `old` had already seen `new`, `old` counts as a lost update.
     pub fn supersede(&mut self, old: Update, new: Update) {
         self.effects.push(Effect::Supersede(old, new));
     }
 
-    /// States a fact for monitors, triggers and reports.
+    /// Announces an event of the protocol, such as "elected in term 4"; no message is sent. The [monitor](Actor::Monitor) checks
+    /// the fact at once, faults can be triggered by it, and reports and traces show it.
     pub fn fact(&mut self, fact: A::Fact) {
         self.effects.push(Effect::Fact(fact));
     }
 
-    /// States that this replica has no part in the replicated state until it publishes again, because it is not (or no longer) a
-    /// member. Convergence then ignores it.
+    /// Excludes this replica from the convergence check until its next [`Context::publish`]. Call this while it is not a member.
     pub fn withdraw(&mut self) {
         self.effects.push(Effect::Withdraw);
     }
@@ -342,15 +341,15 @@ pub trait Embeds<B: Actor>: Actor {
     const FORWARDS_RESULTS: bool = true;
     /// The inner actor's options, taken from the outer actor's.
     fn inner_options(options: &Self::Options) -> &B::Options;
-    /// Converts a message.
+    /// Wraps an inner message.
     fn wrap_message(inner: B::Message) -> Self::Message;
-    /// Converts a timer.
+    /// Wraps an inner timer.
     fn wrap_timer(inner: B::Timer) -> Self::Timer;
-    /// Converts a record.
+    /// Wraps an inner log record.
     fn wrap_record(inner: B::Record) -> Self::Record;
-    /// Converts a fact; `None` drops it.
+    /// Wraps an inner fact, or returns `None` to drop it.
     fn wrap_fact(inner: B::Fact) -> Option<Self::Fact>;
-    /// Converts a response.
+    /// Wraps an inner response.
     fn wrap_response(inner: B::Response) -> Self::Response;
 }
 
@@ -387,7 +386,7 @@ fn wrap_effect<A: Embeds<B>, B: Actor>(effect: Effect<B>) -> Option<Effect<A>> {
 pub struct Peers<'a> {
     node: NodeId,
     nodes: u32,
-    /// `None` stands for all other replicas.
+    /// `None` if the peers are all other replicas.
     neighbours: Option<&'a [NodeId]>,
 }
 
@@ -406,7 +405,7 @@ impl<'a> Peers<'a> {
     /// The peer at `index`, which must be below [`Peers::len`].
     #[inline]
     pub fn get(self, index: u32) -> NodeId {
-        debug_assert!(index < self.len(), "peer {index} of {}", self.len());
+        debug_assert!(index < self.len(), "peer index {index} is out of range for {} peers", self.len());
         match self.neighbours {
             None => NodeId(index + u32::from(index >= self.node.0)),
             Some(neighbours) => neighbours[index as usize],

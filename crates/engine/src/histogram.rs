@@ -1,17 +1,16 @@
-//! Log-linear histograms of durations, with 16 buckets per power of two. They take at most 8 KiB. Counts are exact,
-//! and values are accurate to 6.25 %.
+//! Log-linear histograms of durations: 16 buckets per power of two, at most 8 KiB. Values are accurate to 6.25 %.
 
 use crate::time::Nanos;
 use std::ops::Range;
 
 /// A histogram grows by this many buckets at a time.
-const BUCKETS_PER_STEP: usize = 64;
+const GROWTH_STEP_BUCKETS: usize = 64;
 
 /// A histogram of durations in ns.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Histogram {
-    // Invariant: ends with the step that contains the highest bucket in use. An unused histogram therefore allocates nothing, and
-    // the derived `Eq` compares the counts.
+    // Invariant: the length is the smallest multiple of `GROWTH_STEP_BUCKETS` that covers the highest bucket in use. An empty
+    // histogram therefore allocates nothing, and histograms with equal counts have equal vectors, as the derived `Eq` requires.
     buckets: Vec<u64>,
     longest: Nanos,
 }
@@ -24,19 +23,20 @@ impl Histogram {
     #[inline]
     pub fn record(&mut self, value: Nanos) {
         if value > self.longest || !EXACT_AS_FLOAT.contains(&value) {
-            return self.record_rare(value);
+            return self.record_slow_path(value);
         }
-        self.buckets[bucket_by_conversion(value)] += 1;
+        self.buckets[bucket_via_float(value)] += 1;
     }
 
     #[cold]
     #[inline(never)]
-    fn record_rare(&mut self, value: Nanos) {
+    fn record_slow_path(&mut self, value: Nanos) {
         self.longest = self.longest.max(value);
-        self.buckets.resize((bucket_of(self.longest) + 1).next_multiple_of(BUCKETS_PER_STEP), 0);
+        self.buckets.resize((bucket_of(self.longest) + 1).next_multiple_of(GROWTH_STEP_BUCKETS), 0);
         self.buckets[bucket_of(value)] += 1;
     }
 
+    /// Merges the values of `other` into this histogram.
     pub fn add(&mut self, other: &Histogram) {
         self.buckets.resize(self.buckets.len().max(other.buckets.len()), 0);
         self.buckets.iter_mut().zip(&other.buckets).for_each(|(total, count)| *total += count);
@@ -65,14 +65,14 @@ impl Histogram {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct WaitTimes {
     pub histogram: Histogram,
-    /// In ns.
+    /// The longest wait, in ns.
     pub longest: Nanos,
-    /// The sum in ns.
+    /// The sum of all waits, in ns.
     pub total: u128,
 }
 
 impl WaitTimes {
-    /// The mean in seconds; `None` if nothing was counted.
+    /// The mean wait in seconds; `None` if nothing was recorded.
     pub fn mean_s(&self) -> Option<f64> {
         let count = self.histogram.count();
         (count > 0).then(|| self.total as f64 / 1e9 / count as f64)
@@ -85,18 +85,12 @@ impl WaitTimes {
     }
 }
 
-impl Default for Histogram {
-    fn default() -> Histogram {
-        Histogram::new()
-    }
-}
-
-/// The values for which [`bucket_by_conversion`] is right.
+/// The values for which [`bucket_via_float`] is valid.
 const EXACT_AS_FLOAT: Range<Nanos> = 16..1 << f64::MANTISSA_DIGITS;
 
-/// Equals [`bucket_of`], but is faster on x86-64, where `ilog2` is slow.
+/// Returns the same index as [`bucket_of`], but is faster on x86-64, where `ilog2` is slow.
 #[inline]
-fn bucket_by_conversion(value: Nanos) -> usize {
+fn bucket_via_float(value: Nanos) -> usize {
     // The top 16 bits of the float are the exponent, biased by 1023, and the first four bits of the fraction.
     ((value as i64 as f64).to_bits() >> 48) as usize - (1023 + 3) * 16
 }
@@ -128,14 +122,14 @@ mod tests {
     fn the_upper_bound_of_a_bucket_is_within_a_sixteenth_of_its_values() {
         let values = (0..64).flat_map(|bit| [1u64 << bit, (1u64 << bit) - 1, (1u64 << bit) | 5]).chain([u64::MAX]);
         for value in values {
-            assert!(!EXACT_AS_FLOAT.contains(&value) || bucket_by_conversion(value) == bucket_of(value), "{value}");
+            assert!(!EXACT_AS_FLOAT.contains(&value) || bucket_via_float(value) == bucket_of(value), "{value}");
             let end = upper_bound(bucket_of(value));
             assert!(end >= value && end - value <= value / 16, "{value} falls into a bucket that ends at {end}");
         }
     }
 
     #[test]
-    fn equal_contents_make_equal_histograms() {
+    fn histograms_of_the_same_values_are_equal() {
         let histogram_of = |values: &[Nanos]| {
             let mut histogram = Histogram::new();
             values.iter().for_each(|value| histogram.record(*value));

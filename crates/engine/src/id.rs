@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-/// A node. Replicas are `0..nodes`; the pseudo-nodes of clients follow them.
+/// Identifies a node. Replicas have the ids `0..nodes`, and clients have the ids after those.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct NodeId(pub u32);
 
@@ -21,8 +21,8 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// Identifies a client's operation. Individually planned operations are numbered first, in the order of the workload; the
-/// operations of populations follow in order of invocation.
+/// Identifies a client's operation. Operations that the workload lists in advance are numbered first, in the order of that list.
+/// Operations that client populations generate during the run follow in order of invocation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct OpId(pub u32);
 
@@ -33,11 +33,11 @@ impl OpId {
     }
 }
 
-/// Identifies an update of the replicated state: the `number`-th update that the replica `origin` accepted. As in a version
-/// vector, a single number `k` can then stand for the first `k` updates of an origin.
+/// Identifies an update of the replicated state: the `number`-th update that the replica `origin` created for a client. As in a
+/// version vector, a single number `k` can then stand for the first `k` updates of an origin.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Update {
-    /// The replica that accepted the update.
+    /// The replica that created the update.
     pub origin: NodeId,
     /// The sequence number at the origin, from 1.
     pub number: u32,
@@ -49,7 +49,7 @@ impl fmt::Display for Update {
     }
 }
 
-/// A set of nodes, stored as sorted, disjoint, non-empty half-open ranges. A million consecutive nodes take a single range.
+/// A set of nodes, stored as sorted, disjoint, non-empty half-open ranges. A million consecutive nodes need only one range.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct NodeSet {
     ranges: Vec<(u32, u32)>,
@@ -162,7 +162,7 @@ impl NodeSetUnion {
 }
 
 impl fmt::Display for NodeSet {
-    /// Writes `3, 5..9`, the form of scenario files. With `{:#}`, writes `3, 5-8`, the form for reports.
+    /// Writes `3, 5..9`, as scenario files do. With `{:#}`, writes `3, 5-8`, as reports do.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, &(low, high)) in self.ranges.iter().enumerate() {
             let comma = if index > 0 { ", " } else { "" };

@@ -1,12 +1,12 @@
-//! Tracks the leader that the actors' facts announce, and measures the gaps without an available leader.
+//! Tracks which node has announced itself as the leader, and measures the gaps in which no leader is available.
 
 use crate::id::NodeId;
 use crate::outcome::LeaderlessTime;
 use crate::time::{Nanos, Time};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct LeaderTracker {
-    /// The last leader that has neither stepped down nor crashed. It may be paused or partitioned.
+    /// The most recent leader, unless it has stepped down or crashed. It may be paused or partitioned.
     leader: Option<NodeId>,
     term: u128,
     /// The start of the current gap; `None` while a leader is available.
@@ -15,20 +15,12 @@ pub(crate) struct LeaderTracker {
     longest_gap: Nanos,
     total_gap: Nanos,
     /// The length of the last completed gap. The wait for the first leader does not count.
-    last_recovery: Nanos,
+    last_recovery_time: Nanos,
 }
 
 impl LeaderTracker {
     pub(crate) fn new() -> LeaderTracker {
-        LeaderTracker {
-            leader: None,
-            term: 0,
-            leaderless_since: Some(Time::ZERO),
-            had_leader: false,
-            longest_gap: 0,
-            total_gap: 0,
-            last_recovery: 0,
-        }
+        LeaderTracker { leaderless_since: Some(Time::ZERO), ..LeaderTracker::default() }
     }
 
     /// The current leader. It may be paused or partitioned.
@@ -56,7 +48,7 @@ impl LeaderTracker {
                 let gap = now.since(since);
                 (self.longest_gap, self.total_gap) = (self.longest_gap.max(gap), self.total_gap + gap);
                 if self.had_leader {
-                    self.last_recovery = gap;
+                    self.last_recovery_time = gap;
                 }
                 (self.leaderless_since, self.had_leader) = (None, true);
             }
@@ -64,13 +56,13 @@ impl LeaderTracker {
         }
     }
 
-    /// The times without a leader up to the end of the run.
+    /// The statistics of all gaps. `now` is the end of the run.
     pub(crate) fn finish(&self, now: Time) -> LeaderlessTime {
         let current_gap = self.leaderless_since.map(|since| now.since(since));
         LeaderlessTime {
             longest: self.longest_gap.max(current_gap.unwrap_or(0)),
             total: self.total_gap + current_gap.unwrap_or(0),
-            recovery: Some(self.last_recovery).filter(|_| current_gap.is_none()),
+            recovery: Some(self.last_recovery_time).filter(|_| current_gap.is_none()),
         }
     }
 }
@@ -87,21 +79,20 @@ mod tests {
             state >> 33
         };
         for _ in 0..2_000 {
-            let available: Vec<bool> = (0..20).map(|_| draw().is_multiple_of(3)).collect();
+            let availability: Vec<bool> = (0..20).map(|_| draw().is_multiple_of(3)).collect();
             let mut leaders = LeaderTracker::new();
-            (0..).zip(&available).for_each(|(at, available)| leaders.record_availability(Time(at), *available));
-            let gaps: Vec<&[bool]> = available.split(|available| *available).filter(|gap| !gap.is_empty()).collect();
-            let first = available.iter().position(|available| *available);
-            let last = available.iter().rposition(|available| *available);
-            let instants_between_leaders = first.zip(last).map_or(&[][..], |(first, last)| &available[first..=last]);
-            let last_gap =
-                instants_between_leaders.split(|available| *available).rfind(|gap| !gap.is_empty()).map_or(0, <[bool]>::len);
+            (0..).zip(&availability).for_each(|(at, is_up)| leaders.record_availability(Time(at), *is_up));
+            let gaps: Vec<&[bool]> = availability.split(|is_up| *is_up).filter(|gap| !gap.is_empty()).collect();
+            let first = availability.iter().position(|is_up| *is_up);
+            let last = availability.iter().rposition(|is_up| *is_up);
+            let instants_between_leaders = first.zip(last).map_or(&[][..], |(first, last)| &availability[first..=last]);
+            let last_gap = instants_between_leaders.split(|is_up| *is_up).rfind(|gap| !gap.is_empty()).map_or(0, <[bool]>::len);
             let expected = LeaderlessTime {
                 longest: gaps.iter().map(|gap| gap.len() as u64).max().unwrap_or(0),
                 total: gaps.iter().map(|gap| gap.len() as u64).sum(),
-                recovery: available[19].then_some(last_gap as u64),
+                recovery: availability[19].then_some(last_gap as u64),
             };
-            assert_eq!(leaders.finish(Time(20)), expected, "{available:?}");
+            assert_eq!(leaders.finish(Time(20)), expected, "{availability:?}");
         }
     }
 

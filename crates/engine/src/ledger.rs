@@ -1,6 +1,6 @@
-//! The ledger measures the cost of a run. The simulator reports every message, timer and forced write to an [`Observer`]. The
-//! [`Ledger`] is the observer that counts messages by kind and link class, tracks the causal depth, and hashes each node's events
-//! for the run's digest. [`NullObserver`] ignores everything and costs nothing.
+//! The ledger measures the cost of a run. The simulator reports every message, timer and forced write (`fsync`) to an
+//! [`Observer`]. The [`Ledger`] is the observer that counts messages by kind and link class, tracks the causal depth (the length
+//! of a chain of messages), and hashes each node's events for the run's digest. [`NullObserver`] ignores everything.
 
 use crate::actor::{MessageKind, MessagePurpose};
 use crate::histogram::Histogram;
@@ -9,7 +9,7 @@ use crate::random::mix;
 use crate::time::Nanos;
 use std::iter::Sum;
 
-/// The class of the link that a message crosses. The ledger counts by class.
+/// A category of links whose traffic is counted together, such as the links between regions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LinkClass(pub(crate) u8);
 
@@ -18,10 +18,10 @@ impl LinkClass {
     pub const LOCAL: LinkClass = LinkClass(0);
     /// Between a client and a replica.
     pub const CLIENT: LinkClass = LinkClass(1);
-    /// Between two replicas: the first class of the setup.
+    /// The first of the classes that the setup defines for links between replicas.
     pub const FIRST: LinkClass = LinkClass(2);
 
-    /// The class with this index in the setup.
+    /// The class with this index in [`crate::setup::Network::classes`].
     pub fn of(index: u8) -> LinkClass {
         LinkClass(LinkClass::FIRST.0 + index)
     }
@@ -38,6 +38,7 @@ impl LinkClass {
 pub enum DropCause {
     /// A partition separated sender and receiver at the time of sending or of arrival.
     Partition,
+    /// The link lost the message.
     Loss,
     /// The receiver was down, or crashed before it handled the message.
     Down,
@@ -97,6 +98,7 @@ impl MessageCounts {
         }
     }
 
+    /// The number of messages and duplicates dropped for any cause.
     pub fn lost(&self) -> u64 {
         self.dropped.iter().sum()
     }
@@ -110,7 +112,7 @@ impl Sum for MessageCounts {
     }
 }
 
-/// Receives reports of all events of a run. The implementation is chosen at compile time.
+/// Is notified of every event of a run. The implementation is chosen at compile time.
 pub trait Observer: Clone + 'static {
     /// The observer's per-node state, stored next to the actor.
     type Node: Clone + Default + 'static;
@@ -148,7 +150,7 @@ pub trait Observer: Clone + 'static {
     fn node_totals(node: &Self::Node) -> NodeLedger;
 }
 
-/// The ledger's data in each node.
+/// The ledger's per-node data.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct NodeLedger {
     /// A running hash of the node's events, in order.
@@ -196,9 +198,9 @@ pub struct Ledger {
     kinds: Vec<MessageKind>,
     /// Class names, indexed by [`LinkClass`].
     classes: Vec<String>,
-    /// One entry per kind and class, ordered by kind.
+    /// Indexed by `kind * classes.len() + class`.
     counts_by_kind_and_class: Vec<MessageCounts>,
-    /// Message delays in ns, by class. Empty for links that do not join replicas.
+    /// Message delays in ns, by class. Empty for loopback and client links.
     delays: Vec<Histogram>,
     pub forced_writes: u64,
     /// The length of the longest causal chain of messages.
@@ -208,11 +210,11 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// The counts of each kind over all links, without messages from a node to itself.
+    /// The counts of each kind of message over all links except loopback.
     pub fn by_kind(&self) -> impl Iterator<Item = (MessageKind, MessageCounts)> + '_ {
         self.kinds.iter().enumerate().map(|(index, kind)| {
-            let over_links = self.of(index).filter(|(class, _)| *class != LinkClass::LOCAL);
-            (*kind, over_links.map(|(_, counts)| *counts).sum())
+            let without_loopback = self.of(index).filter(|(class, _)| *class != LinkClass::LOCAL);
+            (*kind, without_loopback.map(|(_, counts)| *counts).sum())
         })
     }
 
@@ -251,18 +253,17 @@ impl Ledger {
         &self.kinds
     }
 
-    /// The counts of all messages between replicas: the cost of the protocol's coordination. Excludes clients and messages from a
-    /// node to itself.
+    /// The counts of all messages between replicas: the protocol's cost of coordination. Excludes clients and loopback.
     pub fn between_replicas(&self) -> MessageCounts {
         self.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client).map(|(_, counts)| counts).sum()
     }
 
-    /// [`MessageCounts::sent`] of [`Ledger::between_replicas`], without the cost of adding up the other counts.
+    /// Equals `self.between_replicas().sent`, but does not sum the other counts.
     pub(crate) fn sent_between_replicas(&self) -> u64 {
         let by_kind = self.kinds.iter().zip(self.counts_by_kind_and_class.chunks_exact(self.classes.len()));
-        let of_replicas = by_kind.filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
-        // The first class is `LinkClass::LOCAL`.
-        of_replicas.flat_map(|(_, by_class)| &by_class[1..]).map(|counts| counts.sent).sum()
+        let replica_kinds = by_kind.filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
+        // Skip the first class, which is loopback.
+        replica_kinds.flat_map(|(_, by_class)| &by_class[1..]).map(|counts| counts.sent).sum()
     }
 
     #[inline]
@@ -344,7 +345,7 @@ impl Observer for Ledger {
         if depth > self.depth_max {
             self.depth_max = depth;
         }
-        // The time, the sender's rank and its sequence number identify the message.
+        // The time, the sender's rank (a permutation of its id) and its sequence number identify the message.
         let source = u64::from(key.rank()) << 32 | u64::from(key.sequence());
         node.chain = mix(node.chain ^ content(), key.time().wrapping_mul(TIME_MULTIPLIER) ^ source);
     }
@@ -372,8 +373,7 @@ impl Observer for Ledger {
     }
 }
 
-/// An odd multiplier that spreads a small timestamp over all 64 bits, so that XOR with a rank and a sequence number cannot cancel
-/// it.
+/// An odd multiplier that spreads a small timestamp over all 64 bits, so that XOR with a message's source cannot cancel it.
 const TIME_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 // Names from version 0.1, kept for existing programs.

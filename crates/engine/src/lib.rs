@@ -1,13 +1,12 @@
-//! The simulation engine of quorate: simulated time, randomness, links, disks, clocks and faults, the message ledger, and the
-//! drivers that run it.
+//! The simulation engine of quorate: time, randomness, links, disks, clocks, faults, and the drivers that execute a run.
 //!
 //! A protocol is an [`Actor`]: its handlers read their input and push [`Effect`]s to a [`Context`]. A [`setup::Setup`] describes
 //! the simulated system and the faults. A driver decides which pending event happens next: [`simulate::simulate`] takes events in
 //! order of time, [`explore::explore`] tries every order within bounds, [`replay::replay`] repeats a recorded run, and
-//! [`bench::Bench`] lets the caller decide. The same setup and seed give byte-identical results on every platform.
+//! [`bench::Bench`], a test bench, lets the caller decide. The same setup and seed give byte-identical results on every platform.
 //!
-//! This crate has no protocols, files, threads, wall clocks or reports, and nothing in it depends on a hash seed or on the
-//! platform's maths.
+//! This crate contains no protocols or reports, and uses no files, threads or real clocks. Nothing in it depends on a random hash
+//! seed or on the platform's maths library.
 
 mod activations;
 pub mod actor;

@@ -1,5 +1,6 @@
-//! Monitors check the actors' facts online, during the run. A violation is therefore found at the event that caused it, and
-//! exploration can search for violations. The checkers of complete histories are in `quorate-check`.
+//! Monitors check safety properties during the run. Their input is the *facts* that actors announce about themselves, such as
+//! "elected in term 4". A violation is therefore found at the event that caused it, and exploration can search for violations.
+//! Checks that need the complete history of a run are in `quorate-check`.
 
 #![warn(missing_docs)]
 
@@ -9,15 +10,15 @@ use crate::time::Time;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-/// Checks the facts of one protocol. The monitor's state is part of an explored state, hence the trait bounds.
+/// Checks the facts of one protocol. Exploration copies and compares the monitor along with the nodes, hence the trait bounds.
 pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// The names of the properties that the monitor checks.
     const PROPERTIES: &'static [&'static str];
 
-    /// Checks a fact that `node` states.
+    /// Checks a fact that `node` has just announced.
     ///
     /// # Errors
-    /// The violated property, with human-readable evidence.
+    /// Returns the violated property, with human-readable evidence.
     fn fact(&mut self, options: &A::Options, node: NodeId, fact: &A::Fact) -> Result<(), PropertyViolation>;
 
     /// Called with the records of `node` that have become durable since the previous call, so that the monitor can check facts
@@ -42,12 +43,11 @@ impl<A: Actor> Monitor<A> for () {
 pub struct PropertyViolation {
     /// One of [`Monitor::PROPERTIES`], or [`UNIQUE_UPDATES`].
     pub property: &'static str,
-    /// The facts that show the violation.
+    /// A human-readable account of the facts that prove the violation.
     pub evidence: String,
 }
 
-/// The one property that the simulator checks itself: an update is never reassigned to another operation (see
-/// [`crate::Context::accept`]).
+/// The only property that the engine checks itself: no two operations share an update id (see [`crate::Context::accept`]).
 pub const UNIQUE_UPDATES: &str = "unique-updates";
 
 /// A violation, with the event at which it was found.
@@ -55,7 +55,7 @@ pub const UNIQUE_UPDATES: &str = "unique-updates";
 pub struct Violation {
     /// The time of the event.
     pub at: Time,
-    /// The node that stated the fact.
+    /// The node whose fact or update caused the violation.
     pub node: NodeId,
     /// The violated property and the evidence.
     pub broken: PropertyViolation,

@@ -1,4 +1,4 @@
-//! The result of a run, as plain data for reports and checkers. Equal setups and seeds give equal bytes.
+//! The result of a run, as plain data for reports and checkers. The same setup and seed always give the same result.
 
 use crate::convergence::ConvergenceOutcome;
 use crate::fault::{Fault, ScheduledFault};
@@ -14,15 +14,17 @@ use crate::topology::InvalidTopology;
 use crate::workload::Access;
 use std::fmt;
 
-/// The result of a run, the same for every protocol.
+/// The protocol-independent result of a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Outcome {
-    /// A hash of every node's events, the operations and the published states.
+    /// A hash of every node's events, of the operations, and of the state digests that the replicas published.
     pub digest: Digest,
+    /// When the run ended.
     pub ended: Time,
     pub stop_reason: StopReason,
     /// The number of messages delivered and timers fired.
     pub events: u64,
+    /// The counts of messages, bytes and forced writes.
     pub ledger: Ledger,
     /// The node with the most messages sent and received.
     pub busiest: (NodeId, NodeTotals),
@@ -32,7 +34,7 @@ pub struct Outcome {
     pub host_waits: WaitTimes,
     /// The host with the longest total service time. `None` if no host has a service time.
     pub busiest_host: Option<(NodeId, Nanos)>,
-    /// The number of crashes because of a full inbox.
+    /// The number of crashes caused by a full inbox.
     pub overflows: u32,
     /// One entry per clock with a configured error bound.
     pub clock_bounds: Vec<ClockBound>,
@@ -43,19 +45,19 @@ pub struct Outcome {
     /// How long forced writes queued, at disks where they take time.
     pub disk_waits: WaitTimes,
     pub convergence: ConvergenceOutcome,
-    /// Messages sent between replicas until the final convergence; `None` if they did not converge.
+    /// The number of messages sent between replicas until they converged for the last time; `None` if they did not converge.
     pub messages_to_convergence: Option<u64>,
-    /// Indexed by [`crate::OpId`]: individually planned operations first, then those of populations in order of invocation.
+    /// Indexed by [`crate::OpId`]: first the operations listed in the workload, then generated operations in order of invocation.
     pub operations: Vec<OperationOutcome>,
-    /// The effects of each fault, in the order of [`crate::setup::Setup::faults`].
+    /// When each fault was applied and what it changed, in the order of [`crate::setup::Setup::faults`].
     pub strikes: Vec<FaultRecord>,
-    /// How each operation of a population accesses the replicated state, in order of invocation. Individually planned operations
-    /// are not included, because the caller already knows them.
+    /// How each generated operation accesses the replicated state, in order of invocation. Operations listed in the workload are
+    /// not included, because the caller already knows them.
     pub accesses: Vec<Access>,
-    /// Times without a leader, if the protocol's facts state who leads.
+    /// The periods without a leader. Meaningful only if the protocol announces its leaders.
     pub leaderless: LeaderlessTime,
     pub violations: Vec<Violation>,
-    /// The number of digests that `verify` recomputed.
+    /// The number of published state digests that were recomputed because [`crate::setup::Setup::verify`] is set.
     pub verified: u64,
     /// Published digests that differ from the recomputed ones.
     pub mismatches: Vec<DigestMismatch>,
@@ -63,20 +65,19 @@ pub struct Outcome {
     pub record: Option<Box<Record>>,
 }
 
-/// Statistics of the gaps without an available leader. A replica is the leader from the fact that announces it until it steps
-/// down, crashes, or is replaced by a leader with a later term. A leader is unavailable while it is paused, or while partitions
-/// connect it to fewer than half of the members, itself included.
+/// Statistics of the gaps without an available leader. A replica counts as the leader from its announcement until it steps down,
+/// crashes, or is replaced by a leader with a later term. A leader is unavailable while it is paused, or while partitions let it
+/// reach fewer than half of the members, itself included.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct LeaderlessTime {
     /// The longest gap. The wait for the first leader counts as a gap.
     pub longest: Nanos,
     pub total: Nanos,
-    /// The time from the last loss of a leader to its replacement. 0 if no leader was lost; `None` if there is no leader at the
-    /// end.
+    /// The time from the last loss of a leader to its replacement. 0 if none was lost; `None` if the run ends leaderless.
     pub recovery: Option<Nanos>,
 }
 
-/// Messages from and to other replicas, and the bytes sent to them.
+/// One replica's traffic with other replicas: messages sent, messages received, and bytes sent.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct NodeTotals {
     pub sent: u32,
@@ -84,7 +85,7 @@ pub struct NodeTotals {
     pub bytes: u64,
 }
 
-/// The configured error bound of a wall clock, and its real error.
+/// The configured error bound of a wall clock, and the error that the clock actually had.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ClockBound {
     pub node: NodeId,
@@ -95,16 +96,16 @@ pub struct ClockBound {
     pub exceeded_at: Option<Time>,
 }
 
-/// Totals over the disks of all replicas. The ledger counts forced writes.
+/// Totals over the disks of all replicas. For the number of forced writes, see [`Ledger::forced_writes`].
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct DiskTotals {
     /// Records appended.
     pub records: u64,
-    /// Bytes of these records, frames included.
+    /// The size of the appended records, including their framing.
     pub bytes: u64,
-    /// Records that a full disk did not accept.
+    /// Records rejected by a full disk.
     pub refused: u64,
-    /// Records lost to crashes, corruption and wiped disks. A torn record counts for the crash that tore it.
+    /// Records lost to crashes, corruption and wiped disks. A torn record is attributed to the crash that interrupted its write.
     pub records_lost: u64,
     /// Forced writes interrupted by a crash.
     pub writes_cut: u64,
@@ -113,7 +114,7 @@ pub struct DiskTotals {
     pub torn: u64,
     /// Records that recovery could not read because of flipped bits.
     pub corrupt: u64,
-    /// Wipes of a disk that was not empty.
+    /// The number of times that a non-empty disk was erased.
     pub wiped: u64,
 }
 
@@ -129,7 +130,7 @@ impl fmt::Display for Digest {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StopReason {
-    /// The configured duration was over.
+    /// The configured duration had elapsed.
     Duration,
     /// No event was pending.
     Quiet,
@@ -163,8 +164,8 @@ pub struct OperationOutcome {
     /// The number of message delays: the longest chain of messages from the start of the last attempt to the response. Exact if
     /// no other operation ran concurrently.
     pub delays: u16,
-    /// The longest chain of messages from the start of the last attempt to the arrival of the request. The operation keeps this
-    /// depth while it waits at the replica.
+    /// The length of the longest chain of messages from the start of the last attempt to the request's arrival at a replica. A
+    /// deferred response continues this chain.
     pub(crate) depth: u16,
     /// The number of attempts, including the first.
     pub attempts: u16,
@@ -253,25 +254,23 @@ impl OperationStatus {
     }
 }
 
-/// When a fault was applied, and what it changed.
+/// The history of one configured fault: when it was applied, and what it changed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FaultRecord {
-    /// The fault as configured. If its target is chosen at run time, `planned.fault` names the nodes that it affected most
-    /// recently.
+    /// The fault as configured. If its target is chosen at run time, `planned.fault` names the most recently chosen nodes.
     pub planned: ScheduledFault,
     /// How often the fault was applied. 0 if the run ended first, the trigger never fired, or no node matched the target.
     pub times_applied: u32,
     pub first_applied: Option<Time>,
-    /// The time of each application, and the chosen node if the target is chosen at run time. Limited to the first
-    /// [`APPLICATIONS_KEPT_MAX`] applications.
+    /// The time of each of the first [`APPLICATIONS_KEPT_MAX`] applications, and its target if that was chosen at run time.
     pub applications: Vec<(Time, Option<NodeId>)>,
-    /// The fault before a target is filled in, if the target is chosen during the run.
+    /// If the target is chosen at run time: the fault before any target was filled in.
     pub template: Option<Fault>,
-    /// The number of nodes changed, summed over all applications. For a heal or a mend: the number of faults ended.
+    /// The number of nodes affected, summed over all applications. For a fault that repairs links: the faults that it ended.
     pub changed_count: u64,
     pub changed_nodes: NodeSetUnion,
     pub messages_lost: u64,
-    /// Messages that arrived late, twice or with other content because of the fault.
+    /// Messages that the fault delayed, duplicated or falsified.
     pub messages_changed: u64,
     pub records_lost: u64,
 }
@@ -295,7 +294,7 @@ impl FaultRecord {
         }
     }
 
-    /// The fault as it was applied, given the node chosen as its target at that time, if any.
+    /// The fault of one application, given the node that was chosen as its target, if any. `nodes` is the number of replicas.
     pub fn fault_at(&self, target_node: Option<NodeId>, nodes: u32) -> Fault {
         match (&self.template, &self.planned.target, target_node) {
             (Some(template), Some(target), Some(chosen_node)) => template.with_target(target, chosen_node, nodes),
@@ -309,7 +308,7 @@ impl FaultRecord {
     }
 }
 
-/// A published digest that differs from the one computed from the replica's state.
+/// A state digest that a replica published, but that differs from the digest recomputed from its state.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DigestMismatch {
     pub at: Time,
@@ -321,7 +320,7 @@ pub struct DigestMismatch {
 /// An error that aborts a run.
 #[derive(Clone, PartialEq, Debug)]
 pub enum RunError {
-    /// The topology does not fit the number of nodes, or no graph of its kind was found.
+    /// The topology does not fit the number of nodes, or no suitable random graph was found.
     Topology(InvalidTopology),
     /// A node sent messages and armed timers more than 2^31 times in total.
     SequenceOverflow(NodeId),
@@ -331,7 +330,7 @@ pub enum RunError {
         /// A lower bound on the number of groups.
         classes: usize,
     },
-    /// Time did not advance although events were processed.
+    /// Events kept occurring without time advancing.
     Livelock { at: Time, events: u64 },
 }
 
@@ -344,13 +343,13 @@ impl fmt::Display for RunError {
             }
             RunError::PartitionClasses { at, classes } => write!(
                 f,
-                "the partitions active at {at} split the nodes into {classes} or more groups; at most {PARTITION_CLASSES_MAX} are \
-                 possible, so let fewer partitions overlap"
+                "the partitions active at {at} split the nodes into {classes} or more groups, but the limit is \
+                 {PARTITION_CLASSES_MAX}; use fewer overlapping partitions"
             ),
             RunError::Livelock { at, events } => write!(
                 f,
                 "time does not advance beyond {at} after {events} events: the protocol keeps sending messages or arming timers \
-                 that take no time; give the network a latency"
+                 with zero delay; give the network a latency"
             ),
         }
     }

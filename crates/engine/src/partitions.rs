@@ -16,7 +16,7 @@ pub(crate) struct Partitions {
     pub(crate) any_active: bool,
     /// The class of each node, including clients.
     classes: Vec<u8>,
-    /// Bit `b` of `blocked[a]` is set if messages from class `a` to class `b` are lost.
+    /// Bit `b` of `blocked[a]` is set if messages from class `a` to class `b` are blocked.
     blocked: [u64; PARTITION_CLASSES_MAX],
     class_count: usize,
     /// A bitmask of the classes whose nodes reach fewer than half of the members. See [`Partitions::update_isolated`].
@@ -28,17 +28,18 @@ pub(crate) struct Partitions {
     epoch: u8,
 }
 
-/// The last epoch. A queue entry has six bits for the epoch, and 0 stands for none.
+/// The epoch saturates at this value, because an entry of the event queue has only six bits for it. 0 means no epoch.
 const EPOCH_MAX: u8 = 63;
 
 #[derive(Clone, Debug)]
 struct ActivePartition {
-    number: u32,
+    /// Links the fault that starts this partition to the fault that heals it.
+    id: u32,
     partition: Partition,
     activations: Activations,
-    /// The fault that is charged with the messages lost to this partition.
-    fault: usize,
-    /// For each class, a bitmask of the partition's sets that contain the class ([`Partition::containing_sets`]).
+    /// The fault to which messages lost to this partition are attributed.
+    fault_index: usize,
+    /// For each class, a bitmask of the partition's node sets that contain the class; see [`Partition::containing_sets`].
     sets_by_class: Vec<u64>,
 }
 
@@ -65,20 +66,20 @@ impl Partitions {
         self.any_active && self.blocked[class_of(from)] >> class_of(to) & 1 != 0
     }
 
-    /// A number from 1 that grows whenever a partition starts, until it reaches its maximum.
+    /// A counter that starts at 1 and is incremented whenever a partition starts, up to [`EPOCH_MAX`]. Messages carry the epoch
+    /// in which they were sent, so that most can skip the partition check on arrival.
     #[inline]
     pub(crate) fn epoch(&self) -> u8 {
         self.epoch
     }
 
-    /// Whether it is certain that no partition has started since `epoch`. A message that was not blocked then is not blocked now.
+    /// Returns `true` only if no partition has started since `epoch`. A message that was not blocked then is not blocked now.
     #[inline]
     pub(crate) fn none_started_since(&self, epoch: u8) -> bool {
         epoch == self.epoch && epoch < EPOCH_MAX
     }
 
-    /// Whether partitions let the node reach fewer than half of the members, itself included, as of the last
-    /// [`Partitions::update_isolated`].
+    /// Whether the node reached fewer than half of the members, itself included, at the last [`Self::update_isolated`].
     pub(crate) fn is_isolated(&self, node: NodeId) -> bool {
         self.isolated >> self.classes[node.index()] & 1 != 0
     }
@@ -100,28 +101,28 @@ impl Partitions {
         }
     }
 
-    /// The fault to charge with a lost message: the fault behind the first active partition that separates the two nodes.
+    /// The index of the fault behind the first active partition that blocks messages from `from` to `to`.
     pub(crate) fn responsible_fault(&self, from: NodeId, to: NodeId) -> usize {
         let (from, to) = (usize::from(self.classes[from.index()]), usize::from(self.classes[to.index()]));
         let blocking =
             self.active.iter().find(|active| active.partition.blocks(active.sets_by_class[from], active.sets_by_class[to]));
-        blocking.expect("a blocked message has an active partition that blocks it").fault
+        blocking.expect("a blocked message has an active partition that blocks it").fault_index
     }
 
-    /// Activates a partition. If an equal partition with this number is already active, adds an activation to it instead.
+    /// Activates a partition. If an equal partition with this id is already active, adds an activation to it instead.
     ///
     /// # Errors
-    /// The number of classes, if it would exceed [`PARTITION_CLASSES_MAX`].
-    pub(crate) fn add(&mut self, number: u32, partition: Partition, fault: usize) -> Result<(), usize> {
+    /// Returns the number of classes, if it would exceed [`PARTITION_CLASSES_MAX`].
+    pub(crate) fn add(&mut self, id: u32, partition: Partition, fault_index: usize) -> Result<(), usize> {
         self.start_count += 1;
         self.epoch = EPOCH_MAX.min(self.epoch + 1);
-        let is_same = |active: &&mut ActivePartition| active.number == number && active.partition == partition;
+        let is_same = |active: &&mut ActivePartition| active.id == id && active.partition == partition;
         if let Some(existing) = self.active.iter_mut().find(is_same) {
             existing.activations.begin(self.start_count);
             return Ok(());
         }
         let activations = Activations::new(self.start_count);
-        self.active.push(ActivePartition { number, partition, activations, fault, sets_by_class: Vec::new() });
+        self.active.push(ActivePartition { id, partition, activations, fault_index, sets_by_class: Vec::new() });
         let rebuilt = self.rebuild_classes();
         if rebuilt.is_err() {
             self.active.pop();
@@ -129,19 +130,19 @@ impl Partitions {
         rebuilt
     }
 
-    /// Ends all activations with this number, or only the oldest. Returns whether any was active.
-    pub(crate) fn remove(&mut self, number: u32, ending: EndedActivations) -> bool {
+    /// Ends all activations with this id, or only the oldest. Returns whether any was active.
+    pub(crate) fn remove(&mut self, id: u32, to_end: EndedActivations) -> bool {
         let count_before = self.active.len();
-        match ending {
-            EndedActivations::All => self.active.retain(|active| active.number != number),
+        match to_end {
+            EndedActivations::All => self.active.retain(|active| active.id != id),
             EndedActivations::Oldest => {
-                let matching = self.active.iter_mut().filter(|active| active.number == number);
+                let matching = self.active.iter_mut().filter(|active| active.id == id);
                 let Some(oldest) = matching.min_by_key(|active| active.activations.oldest_start_number()) else { return false };
                 if !oldest.activations.end_oldest() {
                     return true;
                 }
                 let ended = oldest.partition.clone();
-                self.active.retain(|active| active.number != number || active.partition != ended);
+                self.active.retain(|active| active.id != id || active.partition != ended);
             }
         }
         self.rebuild_classes().expect("removing partitions cannot add classes");
@@ -151,7 +152,7 @@ impl Partitions {
     /// Splits the nodes into classes: two nodes share a class if every active partition has them in the same sets.
     ///
     /// # Errors
-    /// A lower bound on the number of classes, if there are too many. The state is then unchanged.
+    /// Returns a lower bound on the number of classes, if there are too many. The state is then unchanged.
     fn rebuild_classes(&mut self) -> Result<(), usize> {
         let mut classes = vec![0; self.classes.len()];
         // Refine the classes by one partition at a time. `class_sets[class][i]` is the bitmask of the sets of partition `i` that
@@ -201,7 +202,7 @@ mod tests {
     }
 
     /// The reference implementation: applies the definition directly to a pair of nodes, without classes.
-    fn lost_by_definition(active: &[Partition], from: u32, to: u32) -> bool {
+    fn is_blocked_by_definition(active: &[Partition], from: u32, to: u32) -> bool {
         active.iter().any(|partition| match partition {
             Partition::Groups(groups) => {
                 let groups_of = |node| groups.iter().filter(move |group| group.contains(NodeId(node)));
@@ -222,20 +223,20 @@ mod tests {
         ];
         let mut state = Partitions::new(10);
         for active_bits in 0u32..8 {
-            for (number, partition) in partitions.iter().enumerate() {
-                state.remove(number as u32, EndedActivations::All);
-                if active_bits >> number & 1 != 0 {
-                    state.add(number as u32, partition.clone(), number).unwrap();
+            for (id, partition) in partitions.iter().enumerate() {
+                state.remove(id as u32, EndedActivations::All);
+                if active_bits >> id & 1 != 0 {
+                    state.add(id as u32, partition.clone(), id).unwrap();
                 }
             }
             let active: Vec<_> = (0..3).filter(|bit| active_bits >> bit & 1 != 0).map(|bit| partitions[bit].clone()).collect();
             for from in 0..10 {
                 for to in 0..10 {
-                    let lost = lost_by_definition(&active, from, to);
-                    assert_eq!(state.blocks(NodeId(from), NodeId(to)), lost, "{from} to {to} under {active:?}");
-                    if lost {
+                    let is_blocked = is_blocked_by_definition(&active, from, to);
+                    assert_eq!(state.blocks(NodeId(from), NodeId(to)), is_blocked, "{from} to {to} under {active:?}");
+                    if is_blocked {
                         let responsible = &partitions[state.responsible_fault(NodeId(from), NodeId(to))];
-                        assert!(lost_by_definition(std::slice::from_ref(responsible), from, to));
+                        assert!(is_blocked_by_definition(std::slice::from_ref(responsible), from, to));
                     }
                 }
             }
@@ -267,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn every_start_of_a_partition_ends_the_epoch() {
+    fn starting_a_partition_invalidates_earlier_epochs() {
         let mut state = Partitions::new(2);
         assert!(state.none_started_since(state.epoch()) && !state.none_started_since(0));
         let mut earlier_epochs = Vec::new();
@@ -298,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn activations_with_one_number_end_in_the_order_in_which_they_began() {
+    fn activations_with_the_same_id_end_oldest_first() {
         let mut state = Partitions::new(3);
         let (first, second) = (groups(&[(0, 1), (1, 3)]), groups(&[(0, 2), (2, 3)]));
         for partition in [&first, &second, &first] {

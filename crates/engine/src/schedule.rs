@@ -1,5 +1,7 @@
 //! Stores the pending events. Simulation takes them in order of time from a [`TimedSchedule`]. Exploration and replay choose the
-//! next event themselves from an [`UnorderedSchedule`]. The world only adds events; only drivers remove them.
+//! next event themselves from an [`UnorderedSchedule`]. The simulated world only adds events; only these drivers remove them.
+//!
+//! Each event has a causal `depth`: the number of messages in the chain that led to it.
 
 use crate::id::{NodeId, OpId};
 use crate::ledger::LinkClass;
@@ -8,14 +10,14 @@ use crate::world::Envelope;
 use std::collections::BTreeMap;
 
 pub(crate) trait Schedule<M> {
-    /// Whether events happen at their scheduled time. If `false`, the network draws no delays or losses, and timers are not added
-    /// to the schedule.
+    /// Whether events happen at their scheduled time. If `false`, links draw no delays or losses, and timers are not queued.
     const TIMED: bool;
 
     fn new() -> Self;
     /// Adds a message that will arrive at `to`.
     fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M);
-    /// Adds a message of the first link class that no partition blocked in `partition_epoch`.
+    /// Adds a message from the fast path. Its link class is [`LinkClass::FIRST`], and no partition blocked it when it was sent,
+    /// in `partition_epoch` (see [`crate::partitions::Partitions::epoch`]).
     fn push_unblocked_message(&mut self, key: Key, to: NodeId, depth: u16, _partition_epoch: u8, message: M) {
         self.push_message(key, to, depth, LinkClass::FIRST, message);
     }
@@ -25,9 +27,10 @@ pub(crate) trait Schedule<M> {
 /// A pending event other than the arrival of a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Event {
-    /// The queue entry of the timer with this index is due.
+    /// The timer with this index may be due. The event is stale if the timer was cancelled or moved.
     Timer(u8),
-    /// `Synced(incarnation, upto)`: a forced write has completed, and the first `upto` records are durable.
+    /// `Synced(incarnation, upto)`: a forced write has completed, and the first `upto` records are durable. `incarnation` is the
+    /// node's crash count when it requested the write.
     Synced(u16, u32),
     /// A request with this message number arrives at a replica.
     RequestArrival(OpId, u32),
@@ -35,16 +38,17 @@ pub(crate) enum Event {
     ReplyArrival(u32),
     /// An operation's overall timeout expires.
     Timeout(OpId),
-    /// A client's backoff or attempt timeout expires. The number is the wait's generation; the event is stale if the client has
+    /// A client's backoff or attempt timeout expires. The number identifies the wait; the event is stale if the client has
     /// started another wait since.
     WaitOver(OpId, u32),
-    /// A client of a population starts its next operation.
+    /// A client starts its next generated operation.
     NextOperation,
     /// The relayed message with this number arrives at the end of a hop.
     HopArrival(u64),
-    /// A host finishes serving the head of its inbox. The number is the completion's generation; the event is stale if the host
-    /// has rescheduled the completion since.
+    /// A host finishes processing the first item in its inbox. The number identifies the completion; the event is stale if the
+    /// host has rescheduled the completion since.
     ServiceDone(u32),
+    /// A node's wall clock makes a random jump.
     ClockJump,
     /// A node sends the message with this number, which it delayed because it is byzantine or busy with signatures.
     DelayedSend(u64),
@@ -64,6 +68,7 @@ pub(crate) struct TimedSchedule<M> {
     event_data: Store<u64>,
 }
 
+/// A decoded queue entry.
 pub(crate) enum DueEvent<M> {
     Message(LinkClass, M),
     Event(Event),
@@ -92,7 +97,7 @@ impl<M> Schedule<M> for TimedSchedule<M> {
 
     #[inline]
     fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event) {
-        // Within `OTHER_CLASS`, the tag's timer field identifies the variant. Keep these numbers in step with `unpack`.
+        // Within `OTHER_CLASS`, the tag's timer field identifies the variant. These numbers must match `unpack`.
         let (class, subtype, data) = match event {
             Event::Timer(timer) => (TIMER_CLASS, u32::from(timer), 0),
             Event::Synced(incarnation, upto) => (DISK_CLASS, 0, u64::from(incarnation) << 32 | u64::from(upto)),
@@ -122,7 +127,7 @@ fn pack(operation: OpId, number: u32) -> u64 {
 }
 
 impl<M> TimedSchedule<M> {
-    /// Removes the next entry. [`TimedSchedule::unpack`] gives its event.
+    /// Removes the next entry. Decode it with [`TimedSchedule::unpack`].
     #[inline(always)]
     pub(crate) fn pop(&mut self) -> Option<Entry> {
         self.wheel.prefetch_next();
@@ -170,7 +175,7 @@ impl<M> TimedSchedule<M> {
     }
 }
 
-/// The pending events for drivers that choose the next one. Armed timers are not included: the nodes hold them.
+/// The pending events for drivers that choose the next event themselves. Armed timers are stored in the nodes, not here.
 #[derive(Clone, Debug)]
 pub(crate) struct UnorderedSchedule<M> {
     /// The messages in flight, keyed by sender and sequence number.
@@ -186,7 +191,7 @@ pub(crate) struct SentMessage<M> {
     pub(crate) depth: u16,
     pub(crate) class: LinkClass,
     pub(crate) message: M,
-    /// The sender. [`Key`] holds only its rank.
+    /// The sender. [`Key`] holds only the sender's rank, its position in the tie-breaking order.
     pub(crate) from: NodeId,
 }
 
@@ -204,7 +209,7 @@ impl<M> Schedule<M> for UnorderedSchedule<M> {
     }
 
     fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M) {
-        // Without timing, ranks equal node numbers.
+        // Untimed drivers do not permute the nodes, so the rank equals the node id.
         let from = NodeId(key.rank());
         self.messages.insert((from, key.sequence()), SentMessage { key, to, depth, class, message, from });
     }

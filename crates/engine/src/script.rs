@@ -1,27 +1,28 @@
-//! Scripts: the outcomes of random draws as data. A run can record a script, and another run can follow it. An outcome is
+//! A script lists the outcomes of a run's random draws. One run can record a script, and another run can follow it. An outcome is
 //! identified by its link or node and by its position among the draws there. A script is therefore independent of the random
 //! streams, and deleting one outcome does not shift the others. Outcomes that the script lacks are drawn as usual.
 
 use crate::collections::HashMap;
 use crate::id::NodeId;
 use crate::ledger::DropCause;
-use crate::network::Ends;
+use crate::network::Endpoints;
 pub use crate::network::{Transit, TransitCorruption};
 use crate::workload::ListedOperation;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// How a message crosses a link, or why it is lost. A partition blocks the message regardless of its scripted fate.
+/// What happens to a message: its delay, duplication and corruption, or the cause of its loss. A partition blocks a message
+/// regardless of its scripted fate.
 pub type Fate = Result<Transit, DropCause>;
 
-/// Outcomes by the index of their draw, from 0.
+/// Maps the zero-based position of a draw to its outcome.
 pub type Outcomes<T> = BTreeMap<u32, T>;
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Script {
-    /// The fates of messages by (sender, receiver), indexed by the message's position on that link. Clients are numbered after
-    /// the replicas.
+    /// The fates of the messages on each (sender, receiver) link, in order of sending. Client ids follow the replica ids.
     pub messages: BTreeMap<(NodeId, NodeId), Outcomes<Fate>>,
+    /// The outcomes of the nodes' own draws, by purpose and node.
     pub draws: BTreeMap<(NodeDraw, NodeId), Outcomes<u64>>,
 }
 
@@ -44,11 +45,11 @@ impl Script {
     }
 }
 
-/// The outcomes of all random draws of a run.
+/// The recorded outcomes of all random draws of a run.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Record {
     pub script: Script,
-    /// The operations of populations in the order of invocation, each with the index of its population.
+    /// The generated client operations in order of invocation, each with the index of its client population.
     pub operations: Vec<(u32, ListedOperation)>,
 }
 
@@ -56,14 +57,14 @@ pub struct Record {
 #[derive(Clone, Debug)]
 pub(crate) struct ActiveScript {
     script: std::sync::Arc<Script>,
-    message_counts: HashMap<Ends, u32>,
+    message_counts: HashMap<Endpoints, u32>,
     draw_counts: HashMap<(NodeDraw, NodeId), u32>,
     /// `None` if the run is not recorded.
     pub(crate) record: Option<Record>,
 }
 
 impl ActiveScript {
-    /// `None` if the setup has no script and asks for no record.
+    /// `None` if the setup neither has a script nor enables recording.
     pub(crate) fn new(setup: &crate::setup::Setup) -> Option<Box<ActiveScript>> {
         (setup.records || !setup.script.is_empty()).then(|| {
             Box::new(ActiveScript {
@@ -75,26 +76,27 @@ impl ActiveScript {
         })
     }
 
-    /// The fate of the next message on a link. `drawn` applies if the script has none, or if a partition blocks the message.
-    pub(crate) fn decide_fate(&mut self, link: Ends, drawn: Fate) -> Fate {
-        let number = next_draw_index(&mut self.message_counts, link);
+    /// Returns and records the fate of the next message on a link: the scripted fate, or `drawn` if there is none. A message that
+    /// a partition blocks keeps that fate and is not recorded.
+    pub(crate) fn resolve_fate(&mut self, link: Endpoints, drawn: Fate) -> Fate {
+        let position = next_draw_index(&mut self.message_counts, link);
         if drawn == Err(DropCause::Partition) {
             return drawn;
         }
-        let fate = self.script.messages.get(&link).and_then(|fates| fates.get(&number)).copied().unwrap_or(drawn);
+        let fate = self.script.messages.get(&link).and_then(|fates| fates.get(&position)).copied().unwrap_or(drawn);
         if let Some(record) = &mut self.record {
-            record.script.messages.entry(link).or_default().insert(number, fate);
+            record.script.messages.entry(link).or_default().insert(position, fate);
         }
         fate
     }
 
-    /// The outcome of a node's next draw. `drawn` applies unless the script has a value within `valid_range`.
-    pub(crate) fn decide(&mut self, draw: NodeDraw, node: NodeId, drawn: u64, valid_range: RangeInclusive<u64>) -> u64 {
-        let number = next_draw_index(&mut self.draw_counts, (draw, node));
-        let scripted = self.script.draws.get(&(draw, node)).and_then(|outcomes| outcomes.get(&number));
+    /// Returns and records the outcome of a node's next draw: the scripted value if it is in `valid_range`, else `drawn`.
+    pub(crate) fn resolve_draw(&mut self, purpose: NodeDraw, node: NodeId, drawn: u64, valid_range: RangeInclusive<u64>) -> u64 {
+        let position = next_draw_index(&mut self.draw_counts, (purpose, node));
+        let scripted = self.script.draws.get(&(purpose, node)).and_then(|outcomes| outcomes.get(&position));
         let outcome = scripted.copied().filter(|scripted| valid_range.contains(scripted)).unwrap_or(drawn);
         if let Some(record) = &mut self.record {
-            record.script.draws.entry((draw, node)).or_default().insert(number, outcome);
+            record.script.draws.entry((purpose, node)).or_default().insert(position, outcome);
         }
         outcome
     }

@@ -3,8 +3,8 @@
 
 use crate::time::{Nanos, Time};
 
-/// The slowdown of a server at normal speed.
-const NORMAL_SLOWDOWN: u32 = 1_000;
+/// The slowdown at normal speed, in thousandths.
+const NORMAL_PERMILLE: u32 = 1_000;
 
 /// The remaining work has this many fractional bits, so that rounding errors do not add up over many interruptions. At most 54,
 /// because a 64-bit duration, shifted left by this count and multiplied by 1000, must fit into 128 bits.
@@ -13,18 +13,17 @@ const FRACTION_BITS: u32 = 48;
 /// A server with at most one job.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Server {
-    /// The factor on the duration of a job, in thousandths: 1000 is normal speed, and 2000 takes twice as long.
+    /// The factor by which jobs take longer than normal, in thousandths: 1000 is normal speed, and 2000 is half speed.
     slowdown_permille: u32,
     /// `None` while the server is idle or paused.
     working_since: Option<Time>,
-    /// The work that remained at `working_since`, as a duration at normal speed, in fixed-point ns with [`FRACTION_BITS`]
-    /// fractional bits.
+    /// The work that remained at `working_since`, in ns at normal speed, with [`FRACTION_BITS`] fractional bits.
     remaining_work: u128,
 }
 
 impl Server {
     pub(crate) fn new() -> Server {
-        Server { slowdown_permille: NORMAL_SLOWDOWN, working_since: None, remaining_work: 0 }
+        Server { slowdown_permille: NORMAL_PERMILLE, working_since: None, remaining_work: 0 }
     }
 
     /// Starts a job that takes this long at normal speed. Returns when it will end if nothing changes.
@@ -37,7 +36,7 @@ impl Server {
     pub(crate) fn resume(&mut self, now: Time) -> Time {
         self.working_since = Some(now);
         let duration =
-            (self.remaining_work.saturating_mul(self.slowdown_permille.into()) / u128::from(NORMAL_SLOWDOWN)) >> FRACTION_BITS;
+            (self.remaining_work.saturating_mul(self.slowdown_permille.into()) / u128::from(NORMAL_PERMILLE)) >> FRACTION_BITS;
         now + Nanos::try_from(duration).unwrap_or(Nanos::MAX)
     }
 
@@ -45,7 +44,7 @@ impl Server {
     pub(crate) fn pause(&mut self, now: Time) -> Nanos {
         let work_time = self.busy_time(now);
         self.working_since = None;
-        let work_done = (u128::from(work_time) << FRACTION_BITS) * u128::from(NORMAL_SLOWDOWN);
+        let work_done = (u128::from(work_time) << FRACTION_BITS) * u128::from(NORMAL_PERMILLE);
         self.remaining_work =
             self.remaining_work.saturating_sub(work_done.checked_div(self.slowdown_permille.into()).unwrap_or(u128::MAX));
         work_time
@@ -76,7 +75,7 @@ mod tests {
         let mut server = Server::new();
         let mut end = server.start_job(Time::ZERO, 10_000);
         for &(at, permille) in changes {
-            assert!(at < end.0, "the job is over before the change at {at}");
+            assert!(at < end.0, "the job ends before the change at {at}");
             server.pause(Time(at));
             server.set_slowdown(permille);
             end = server.resume(Time(at));
@@ -89,7 +88,7 @@ mod tests {
         assert_eq!(end_after_changes(&[]), 10_000);
         assert_eq!(end_after_changes(&[(0, 2_500)]), 25_000);
         assert_eq!(end_after_changes(&[(4_000, 3_000)]), 4_000 + 3 * 6_000);
-        assert_eq!(end_after_changes(&[(4_000, 3_000), (7_000, 1_000)]), 7_000 + 5_000, "3,000 ns did the work of 1,000");
+        assert_eq!(end_after_changes(&[(4_000, 3_000), (7_000, 1_000)]), 7_000 + 5_000, "3,000 slow ns equal 1,000 normal ns");
         assert_eq!(end_after_changes(&[(4_000, 500)]), 7_000);
         assert_eq!(end_after_changes(&[(0, 1_000_000_000), (5_000_000, 1_000)]), 5_000_000 + 9_995);
         assert_eq!(end_after_changes(&[(5_000, 0)]), 5_000);

@@ -20,22 +20,23 @@ pub struct Setup {
     pub seed: u64,
     /// The number of replicas, at least 1.
     pub nodes: u32,
-    /// The number of clients that issue individually planned operations. Their pseudo-nodes are numbered from `nodes` on; the
-    /// clients of [`Setup::populations`] follow.
+    /// The number of clients whose operations the [`Workload`] lists in advance. Their node ids start at `nodes`; the clients of
+    /// [`Setup::populations`] follow.
     pub clients: u32,
-    /// Clients that generate their own operations.
+    /// Groups of clients that generate their operations during the run.
     pub populations: Vec<Population>,
     /// The run ends at this time, even if messages are in flight.
     pub duration: Nanos,
     /// Whether the run may end earlier.
     pub until: StopCondition,
+    /// The order of events at the same instant.
     pub ties: TieBreak,
     pub network: Network,
     /// Hosts with a service time or a limited network interface. All other replicas handle messages instantly.
     pub hosts: Vec<HostGroup>,
     /// Disks with a write latency or a capacity; all others are instant and unlimited.
     pub disks: Vec<DiskGroup>,
-    /// Clocks that deviate; all others show true time.
+    /// Clocks with an offset, drift or jumps. All others show true time, the simulator's own time.
     pub clocks: Vec<ClockGroup>,
     /// The faults in ascending order of time. [`crate::nemesis`] generates random ones.
     pub faults: Vec<ScheduledFault>,
@@ -43,14 +44,14 @@ pub struct Setup {
     pub script: Arc<Script>,
     /// Whether to record the outcomes of all random draws in [`crate::outcome::Outcome::record`].
     pub records: bool,
-    /// The length of a round, in ns. The spread of each update (its coverage) is reported after every round.
+    /// The length of a round, in ns. Reports show how far each update has spread after every round.
     pub round: Nanos,
-    /// Whether to recompute published digests from the replicas' states, at sampled events and at the end.
+    /// Whether to check the state digests that replicas publish by recomputing them, at sampled events and at the end.
     pub verify: bool,
 }
 
 impl Setup {
-    /// A full mesh of replicas with true clocks, without clients and faults: a base to build on.
+    /// A minimal setup: a full mesh of replicas with perfect clocks, and no clients or faults.
     pub fn plain(seed: u64, nodes: u32, duration: Nanos, latency: Distribution) -> Setup {
         Setup {
             seed,
@@ -72,17 +73,17 @@ impl Setup {
         }
     }
 
-    /// The drift of a node's clock without faults, in parts per billion.
+    /// The configured drift of a node's clock, ignoring faults, in parts per billion.
     pub fn usual_drift(&self, node: NodeId) -> i64 {
         configured_drift(&self.clocks, RandomStreams::from_seed(self.seed).stream(Purpose::Clock), node)
     }
 
     /// All sets of replicas that the setup names, except in faults and network changes.
     pub(crate) fn node_sets(&self) -> impl Iterator<Item = &NodeSet> {
-        let machines = self.clocks.iter().map(|clocks| &clocks.nodes).chain(self.hosts.iter().map(|hosts| &hosts.nodes));
+        let clocks_and_hosts = self.clocks.iter().map(|clocks| &clocks.nodes).chain(self.hosts.iter().map(|hosts| &hosts.nodes));
         let disks = self.disks.iter().map(|disks| &disks.nodes);
         let homes = self.populations.iter().map(|population| &population.homes);
-        machines.chain(disks).chain(&self.network.sites.members).chain(homes)
+        clocks_and_hosts.chain(disks).chain(&self.network.sites.members).chain(homes)
     }
 }
 
@@ -91,16 +92,16 @@ impl Setup {
 pub enum StopCondition {
     /// When the configured duration has elapsed.
     Duration,
-    /// As soon as all planned events have happened, no operation is open or scheduled, and the replicas have converged.
+    /// As soon as all planned events have happened, no operation is in progress or scheduled, and the replicas have converged.
     Converged,
 }
 
 /// The order of events at the same instant.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum TieBreak {
-    /// By a permutation of the sources that depends on the seed, so that no node wins every race.
+    /// By a seed-dependent permutation of the source nodes, so that no node wins every race.
     Permuted,
-    /// By the node number of the source.
+    /// By the id of the source node.
     Source,
 }
 
@@ -108,14 +109,14 @@ pub enum TieBreak {
 pub struct Network {
     pub topology: Topology,
     pub routing: Routing,
-    /// All kinds of link, at least one. The first applies wherever [`Sites`] does not name another.
+    /// The link definitions, at least one. The first applies wherever [`Sites`] does not select another.
     pub links: Vec<Link>,
-    /// The names of the link classes by which the ledger counts messages between replicas: 1 to [`LINK_CLASSES_MAX`].
+    /// The names of the link classes, 1 to [`LINK_CLASSES_MAX`] of them. Traffic between replicas is counted by class.
     pub classes: Vec<String>,
-    /// The site of each replica, which determines the links between them.
+    /// The site (such as a region) of each replica, and the links between sites.
     pub sites: Sites,
-    /// One-way delay between a client and its home replica. This connection has the loss and reordering of the first link, but no
-    /// bandwidth limit. `None`: no delay and no loss.
+    /// The one-way delay between a client and its home, the replica next to which it is located. This connection has the loss and
+    /// reordering of the first link, but no bandwidth limit. If `None`, it has neither delay nor loss.
     pub client_latency: Option<RandomDuration>,
     /// Whether each client is located at the site of its home replica. If so, its messages to and from any other replica also
     /// cross a link equivalent to the link between the two replicas, with the same partitions and degradations. Otherwise all
@@ -123,8 +124,7 @@ pub struct Network {
     pub clients_at_sites: bool,
     /// Changes of the topology, in ascending order of time.
     pub changes: Vec<ScheduledChange>,
-    /// A cache of tables that the engine builds from the links, shared by clones to save work in later runs. Start with the
-    /// default.
+    /// A cache of the sampling tables built from `links`, shared by clones. Initialise it with `Default::default()`.
     pub prepared: LinkTableCache,
 }
 
@@ -132,12 +132,12 @@ pub struct Network {
 pub const LINK_CLASSES_MAX: usize = 200;
 
 impl Network {
-    /// A full mesh of links that only delay messages. Clients are next to their replicas.
+    /// A full mesh of links that only delay messages. Clients have no latency.
     pub fn faultless(latency: Distribution) -> Network {
         Network::mesh(Link::faultless(latency))
     }
 
-    /// A full mesh of links of this kind. Clients are next to their replicas.
+    /// A full mesh of copies of `link`. Clients have no latency.
     pub fn mesh(link: Link) -> Network {
         Network {
             topology: Topology::Mesh,
@@ -167,22 +167,22 @@ pub enum Routing {
 /// A link in one direction. Each ordered pair of replicas has its own.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Link {
-    /// The class under which the ledger counts messages: an index into [`Network::classes`].
+    /// The class under which messages on this link are counted: an index into [`Network::classes`].
     pub class: u8,
     /// One-way delay of a message, without queueing and transmission time.
     pub latency: Distribution,
     pub loss: Probability,
     /// Additional losses that come in bursts.
     pub bursts: Option<BurstLoss>,
-    /// Changes to the content of some messages.
+    /// Random corruption of the content of messages.
     pub corruption: Option<Corruption>,
     /// The probability that a message arrives twice. Each copy has its own delay.
     pub duplication: Probability,
     /// Extra delays that let other messages overtake.
     pub reordering: Option<Reordering>,
-    /// How messages are split into packets; `None`: not at all.
+    /// How messages are split into packets. If `None`, messages have no packet overhead.
     pub packets: Option<Packets>,
-    /// `None`: unlimited.
+    /// If `None`, the bandwidth is unlimited.
     pub bandwidth: Option<Bandwidth>,
 }
 
@@ -207,6 +207,7 @@ impl Link {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Reordering {
     pub probability: Probability,
+    /// The additional delay of a reordered message.
     pub extra: RandomDuration,
 }
 
@@ -215,7 +216,7 @@ pub struct Reordering {
 pub struct Bandwidth {
     /// At least 1.
     pub bytes_per_second: u64,
-    /// The size of the queue, including the message in transmission. Messages that do not fit are dropped. `None`: unlimited.
+    /// The size of the queue, including the message in transmission. Messages that do not fit are dropped. Unlimited if `None`.
     pub queue_bytes: Option<u64>,
 }
 
@@ -227,13 +228,12 @@ pub struct Packets {
     pub header_bytes: u32,
 }
 
-/// The site of each replica. Replicas without a site use the first link to all others.
+/// Groups replicas into sites, such as regions. A replica without a site reaches all others over the first link definition.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Sites {
     /// The replicas of each site. A replica has at most one site; a site may be empty.
     pub members: Vec<NodeSet>,
-    /// A row-major matrix with one row per sending site and one column per receiving site. Each entry is an index into
-    /// [`Network::links`].
+    /// Indices into [`Network::links`], as a row-major matrix with a row per sending site and a column per receiving site.
     pub between: Vec<u32>,
 }
 
@@ -247,10 +247,10 @@ pub struct ScheduledChange {
 /// A change of the topology or of the replicas' sites.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NetworkChange {
-    /// `Links(number, linked, pairs)`: these pairs become neighbours (`true`) or stop being neighbours (`false`), until this
-    /// number is undone or a later change names the pair.
+    /// `Links(id, linked, pairs)`: links (`true`) or unlinks (`false`) these pairs of nodes, until this change is undone or a
+    /// later change names the same pair.
     Links(u32, bool, Vec<(u32, u32)>),
-    /// Undoes the change with this number. Each of its pairs reverts to the latest remaining change that names the pair, or else
+    /// Undoes the change with this id. Each of its pairs reverts to the latest remaining change that names the pair, or else
     /// to the original topology.
     Undo(u32),
     /// `Attach(nodes, neighbours)`: `nodes` lose all their links and are linked to `neighbours` instead. Earlier changes of their
@@ -260,7 +260,7 @@ pub enum NetworkChange {
     Move(NodeSet, Option<u16>),
 }
 
-/// The host properties of a group of replicas. Replicas in no group handle messages instantly.
+/// The processing and network limits of the machines that run a group of replicas. Other replicas handle messages instantly.
 #[derive(Clone, PartialEq, Debug)]
 pub struct HostGroup {
     /// A replica belongs to at most one group of hosts.
@@ -268,12 +268,11 @@ pub struct HostGroup {
     /// The service time of a message or request. A host serves them one at a time in FIFO order, and the handler runs at the end
     /// of the service time. Timers and completed writes bypass the queue.
     pub service: Option<RandomDuration>,
-    /// The maximum number of messages and requests waiting or being handled. `None`: unlimited.
+    /// The maximum number of messages and requests waiting or being handled. Unlimited if `None`.
     pub inbox: Option<u32>,
     pub overflow: OverflowPolicy,
     /// The outgoing network interface. It carries all messages to other replicas, and responses to clients whose home is another
-    /// replica ([`Network::clients_at_sites`]). Messages that are already queued are still transmitted if the host pauses or
-    /// crashes.
+    /// replica ([`Network::clients_at_sites`]). Queued messages are still transmitted if the host pauses or crashes.
     pub egress: Option<Bandwidth>,
 }
 
@@ -291,12 +290,12 @@ pub enum OverflowPolicy {
     Shed,
     /// The host runs out of memory and crashes.
     Crash {
-        /// The time until the host restarts by itself, in ns. `None`: only a fault can restart it.
+        /// The time until the host restarts by itself, in ns. If `None`, only a fault can restart it.
         restart_after: Option<Nanos>,
     },
 }
 
-/// The disks of some replicas. All others are unlimited and complete forced writes at once.
+/// The disks of a group of replicas. All other disks are unlimited, and complete forced writes (`fsync`) instantly.
 #[derive(Clone, PartialEq, Debug)]
 pub struct DiskGroup {
     /// A replica belongs to at most one group of disks.
@@ -304,12 +303,12 @@ pub struct DiskGroup {
     /// The duration of a forced write; `None` if writes complete instantly. A disk performs forced writes one at a time in FIFO
     /// order. Each covers the records that were appended before it was requested.
     pub sync: Option<RandomDuration>,
-    /// The capacity for records, including those not yet forced and a frame of [`crate::disk::FRAME_BYTES`] for each. See
-    /// [`crate::Actor::disk_full`]. `None`: unlimited.
+    /// The capacity of the disk; unlimited if `None`. Every record counts, whether forced or not, with
+    /// [`crate::disk::FRAME_BYTES`] of framing. See [`crate::Actor::disk_full`].
     pub capacity_bytes: Option<u64>,
 }
 
-/// How the clocks of some replicas deviate from true time.
+/// How the clocks of a group of replicas deviate from true time.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ClockGroup {
     /// A replica belongs to at most one group of clocks.
@@ -320,8 +319,8 @@ pub struct ClockGroup {
     pub drift_ppb: Spread,
     pub wander: Option<Wander>,
     pub jumps: Option<ClockJumps>,
-    /// The bound on the error of the wall clock that replicas can read, in ns ([`crate::Context::clock_bound`]). Nothing enforces
-    /// it; the outcome reports clocks that exceeded it.
+    /// The bound on the wall clock's error that replicas read with [`crate::Context::clock_bound`], in ns. It is not enforced,
+    /// but the outcome reports clocks that exceeded it.
     pub bound_ns: Option<u64>,
 }
 
@@ -332,7 +331,7 @@ impl ClockGroup {
     }
 }
 
-/// A drift that rises and falls periodically, as a crystal's does with the temperature over a day. Each clock has its own phase.
+/// A periodic change of the drift, as daily temperature cycles cause in a crystal. Each clock has its own phase.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Wander {
     /// The maximum change of the drift in either direction, in parts per billion; not negative.
@@ -346,6 +345,7 @@ pub struct Wander {
 pub struct ClockJumps {
     /// The true time between two jumps, at least 1 ns.
     pub every: RandomDuration,
+    /// The signed size of a jump, in ns.
     pub by_ns: Spread,
 }
 

@@ -15,7 +15,7 @@ pub const MILLISECOND: Nanos = 1_000_000;
 /// One second in [`Nanos`].
 pub const SECOND: Nanos = 1_000_000_000;
 
-/// An instant of true simulated time, in nanoseconds since the start. Nodes cannot see it: they read their own clocks.
+/// An instant of the simulator's own ("true") time, in nanoseconds since the start. Nodes can read only their own clocks.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub struct Time(pub u64);
 
@@ -70,7 +70,7 @@ impl fmt::Display for Time {
     }
 }
 
-/// Formats a duration exactly, in its largest unit: `1.5s`, `250ms`, `17ns`.
+/// Formats a duration exactly, in the largest unit that fits: `1.5s`, `250ms`, `17ns`.
 pub fn format_duration(nanos: Nanos) -> String {
     let (unit, name) = match nanos {
         0 => return "0s".to_string(),
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn time_saturates_at_its_end() {
+    fn time_arithmetic_saturates() {
         assert_eq!(Time(u64::MAX - 1) + 5, Time::NEVER);
         assert_eq!(Time(3).since(Time(5)), 0);
     }

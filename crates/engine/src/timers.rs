@@ -1,16 +1,15 @@
-//! Timers with lazy rescheduling. Postponing an armed timer only updates the stored deadline; the existing queue entry is
-//! requeued when it is popped. A timeout that every message resets therefore costs one store per message instead of one queue
-//! entry.
+//! Timers with lazy rescheduling. Postponing an armed timer only updates the stored deadline; its existing entry in the event
+//! queue is requeued when it is popped. Resetting a timeout on every message therefore costs one memory write per message instead
+//! of one queue entry.
 
 /// The state of one timer of one node. Packed into 20 bytes, so that a node with a tiny actor and one timer fits a cache line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(Rust, packed(4))]
 pub struct TimerSlot {
-    /// The true time at which the timer is due, in ns; `u64::MAX` if it is not armed.
+    /// The simulator's time at which the timer is due, in ns; `u64::MAX` if it is not armed.
     pub(crate) deadline: u64,
-    /// The time of the valid queue entry; `u64::MAX` if there is none. An entry popped at another time is stale, because the
-    /// timer was armed again since. Invariant: `queued_at <= deadline` while the timer is armed and the schedule keeps entries
-    /// for it.
+    /// The time of the timer's current queue entry; `u64::MAX` if there is none. An entry with any other time is stale.
+    /// Invariant: `queued_at <= deadline` while the timer is armed, in a schedule that queues timers.
     pub(crate) queued_at: u64,
     /// The node's sequence number when the timer was last armed. Orders timers that are due at the same time.
     pub(crate) sequence: u32,
@@ -34,7 +33,7 @@ impl TimerSlot {
         self.deadline != u64::MAX
     }
 
-    /// Arms the timer. Returns whether the schedule needs a new entry for it.
+    /// Arms the timer. Returns whether the caller must push a new queue entry for it.
     #[inline]
     pub(crate) fn arm(&mut self, deadline: u64, sequence: u32) -> bool {
         self.deadline = deadline;
@@ -51,7 +50,7 @@ impl TimerSlot {
         self.deadline = u64::MAX;
     }
 
-    /// Checks a popped entry of this timer, given its time and sequence number.
+    /// Decides what to do with a popped queue entry of this timer, given the entry's time and sequence number.
     #[inline]
     pub(crate) fn check_entry(&mut self, time: u64, sequence: u32) -> TimerEntry {
         if self.deadline == time && self.sequence == sequence {
@@ -72,7 +71,7 @@ pub const fn count<T: crate::Timer>() -> usize {
     T::Slots::COUNT
 }
 
-/// The timers of a node, stored inside it: `[TimerSlot; N]`.
+/// The storage for a node's timers, usually `[TimerSlot; N]`.
 pub trait Slots: Clone + 'static {
     const COUNT: usize;
     const UNARMED: Self;
@@ -125,9 +124,9 @@ mod tests {
     fn moving_later_requeues_and_moving_earlier_leaves_a_stale_entry() {
         let mut slot = TimerSlot::UNARMED;
         assert!(slot.arm(100, 1));
-        assert!(!slot.arm(300, 2), "later: the entry at 100 will requeue itself");
+        assert!(!slot.arm(300, 2), "a later deadline reuses the entry at 100");
         assert_eq!(slot.check_entry(100, 1), TimerEntry::Requeue(300, 2));
-        assert!(slot.arm(200, 3), "earlier: a new entry");
+        assert!(slot.arm(200, 3), "an earlier deadline needs a new entry");
         assert_eq!(slot.check_entry(200, 3), TimerEntry::Fires);
         assert_eq!(slot.check_entry(300, 2), TimerEntry::Stale);
     }
@@ -137,7 +136,7 @@ mod tests {
         let mut slot = TimerSlot::UNARMED;
         assert!(slot.arm(100, 1));
         slot.cancel();
-        assert!(!slot.arm(150, 2), "the entry at 100 still waits and serves again");
+        assert!(!slot.arm(150, 2), "the entry at 100 is still queued and is reused");
         assert_eq!(slot.check_entry(100, 1), TimerEntry::Requeue(150, 2));
         slot.cancel();
         assert_eq!(slot.check_entry(150, 2), TimerEntry::Stale);

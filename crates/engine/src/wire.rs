@@ -1,5 +1,4 @@
-//! The wire encoding, which determines byte counts and run digests. There is no decoder: a simulated message is passed to the
-//! receiver as a value.
+//! The wire encoding, which determines byte counts and run digests. There is no decoder, because messages are passed as values.
 
 #![warn(missing_docs)]
 
@@ -13,14 +12,13 @@ use std::rc::Rc;
 
 /// A value with a canonical, portable encoding: two values are equal if and only if their encodings are equal.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` has no encoding for messages, records, requests and responses",
-    note = "derive it for a type of your own: `#[derive(Wire)]`",
-    note = "the whole numbers with an encoding are `u8`, `u32`, `u64` and `i64`; a `usize` differs between machines",
-    note = "use `Vec`, `BTreeMap` and `BTreeSet` for collections; those with hashes have no fixed order"
+    message = "`{Self}` has no wire encoding, which messages, records, requests and responses need",
+    note = "for your own types, add `#[derive(Wire)]`",
+    note = "the supported integers are `u8`, `u32`, `u64` and `i64`; the size of `usize` differs between machines",
+    note = "for collections, use `Vec`, `BTreeMap` or `BTreeSet`; hash maps and hash sets have no fixed order"
 )]
 pub trait Wire {
-    /// Writes the encoding: little-endian integers, a length before each sequence, and a tag byte before the fields of an enum
-    /// variant.
+    /// Writes the encoding. Integers are little-endian, sequences start with a length, and enum variants with a tag byte.
     fn encode(&self, sink: &mut impl Sink);
 
     /// The length of the encoding in bytes.
@@ -38,7 +36,7 @@ pub trait Wire {
     }
 }
 
-/// The target of an encoding: a byte counter, a digest, or the bytes on a disk.
+/// Receives an encoding, to count its bytes, hash it, or store it on a simulated disk.
 pub trait Sink {
     /// Writes one byte.
     fn u8(&mut self, value: u8);
@@ -48,7 +46,7 @@ pub trait Sink {
     fn u64(&mut self, value: u64);
     /// Writes a byte string, prefixed with its length as a `u32`.
     fn bytes(&mut self, value: &[u8]);
-    /// Accounts for a part by its cached length and digest, without encoding it again.
+    /// Adds a nested value by its cached length and digest, without encoding it again.
     fn precomputed(&mut self, length: u64, digest: u64);
 
     /// Writes eight bytes in two's complement.
@@ -142,7 +140,7 @@ impl<T: Wire> SharedContent<T> {
 }
 
 impl<T> SharedContent<T> {
-    /// Whether both share the same allocation, which implies equality.
+    /// Whether both point to the same allocation, which implies that they are equal.
     #[inline]
     pub fn shares_allocation_with(&self, other: &SharedContent<T>) -> bool {
         Rc::ptr_eq(&self.shared, &other.shared)

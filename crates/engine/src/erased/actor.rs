@@ -1,4 +1,4 @@
-//! An [`Actor`] that embeds an actor whose type is known only at run time.
+//! Type erasure for actors: an [`Actor`] that wraps another actor, whose type is known only at run time, and forwards all calls.
 
 use super::monitor::ErasedMonitor;
 use super::protocol::ErasedProtocol;
@@ -12,13 +12,13 @@ use crate::timers::TimerSlot;
 use crate::trace::StateSummary;
 use std::rc::Rc;
 
-/// Clones share the actor until one of them handles an event, which makes explored states cheap to copy.
+/// A copy-on-write wrapper: clones share the actor until one of them handles an event, so exploration can copy states cheaply.
 #[derive(Clone)]
 pub(super) struct ErasedActor(Rc<dyn ActorObject>);
 
 compare_by_value!(ErasedActor);
 
-/// The event that a handler is called for.
+/// The event that an actor must handle. Each variant corresponds to a handler of [`Actor`].
 enum Input<'a> {
     Recover(&'a [ErasedValue]),
     Message(NodeId, ErasedMessage),
@@ -28,7 +28,7 @@ enum Input<'a> {
     Request(OpId, ErasedValue),
 }
 
-/// The methods of [`Actor`], for trait objects.
+/// A dyn-compatible version of the [`Actor`] methods that take `self`.
 trait ActorObject: Comparable {
     fn deep_clone(&self) -> ErasedActor;
     fn handle(&mut self, ctx: &mut Context<'_, ErasedActor>, input: Input<'_>);

@@ -1,9 +1,8 @@
 //! Runs any protocol on one precompiled copy of the engine.
 //!
 //! The engine is generic over the actor, so the compiler normally builds it again for every protocol, which takes several
-//! seconds each time. The functions of this module wrap the actor, its messages and its other values in trait objects instead.
-//! They give the same results as the drivers of the same name. In return, each message costs an allocation and a few indirect
-//! calls.
+//! seconds each time. The functions of this module erase the types instead: they wrap the actor, its messages and its other
+//! values in trait objects. The results are the same, but each message costs an allocation and a few indirect calls.
 
 mod actor;
 mod monitor;
@@ -22,6 +21,7 @@ use protocol::ErasedProtocol;
 use std::rc::Rc;
 use values::ErasedValue;
 
+/// An operation's request, and its response if the client got one.
 type Exchange<A> = (<A as Actor>::Request, Option<<A as Actor>::Response>);
 
 /// Like [`simulate::simulate`].
@@ -61,7 +61,7 @@ pub fn explore<A: Actor>(
 /// Like [`replay::replay`].
 ///
 /// # Errors
-/// Returns the [`RunError`] of the original simulation.
+/// Returns the [`RunError`] if the simulation that is to be replayed fails.
 pub fn replay<A: Actor>(
     setup: &Setup,
     options: &A::Options,
@@ -70,7 +70,7 @@ pub fn replay<A: Actor>(
     ErasedJob::new::<A>(setup, options, workload).replay()
 }
 
-/// The input of a driver. The methods that call drivers are neither generic nor inlined, so only this crate compiles them.
+/// A driver's type-erased arguments. The methods that call drivers are neither generic nor inlined, so they compile only once.
 struct ErasedJob<'a> {
     setup: &'a Setup,
     protocol: ErasedProtocol,

@@ -1,4 +1,4 @@
-//! A [`Monitor`] whose type is known only at run time.
+//! Type erasure for monitors: a [`Monitor`] that wraps a protocol's own monitor, whose type is known only at run time.
 
 use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
@@ -10,7 +10,7 @@ use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
-/// Clones share the monitor until one of them changes it, which makes explored states cheap to copy.
+/// A copy-on-write wrapper: clones share the monitor until one of them changes it, so exploration can copy states cheaply.
 #[derive(Clone)]
 pub(super) struct ErasedMonitor(Rc<dyn MonitorObject>);
 
@@ -47,7 +47,7 @@ impl Debug for ErasedMonitor {
 }
 
 impl Monitor<ErasedActor> for ErasedMonitor {
-    /// Unused: reports read the properties from the restored monitor's type.
+    /// Unused: reports read the properties from the protocol's own monitor, which is unwrapped after the run.
     const PROPERTIES: &'static [&'static str] = &[];
 
     fn fact(&mut self, protocol: &ErasedProtocol, node: NodeId, fact: &ErasedFact) -> Result<(), PropertyViolation> {
@@ -63,7 +63,7 @@ impl Monitor<ErasedActor> for ErasedMonitor {
     }
 }
 
-/// [`Monitor`] for trait objects. The defaults are those of the placeholder.
+/// A dyn-compatible version of [`Monitor`]. The default methods do nothing, and serve the placeholder `()`.
 trait MonitorObject: Comparable {
     fn deep_clone(&self) -> ErasedMonitor {
         ErasedMonitor::default()
@@ -98,7 +98,7 @@ impl<A: Actor> MonitorObject for TypedMonitor<A> {
         self.0.fact(&protocol.typed::<A>().options, node, fact.get())
     }
 
-    /// Passes the records one at a time, because a typed slice of all of them would need copies.
+    /// Passes the records one at a time, because building a typed slice would require cloning them.
     fn on_durable(&mut self, node: NodeId, records: &[ErasedValue]) {
         for record in records {
             self.0.durable(node, std::slice::from_ref(record.get()));

@@ -1,4 +1,4 @@
-//! The parts of an [`Actor`] implementation that belong to no single node: its options and its associated functions.
+//! Type erasure for the parts of an [`Actor`] that belong to no single node: its options and its associated functions.
 
 use super::actor::ErasedActor;
 use super::monitor::ErasedMonitor;
@@ -13,7 +13,7 @@ use std::any::Any;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// The options of an [`ErasedActor`]. They identify the wrapped protocol.
+/// The [`Actor::Options`] of an [`ErasedActor`]: the wrapped protocol's options, functions and constants.
 #[derive(Clone)]
 pub(super) struct ErasedProtocol {
     pub(super) functions: Rc<dyn ProtocolFunctions>,
@@ -50,7 +50,7 @@ pub(super) struct TypedProtocol<A: Actor> {
     pub(super) effects: RefCell<Vec<Effect<A>>>,
 }
 
-/// The functions of [`Actor`] that take no `self`.
+/// A dyn-compatible version of the [`Actor`] functions that take no `self`.
 pub(super) trait ProtocolFunctions: Any {
     fn new_actor(&self, node: NodeId, nodes: u32) -> ErasedActor;
     fn new_monitor(&self) -> ErasedMonitor;
@@ -81,7 +81,7 @@ impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
     fn on_replies(&self, request: &ErasedValue, replies: &[(NodeId, ErasedValue)]) -> ClientStep<ErasedActor> {
         let restore = |(from, response): &(NodeId, ErasedValue)| (*from, response.get::<A::Response>().clone());
         let step = match replies {
-            // Most clients wait for a single response, which needs no allocation.
+            // Avoid allocating a vector in the common case of a single response.
             [only] => A::on_replies(&self.options, request.get(), &[restore(only)]),
             _ => A::on_replies(&self.options, request.get(), &replies.iter().map(restore).collect::<Vec<_>>()),
         };

@@ -1,4 +1,4 @@
-//! Messages, records, requests, responses, facts and timers whose types are known only at run time.
+//! Type-erased messages, log records, requests, responses, facts and timers: their concrete types are known only at run time.
 //!
 //! Values are reference-counted, so the engine can copy them (for a broadcast, a trace or an explored state) without knowing
 //! their type. The last owner takes the value out without cloning it.
@@ -12,7 +12,7 @@ use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
-const TYPE_MISMATCH: &str = "an erased value belongs to the protocol that created it";
+const TYPE_MISMATCH: &str = "an erased value must be downcast to the type from which it was created";
 
 /// `Eq` and `Hash` for trait objects.
 pub(super) trait Comparable: Any {
@@ -61,7 +61,7 @@ pub(super) fn downcast<T: Any + Clone>(shared: Rc<dyn Any>) -> T {
     Rc::unwrap_or_clone(shared.downcast().expect(TYPE_MISMATCH))
 }
 
-/// [`Wire`] for trait objects. The length and the digest have methods of their own, which avoids an indirect call per field.
+/// [`Wire`] for trait objects. The length and the digest have their own methods, to avoid an indirect call per encoded field.
 pub(super) trait WireValue: Comparable + Debug {
     fn encode_into(&self, sink: &mut dyn Sink);
     fn encoded_len(&self) -> u64;
@@ -82,6 +82,7 @@ impl<T: Wire + Comparable + Debug> WireValue for T {
     }
 }
 
+/// Makes a `dyn Sink` usable as the `impl Sink` that [`Wire::encode`] requires.
 struct DynSink<'a>(&'a mut dyn Sink);
 
 impl Sink for DynSink<'_> {
@@ -124,6 +125,7 @@ impl ErasedValue {
     }
 }
 
+/// [`Message`] for trait objects.
 trait MessageValue: WireValue {
     /// `forger` is `None` if the network corrupts the message, and `Some` if a byzantine sender does.
     fn forged(&self, choice: u64, forger: Option<&Forger<'_>>) -> Option<ErasedMessage>;
@@ -135,7 +137,7 @@ impl<M: Message> MessageValue for M {
     }
 }
 
-/// A message, and the index of its kind, which the engine reads several times per message.
+/// A message, with the index of its kind. The index is cached because the engine reads it several times per message.
 #[derive(Clone)]
 pub(super) struct ErasedMessage(Rc<dyn MessageValue>, usize);
 
@@ -187,9 +189,10 @@ macro_rules! encode_by_value {
     )*};
 }
 
+/// [`Fact`] for trait objects.
 trait FactValue: Comparable + Debug {
     fn kind_index(&self) -> Option<usize>;
-    fn sentence(&self) -> &'static str;
+    fn summary_text(&self) -> &'static str;
     fn is_kept_for_reports(&self) -> bool;
     fn leadership_change(&self) -> Option<Leadership>;
 }
@@ -199,7 +202,7 @@ impl<F: Fact> FactValue for F {
         self.kind()
     }
 
-    fn sentence(&self) -> &'static str {
+    fn summary_text(&self) -> &'static str {
         self.summary()
     }
 
@@ -235,7 +238,7 @@ impl Fact for ErasedFact {
     }
 
     fn summary(&self) -> &'static str {
-        self.0.sentence()
+        self.0.summary_text()
     }
 
     fn is_kept(&self) -> bool {
@@ -247,7 +250,7 @@ impl Fact for ErasedFact {
     }
 }
 
-/// Traces show the `Debug` text of the wrapped value.
+/// Implements `Debug` by forwarding to the wrapped value, so that traces show no wrapper.
 macro_rules! debug_by_value {
     ($($erased:ty),*) => {$(
         impl Debug for $erased {

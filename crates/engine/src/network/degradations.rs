@@ -1,7 +1,8 @@
-//! Temporary degradations of links, caused by faults.
+//! Degradations: faults that temporarily add loss, delay, duplication, reordering or corruption to some links. A `draw` is the
+//! random number from which all of a message's random outcomes are derived.
 
 use super::rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules, TransitCorruption};
-use super::{Ends, Transit};
+use super::{Endpoints, Transit};
 use crate::activations::{Activations, EndedActivations};
 use crate::fault::Degradation;
 use crate::id::NodeId;
@@ -14,18 +15,19 @@ use crate::time::Time;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Degradations {
     active: Vec<ActiveDegradation>,
-    /// Numbers the starts, so that [`EndedActivations::Oldest`] can find the oldest activation.
+    /// The number of starts so far. Orders the activations, so that [`EndedActivations::Oldest`] can find the oldest.
     start_count: u64,
 }
 
 #[derive(Clone, Debug)]
 struct ActiveDegradation {
-    number: u32,
+    /// Links the fault that starts this degradation to the fault that ends it.
+    id: u32,
     degradation: Degradation,
     activations: Activations,
     rules: LinkRules,
-    /// Salts this degradation's random draws. Derived from the links and the start time rather than from the fault's number,
-    /// which changes when earlier faults are removed from the scenario.
+    /// Salts this degradation's random draws. Derived from the links and the start time rather than from `id`, which changes
+    /// when earlier faults are removed from the scenario.
     salt: u64,
     burst_states: BurstStates,
     stats: DegradationStats,
@@ -45,10 +47,10 @@ impl Degradations {
         self.active.is_empty()
     }
 
-    /// Starts a degradation. If an identical degradation with this number is already active, adds an activation to it instead.
-    pub(super) fn start(&mut self, now: Time, number: u32, degradation: &Degradation, fault_index: usize) {
+    /// Starts a degradation. If an identical degradation with this id is already active, adds an activation to it instead.
+    pub(super) fn start(&mut self, now: Time, id: u32, degradation: &Degradation, fault_index: usize) {
         self.start_count += 1;
-        let is_same = |active: &&mut ActiveDegradation| active.number == number && active.degradation == *degradation;
+        let is_same = |active: &&mut ActiveDegradation| active.id == id && active.degradation == *degradation;
         if let Some(existing) = self.active.iter_mut().find(is_same) {
             return existing.activations.begin(self.start_count);
         }
@@ -64,40 +66,40 @@ impl Degradations {
         let stats = DegradationStats { fault_index, messages_lost: 0, messages_changed: 0 };
         let activations = Activations::new(self.start_count);
         let (degradation, burst_states) = (degradation.clone(), BurstStates::default());
-        self.active.push(ActiveDegradation { number, degradation, activations, rules, salt, burst_states, stats });
+        self.active.push(ActiveDegradation { id, degradation, activations, rules, salt, burst_states, stats });
     }
 
-    /// Ends activations of the degradations with this number. Returns the statistics of the degradations that became inactive.
-    pub(super) fn end(&mut self, number: u32, ending: EndedActivations) -> Vec<DegradationStats> {
-        let mut matching = self.active.iter_mut().filter(|active| active.number == number);
-        let salts: Vec<u64> = match ending {
+    /// Ends activations of the degradations with this id. Returns the statistics of the degradations that became inactive.
+    pub(super) fn end(&mut self, id: u32, to_end: EndedActivations) -> Vec<DegradationStats> {
+        let mut matching = self.active.iter_mut().filter(|active| active.id == id);
+        let ended_salts: Vec<u64> = match to_end {
             EndedActivations::All => matching.map(|active| active.salt).collect(),
             EndedActivations::Oldest => {
                 let oldest = matching.by_ref().min_by_key(|active| active.activations.oldest_start_number());
                 oldest.and_then(|oldest| oldest.activations.end_oldest().then_some(oldest.salt)).into_iter().collect()
             }
         };
-        self.active.extract_if(.., |active| salts.contains(&active.salt)).map(|ended| ended.stats).collect()
+        self.active.extract_if(.., |active| ended_salts.contains(&active.salt)).map(|ended| ended.stats).collect()
     }
 
     pub(super) fn stats(&self) -> impl Iterator<Item = DegradationStats> + '_ {
         self.active.iter().map(|active| active.stats)
     }
 
-    /// Applies the degradations that cover the link `link_ends` to a message in transit. `link_delay` is the link's normal
+    /// Applies the degradations that cover the link `link_endpoints` to a message in transit. `link_delay` is the link's normal
     /// latency, from which a duplicate's latency is drawn.
     ///
     /// # Errors
     /// Returns [`DropCause::Loss`] if a degradation drops the message.
     pub(super) fn apply(
         &mut self,
-        (from, to): Ends,
-        link_ends: Ends,
+        (from, to): Endpoints,
+        link_endpoints: Endpoints,
         draw: u64,
         link_delay: &Sampler,
         transit: &mut Transit,
     ) -> Result<(), DropCause> {
-        for active in self.active.iter_mut().filter(|active| active.covers(link_ends.0, link_ends.1)) {
+        for active in self.active.iter_mut().filter(|active| active.covers(link_endpoints.0, link_endpoints.1)) {
             let draw = active.draw(draw);
             let Some(effects) = active.rules.apply(from, to, draw, &mut active.burst_states) else {
                 active.stats.messages_lost += 1;
@@ -105,7 +107,7 @@ impl Degradations {
             };
             let is_duplicated = effects.duplicated && transit.copy_delay.is_none();
             let is_delayed = effects.reordering_delay > 0 || effects.extra_delay > 0;
-            // Count a corruption only if it changes the message's fate, given the corruptions applied so far.
+            // Count a corruption only if earlier corruptions of this message have not already had the same or a stronger effect.
             let (is_detected, is_forged) = match effects.corruption {
                 Some(TransitCorruption::Detected) => (transit.corruption != Some(TransitCorruption::Detected), false),
                 Some(TransitCorruption::Undetected(_)) => (false, transit.corruption.is_none()),
@@ -123,7 +125,7 @@ impl Degradations {
         Ok(())
     }
 
-    /// Draws only the corruption of a message, for drivers that do not model time.
+    /// Determines only whether a message is corrupted. Used by replay, which needs neither delays nor losses.
     pub(super) fn draw_corruption(&self, from: NodeId, to: NodeId, draw: u64) -> Option<TransitCorruption> {
         let covering = self.active.iter().filter(|active| active.covers(from, to));
         covering.fold(None, |earlier, active| combine_corruptions(earlier, active.rules.draw_corruption(active.draw(draw))))

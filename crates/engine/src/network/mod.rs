@@ -1,5 +1,8 @@
-//! The links between nodes, which decide the fate of each message. A message passes three stages: the bandwidth queues, the
-//! link's own [`rules`], and the [`degradations`] that faults have added.
+//! The links between nodes, which decide whether and when each message arrives. A message passes three stages: the bandwidth
+//! queues, the link's own [`rules`], and the [`degradations`] that faults have added.
+//!
+//! Each message has one random number, its `draw`. Independent values are derived from the draw by index, or *lane*. A client's
+//! *home* is the replica next to which it is located.
 
 mod degradations;
 mod overlay;
@@ -26,15 +29,15 @@ use rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 use sites::Sites;
 use std::sync::{Arc, OnceLock};
 
-/// The random lane for a client's message between its home replica and another replica. [`rules`] defines the other lanes.
+/// The lane for the leg of a client's message between its home and another replica. [`rules`] defines the other lanes.
 const HOME_TO_REPLICA_LANE: u32 = 1 << 16;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Links {
     /// Set only for a full mesh of identical links that keep no state, such as a queue or a burst of losses.
     fast_path: Option<FastPath>,
-    /// Holds `fast_path` while every message has to be inspected.
-    paused_fast_path: Option<FastPath>,
+    /// Holds the value of `fast_path` while that path is disabled; see [`Links::inspect_every_message`].
+    disabled_fast_path: Option<FastPath>,
     /// One entry for each link definition in the setup.
     kinds: Arc<[LinkKind]>,
     client_delay: Option<Sampler>,
@@ -69,7 +72,7 @@ impl LinkTableCache {
     }
 }
 
-/// All caches are equal, so that setups are compared by their links alone.
+/// All caches compare equal, so that the cache does not affect the comparison of setups.
 impl PartialEq for LinkTableCache {
     fn eq(&self, _: &LinkTableCache) -> bool {
         true
@@ -86,7 +89,7 @@ struct LinkKind {
     bandwidth: Option<setup::Bandwidth>,
 }
 
-/// Decides the fate of those messages between replicas that the link only delays.
+/// A shortcut for the common case: a message between replicas that is only delayed.
 #[derive(Clone, Debug)]
 pub(crate) struct FastPath {
     latency: Sampler,
@@ -95,17 +98,17 @@ pub(crate) struct FastPath {
 }
 
 impl FastPath {
-    /// The delay of the message with this draw; `None` if anything else happens to the message.
+    /// The delay of the message with this draw; `None` if the message may be lost, duplicated, reordered or corrupted.
     #[inline(always)]
     pub(crate) fn delay(&self, draw: u64) -> Option<Nanos> {
         match &self.rules {
-            Some(rules) if rules.affect_message(draw) => None,
+            Some(rules) if rules.may_affect_message(draw) => None,
             _ => Some(self.latency.sample(draw)),
         }
     }
 }
 
-/// How a message crosses a link.
+/// What happens to a message that a link does not lose.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Transit {
     pub delay: Nanos,
@@ -127,8 +130,9 @@ impl Transit {
 }
 
 /// Sender and receiver.
-pub(crate) type Ends = (NodeId, NodeId);
+pub(crate) type Endpoints = (NodeId, NodeId);
 
+/// The next step on a message's route.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum NextHop {
     /// The receiver is a neighbour.
@@ -142,7 +146,7 @@ impl Links {
     /// Builds the links of a run. Random topologies are drawn from the seed of the setup.
     ///
     /// # Errors
-    /// If the topology does not fit the number of nodes, or no connected graph was found.
+    /// Fails if the topology does not fit the number of nodes, or if no connected graph was found.
     pub(crate) fn new(setup: &Setup) -> Result<Links, InvalidTopology> {
         let network = &setup.network;
         let mut graph = network.topology.graph(setup.nodes, setup.seed)?;
@@ -159,7 +163,7 @@ impl Links {
         };
         Ok(Links {
             fast_path,
-            paused_fast_path: None,
+            disabled_fast_path: None,
             kinds,
             client_delay: network.client_latency.as_ref().map(RandomDuration::sampler),
             sites: Sites::new(&network.sites, setup.nodes),
@@ -173,10 +177,10 @@ impl Links {
         })
     }
 
-    /// A full mesh that stands in for an invalid topology, in a run that fails before it starts.
+    /// A full mesh that replaces an invalid topology, so that the world can be built and then report the error.
     pub(crate) fn placeholder(setup: &Setup) -> Links {
         let network = setup::Network { topology: Topology::Mesh, changes: Vec::new(), ..setup.network.clone() };
-        Links::new(&Setup { network, ..setup.clone() }).expect("a mesh always fits")
+        Links::new(&Setup { network, ..setup.clone() }).expect("a full mesh is valid for any number of nodes")
     }
 
     #[inline]
@@ -190,7 +194,7 @@ impl Links {
         self.graph.as_ref().map(|graph| graph.neighbours(node))
     }
 
-    /// The tree along which broadcasts of a replica are forwarded; `None` in a mesh.
+    /// The shortest-path tree along which the broadcasts of `origin` are forwarded; `None` in a full mesh.
     pub(crate) fn broadcast_tree(&mut self, origin: NodeId) -> Option<Arc<BroadcastTree>> {
         self.graph.as_ref().map(|graph| self.routes.tree(graph, origin))
     }
@@ -215,7 +219,7 @@ impl Links {
         self.graph.is_some() && self.routing == Routing::FewestHops
     }
 
-    /// The class under which the ledger counts messages from one node to another.
+    /// The link class under which messages from `from` to `to` are counted.
     #[inline]
     pub(crate) fn class(&self, from: NodeId, to: NodeId) -> LinkClass {
         if from == to {
@@ -246,18 +250,18 @@ impl Links {
         self.transmit_over(now, (from, to), (from, to), bytes, draw)
     }
 
-    /// Like [`Links::transmit`], but applies the rules and degradations of the link `link_ends`. The queue and the burst-loss
-    /// state still belong to `from` and `to`.
+    /// Like [`Links::transmit`], but applies the rules and degradations of the link `link_endpoints`. The queue and the
+    /// burst-loss state still belong to `from` and `to`.
     #[inline(always)]
     fn transmit_over(
         &mut self,
         now: Time,
-        (from, to): Ends,
-        link_ends: Ends,
+        (from, to): Endpoints,
+        link_endpoints: Endpoints,
         bytes: u64,
         draw: u64,
     ) -> Result<Transit, DropCause> {
-        let index = self.sites.link(link_ends.0, link_ends.1);
+        let index = self.sites.link(link_endpoints.0, link_endpoints.1);
         let kind = &self.kinds[index];
         let queueing_delay = if self.queues.may_delay(from, kind.bandwidth.as_ref()) {
             self.queues.enqueue(now, (from, to), (index, kind.bandwidth.as_ref()), bytes).ok_or(DropCause::Queue)?
@@ -271,13 +275,13 @@ impl Links {
             corruption: effects.corruption,
         };
         if !self.degradations.is_empty() {
-            self.degradations.apply((from, to), link_ends, draw, &kind.delay, &mut transit)?;
+            self.degradations.apply((from, to), link_endpoints, draw, &kind.delay, &mut transit)?;
         }
         transit.add_delay(queueing_delay);
         Ok(transit)
     }
 
-    /// Draws only the corruption of a message, for drivers that do not model time.
+    /// Determines only whether a message is corrupted. Used by replay, which needs neither delays nor losses.
     pub(crate) fn draw_corruption(&self, from: NodeId, to: NodeId, draw: u64) -> Option<TransitCorruption> {
         let link_corruption = self.kind(from, to).rules.draw_corruption(draw);
         degradations::combine_corruptions(link_corruption, self.degradations.draw_corruption(from, to, draw))
@@ -292,32 +296,32 @@ impl Links {
         effects.corruption.is_none().then(|| delay.sample(draw).saturating_add(effects.reordering_delay))
     }
 
-    /// The delay of a client's message between its home replica and another replica. In `link_ends`, the home replica stands in
-    /// for the client. Each client has its own queues, so a client delays neither other clients nor the replicas.
+    /// The delay of a client's message between its home replica and another replica. In `link_endpoints`, the home replica stands
+    /// in for the client. Each client has its own queues, so a client delays neither other clients nor the replicas.
     ///
     /// # Errors
-    /// As [`Links::transmit`].
+    /// See [`Links::transmit`].
     pub(crate) fn transmit_for_client(
         &mut self,
         now: Time,
-        ends: Ends,
-        link_ends: Ends,
+        endpoints: Endpoints,
+        link_endpoints: Endpoints,
         bytes: u64,
         draw: u64,
     ) -> Result<Nanos, DropCause> {
-        let transit = self.transmit_over(now, ends, link_ends, bytes, lane(draw, HOME_TO_REPLICA_LANE))?;
+        let transit = self.transmit_over(now, endpoints, link_endpoints, bytes, lane(draw, HOME_TO_REPLICA_LANE))?;
         if transit.corruption.is_some() { Err(DropCause::Loss) } else { Ok(transit.delay) }
     }
 
-    pub(crate) fn start_degradation(&mut self, now: Time, number: u32, degradation: &Degradation, fault_index: usize) {
-        self.degradations.start(now, number, degradation, fault_index);
+    pub(crate) fn start_degradation(&mut self, now: Time, id: u32, degradation: &Degradation, fault_index: usize) {
+        self.degradations.start(now, id, degradation, fault_index);
     }
 
-    pub(crate) fn end_degradations(&mut self, number: u32, ending: EndedActivations) -> Vec<DegradationStats> {
-        self.degradations.end(number, ending)
+    pub(crate) fn end_degradations(&mut self, id: u32, to_end: EndedActivations) -> Vec<DegradationStats> {
+        self.degradations.end(id, to_end)
     }
 
-    pub(crate) fn are_degraded(&self) -> bool {
+    pub(crate) fn has_degradations(&self) -> bool {
         !self.degradations.is_empty()
     }
 
@@ -325,10 +329,10 @@ impl Links {
         self.degradations.stats().collect()
     }
 
-    /// Disables the fast path while `enabled` is true, so that every message is inspected.
+    /// Disables the fast path if `enabled` is true, so that every message takes the slow path. Restores it otherwise.
     pub(crate) fn inspect_every_message(&mut self, enabled: bool) {
-        if enabled != self.paused_fast_path.is_some() {
-            std::mem::swap(&mut self.fast_path, &mut self.paused_fast_path);
+        if enabled != self.disabled_fast_path.is_some() {
+            std::mem::swap(&mut self.fast_path, &mut self.disabled_fast_path);
         }
     }
 
@@ -360,8 +364,8 @@ impl LinkKind {
 
     fn fast_path(&self) -> Option<FastPath> {
         let rules = (!self.rules.is_noop()).then(|| Box::new(self.rules.clone()));
-        let applies = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none();
-        applies.then(|| FastPath { latency: self.delay.clone(), rules })
+        let is_eligible = !self.rules.has_bursts() && self.packets.is_none() && self.bandwidth.is_none();
+        is_eligible.then(|| FastPath { latency: self.delay.clone(), rules })
     }
 }
 

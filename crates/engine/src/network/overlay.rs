@@ -8,12 +8,14 @@ use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct TopologyOverlay {
-    /// The pairs that each change affects, keyed by the change's number.
-    pairs: BTreeMap<u32, Vec<Pair>>,
-    /// For each pair: whether the original topology links it, and the active changes as (number, linked), oldest first.
-    changes: BTreeMap<Pair, (bool, Vec<(u32, bool)>)>,
+    /// The pairs that each active change affects, keyed by the change's id.
+    pairs_by_change: BTreeMap<u32, Vec<Pair>>,
+    /// The pairs that at least one active change affects.
+    changes: BTreeMap<Pair, PairHistory>,
 }
 
+/// Whether the original topology links a pair, and the pair's active changes as (id, is linked), oldest first.
+type PairHistory = (bool, Vec<(u32, bool)>);
 /// Two node ids, the lower id first.
 type Pair = (u32, u32);
 
@@ -21,8 +23,8 @@ impl TopologyOverlay {
     /// Applies a change and returns (links to add, links to remove).
     pub(super) fn apply(&mut self, graph: &Graph, change: &NetworkChange) -> (Vec<Pair>, Vec<Pair>) {
         let affected = match change {
-            NetworkChange::Links(number, linked, pairs) => self.set_links(graph, *number, *linked, pairs),
-            NetworkChange::Undo(number) => self.undo(*number),
+            NetworkChange::Links(id, linked, pairs) => self.set_links(graph, *id, *linked, pairs),
+            NetworkChange::Undo(id) => self.undo(*id),
             NetworkChange::Attach(nodes, to) => {
                 // Earlier changes of these nodes' links no longer apply.
                 self.changes.retain(|(a, b), _| !nodes.contains(NodeId(*a)) && !nodes.contains(NodeId(*b)));
@@ -44,23 +46,24 @@ impl TopologyOverlay {
         (add, remove)
     }
 
-    fn set_links(&mut self, graph: &Graph, number: u32, linked: bool, pairs: &[Pair]) -> Vec<Pair> {
+    /// Records a change that links or unlinks `pairs`, and returns them normalised.
+    fn set_links(&mut self, graph: &Graph, id: u32, linked: bool, pairs: &[Pair]) -> Vec<Pair> {
         let pairs: Vec<Pair> = pairs.iter().map(|&(a, b)| (a.min(b), a.max(b))).collect();
         for &(a, b) in &pairs {
             let original_state = || (graph.has_edge(NodeId(a), NodeId(b)), Vec::new());
-            self.changes.entry((a, b)).or_insert_with(original_state).1.push((number, linked));
+            self.changes.entry((a, b)).or_insert_with(original_state).1.push((id, linked));
         }
-        self.pairs.insert(number, pairs.clone());
+        self.pairs_by_change.insert(id, pairs.clone());
         pairs
     }
 
     /// Removes a change and returns the affected pairs, skipping pairs that [`NetworkChange::Attach`] has already reset.
-    fn undo(&mut self, number: u32) -> Vec<Pair> {
-        let mut pairs = self.pairs.remove(&number).unwrap_or_default();
+    fn undo(&mut self, id: u32) -> Vec<Pair> {
+        let mut pairs = self.pairs_by_change.remove(&id).unwrap_or_default();
         pairs.retain(|pair| match self.changes.get_mut(pair) {
             Some((_, changes)) => {
                 let count_before = changes.len();
-                changes.retain(|(other, _)| *other != number);
+                changes.retain(|(other, _)| *other != id);
                 changes.len() != count_before
             }
             None => false,

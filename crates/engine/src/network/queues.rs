@@ -1,4 +1,4 @@
-//! FIFO queues in front of bandwidth-limited links and host interfaces. The only state of a queue is when it drains.
+//! FIFO queues of bandwidth-limited links and network interfaces. A queue stores only the time at which it will be empty.
 
 use crate::collections::HashMap;
 use crate::histogram::WaitTimes;
@@ -8,10 +8,10 @@ use crate::time::{Nanos, SECOND, Time};
 
 #[derive(Clone, Debug)]
 pub(super) struct Queues {
-    /// The time at which each link's queue drains, keyed by sender, receiver and link index. After a replica moves, the queues of
-    /// its former links remain. Never iterated, so hash order cannot affect a run.
+    /// The time at which each link's queue will be empty, keyed by (sender, receiver, link index). If a replica moves to another
+    /// site, the queues of its former links remain. Never iterated, so hash order cannot affect a run.
     links: HashMap<(NodeId, NodeId, u32), u64>,
-    /// Each replica's egress limit and the time at which its queue drains. Empty if no host has a limit.
+    /// Each replica's outgoing bandwidth, and the time at which its queue will be empty. Empty if no host has a limit.
     interfaces: Vec<Option<(Bandwidth, u64)>>,
     /// Total time that each message spent in queues.
     pub(super) waits: WaitTimes,
@@ -61,12 +61,12 @@ impl Queues {
     }
 }
 
-/// Adds a message to a queue, and returns the time at which its last byte has left. `None` if the queue is full.
+/// Queues a message. Returns the time at which its last byte leaves, or `None` if the queue is full.
 fn reserve(busy_until: &mut u64, ready_at: u64, rate: &Bandwidth, bytes: u64, total_wait: &mut Nanos) -> Option<u64> {
     let wait = busy_until.saturating_sub(ready_at);
     if let Some(capacity) = rate.queue_bytes {
-        let queued = u128::from(wait) * u128::from(rate.bytes_per_second) / u128::from(SECOND);
-        if queued + u128::from(bytes) > u128::from(capacity) {
+        let queued_bytes = u128::from(wait) * u128::from(rate.bytes_per_second) / u128::from(SECOND);
+        if queued_bytes + u128::from(bytes) > u128::from(capacity) {
             return None;
         }
     }

@@ -1,5 +1,5 @@
-//! Loss, duplication, reordering and corruption on a link. A link has permanent rules, and a degradation adds temporary rules.
-//! Each effect has its own random value, so enabling one effect does not change the outcomes of the others.
+//! Loss, duplication, reordering and corruption on a link. A link has permanent rules, and a degradation (a network fault) adds
+//! temporary ones. Each effect has its own random value, so enabling one effect does not change the outcomes of the others.
 
 use crate::collections::HashMap;
 use crate::fault::{BurstLoss, Corruption, Degradation};
@@ -9,8 +9,8 @@ use crate::random::{Probability, lane};
 use crate::setup;
 use crate::time::Nanos;
 
-/// Each message gets one random number, which determines its latency. Each effect derives an independent value from that number
-/// by calling [`lane`] with one of these indices.
+/// Each message gets one random number, its `draw`, which determines its latency. Each effect derives an independent value from
+/// the draw by calling [`lane`] with one of these indices.
 const LOSS_LANE: u32 = 1;
 const DUPLICATION_LANE: u32 = 2;
 pub(super) const DUPLICATE_DELAY_LANE: u32 = 3;
@@ -34,6 +34,7 @@ pub(super) struct LinkRules {
     extra_delay: Option<Sampler>,
 }
 
+/// What the rules do to a message that they do not lose.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct MessageEffects {
     /// Delays the message but not its duplicate, so that later messages can overtake it.
@@ -52,7 +53,8 @@ pub enum TransitCorruption {
     Undetected(u64),
 }
 
-/// Whether each link with burst loss is in the bad state. Never iterated, so hash order cannot affect a run.
+/// Burst loss follows a two-state (good or bad) Markov chain per link. Maps (sender, receiver) to whether the link is in the bad
+/// state. Never iterated, so hash order cannot affect a run.
 pub(super) type BurstStates = HashMap<(NodeId, NodeId), bool>;
 
 impl LinkRules {
@@ -91,8 +93,8 @@ impl LinkRules {
         self.bursts.is_some()
     }
 
-    /// Whether [`LinkRules::apply`] may have any effect on the message with this draw, apart from bursts.
-    pub(super) fn affect_message(&self, draw: u64) -> bool {
+    /// Whether [`LinkRules::apply`] may affect the message with this draw. Ignores burst loss.
+    pub(super) fn may_affect_message(&self, draw: u64) -> bool {
         self.loss.happens(lane(draw, LOSS_LANE))
             || self.duplication.happens(lane(draw, DUPLICATION_LANE))
             || self.reordering.as_ref().is_some_and(|(probability, _)| probability.happens(lane(draw, REORDERING_LANE)))
@@ -118,12 +120,15 @@ impl LinkRules {
         Some(MessageEffects { reordering_delay, extra_delay, duplicated, corruption: self.draw_corruption(draw) })
     }
 
-    /// Draws the corruption, which does not depend on other effects.
+    /// Draws whether the message is corrupted. The result does not depend on the other effects.
     pub(super) fn draw_corruption(&self, draw: u64) -> Option<TransitCorruption> {
         let corruption = self.corruption.filter(|corruption| corruption.probability.happens(lane(draw, CORRUPTION_LANE)))?;
         let is_undetected = corruption.undetected.happens(lane(draw, UNDETECTED_CORRUPTION_LANE));
-        let forged_content = || TransitCorruption::Undetected(lane(draw, FORGED_CONTENT_LANE));
-        Some(if is_undetected { forged_content() } else { TransitCorruption::Detected })
+        Some(if is_undetected {
+            TransitCorruption::Undetected(lane(draw, FORGED_CONTENT_LANE))
+        } else {
+            TransitCorruption::Detected
+        })
     }
 }
 

@@ -1,12 +1,12 @@
-//! Assigns replicas to sites, such as regions. The sites of two replicas determine the link between them.
+//! Assigns replicas to sites, such as regions. The sites of two replicas determine which link definition applies between them.
 
 use crate::id::{NodeId, NodeSet};
 use crate::setup;
 
 /// Finds the link between two replicas by their sites.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Sites {
-    /// The site of each replica. A replica without a site has the index one past the last site. Empty if there are no sites.
+    /// The site of each replica, or the number of sites for a replica without one. Empty if there are no sites.
     site_of: Vec<u16>,
     /// Link indices by source and destination site, row-major. The last row and column are for replicas without a site.
     links: Vec<u32>,
@@ -17,7 +17,7 @@ impl Sites {
     pub(super) fn new(sites: &setup::Sites, nodes: u32) -> Sites {
         let site_count = sites.members.len();
         if site_count == 0 {
-            return Sites { site_of: Vec::new(), links: Vec::new(), row_length: 0 };
+            return Sites::default();
         }
         assert_eq!(sites.between.len(), site_count * site_count, "the matrix of links needs an entry for each pair of sites");
         let row_length = site_count + 1;
@@ -42,6 +42,7 @@ impl Sites {
         self.links[usize::from(from) * self.row_length + usize::from(to)] as usize
     }
 
+    /// Moves replicas to `site`, or out of all sites if it is `None`.
     pub(super) fn move_to(&mut self, nodes: &NodeSet, site: Option<u16>) {
         let site = site.unwrap_or(self.row_length as u16 - 1);
         nodes.iter().for_each(|node| self.site_of[node.index()] = site);

@@ -1,7 +1,7 @@
-//! The timing wheel's open bucket: the next entries to pop, kept sorted so that a pop is a single load.
+//! The timing wheel's open bucket: the entries that will be popped next, kept sorted so that a pop is a single load.
 //!
-//! The bucket is filled from one wheel slot at a time. Entries pushed afterwards are inserted directly while the bucket is small;
-//! otherwise the wheel keeps them in a separate heap.
+//! The bucket is filled from one wheel slot at a time. A slot's entries come as a [`Bag`], an unordered list of 64-entry chunks.
+//! Entries pushed afterwards are inserted directly while the bucket is small; otherwise the wheel keeps them in a separate heap.
 
 use super::chunks::{Bag, CHUNK_ENTRIES, Chunks};
 use super::{Entry, Key};
@@ -76,20 +76,20 @@ impl Bucket {
         others
     }
 
-    /// Moves `bag` into the empty bucket and returns the latest key. The keys may differ only in their lowest `bits` bits.
+    /// Moves `bag` into the empty bucket and returns the greatest key. Only the lowest `varying_bits` of the keys may differ.
     #[inline]
-    pub(super) fn fill(&mut self, chunks: &mut Chunks, bag: Bag, bits: u32) -> Key {
+    pub(super) fn fill(&mut self, chunks: &mut Chunks, bag: Bag, varying_bits: u32) -> Key {
         let count = bag.count();
         if self.entries.len() < count {
             self.entries.resize(count.next_power_of_two().max(CHUNK_ENTRIES), Entry::FILLER);
         }
         if count <= CHUNK_ENTRIES {
             if let Some((entries, _)) = chunks.newest_chunk(bag) {
-                sort_into(&mut self.entries[..count], entries, bits);
+                sort_into(&mut self.entries[..count], entries, varying_bits);
             }
             chunks.release(bag);
         } else {
-            self.fill_large(chunks, bag, bits);
+            self.fill_large(chunks, bag, varying_bits);
         }
         self.remaining = count;
         self.entries[0].key
@@ -99,10 +99,10 @@ impl Bucket {
     /// bits, and each part is then sorted like a small bucket. Only parts larger than a chunk need a comparison sort.
     #[cold]
     #[inline(never)]
-    fn fill_large(&mut self, chunks: &mut Chunks, mut bag: Bag, bits: u32) {
+    fn fill_large(&mut self, chunks: &mut Chunks, mut bag: Bag, varying_bits: u32) {
         let count = bag.count();
-        let radix_bits = (count / 8).next_power_of_two().ilog2().min(8).min(bits);
-        let part_of = |entry: &Entry| (entry.key.0 >> (bits - radix_bits)) as usize & ((1 << radix_bits) - 1);
+        let radix_bits = (count / 8).next_power_of_two().ilog2().min(8).min(varying_bits);
+        let part_of = |entry: &Entry| (entry.key.0 >> (varying_bits - radix_bits)) as usize & ((1 << radix_bits) - 1);
         // Count the entries of each part, then turn the counts into start offsets, with the latest part first.
         let mut next_positions = [0_usize; 256];
         let mut rest = bag;
@@ -131,7 +131,7 @@ impl Bucket {
         for &end in next_positions[..1 << radix_bits].iter().rev() {
             let (sorted, entries) = (&mut self.entries[begin..end], &self.scratch[begin..end]);
             if entries.len() <= CHUNK_ENTRIES {
-                sort_into(sorted, entries, bits - radix_bits);
+                sort_into(sorted, entries, varying_bits - radix_bits);
             } else {
                 sorted.copy_from_slice(entries);
                 sorted.sort_unstable_by_key(|entry| Reverse(entry.key));
@@ -152,14 +152,14 @@ impl Bucket {
 /// Up to this many entries, insertion sort beats rank sort.
 const INSERTION_SORT_MAX: usize = 4;
 
-/// Sorts at most one chunk of `entries` into `sorted`, by descending key. The keys must differ only in their lowest `bits` bits.
+/// Sorts at most one chunk of `entries` into `sorted`, by descending key. Only the lowest `varying_bits` of the keys may differ.
 ///
-/// This is a rank sort: an entry's position is the number of later entries. Ranks come from comparing all pairs of 31-bit short
-/// keys, each made of the top 25 varying key bits and the entry's index as a tie-breaker. The loop compiles to branch-free vector
-/// code and, for 8 to 64 entries, beats every comparison sort that we tried. A final insertion sort orders the rare keys that
-/// share their 25 bits.
+/// This is a rank sort: an entry's position is the number of entries with greater keys. The ranks come from comparing all pairs
+/// of 31-bit short keys, each made of the top 25 varying key bits and the entry's index as a tie-breaker. The loop compiles to
+/// branch-free vector code, and for 8 to 64 entries it beat every comparison sort that we measured. A final insertion sort
+/// orders the rare keys whose top 25 varying bits are equal.
 #[inline]
-fn sort_into(sorted: &mut [Entry], entries: &[Entry], bits: u32) {
+fn sort_into(sorted: &mut [Entry], entries: &[Entry], varying_bits: u32) {
     if entries.len() <= INSERTION_SORT_MAX {
         for (index, entry) in entries.iter().enumerate() {
             let mut position = index;
@@ -171,7 +171,7 @@ fn sort_into(sorted: &mut [Entry], entries: &[Entry], bits: u32) {
         }
         return;
     }
-    let shift = bits.saturating_sub(25);
+    let shift = varying_bits.saturating_sub(25);
     let mut short_keys = [0_i32; CHUNK_ENTRIES];
     for (index, (short_key, entry)) in short_keys.iter_mut().zip(entries).enumerate() {
         *short_key = ((entry.key.0 >> shift) as i32 & 0x1ff_ffff) << 6 | index as i32;

@@ -1,4 +1,4 @@
-//! Storage for the timing wheel's slots: a pool of 64-entry chunks, linked into unordered bags.
+//! Storage for the timing wheel's slots: a pool of 64-entry chunks. Each slot is a [`Bag`], a linked list of such chunks.
 //!
 //! The pool consists of fixed-size segments. Unlike a doubling vector, it grows without copying, so peak memory stays close to 32
 //! bytes per entry. Freed chunks are reused in LIFO order, and their memory is released only when the pool is dropped.
@@ -9,8 +9,8 @@ pub(super) const CHUNK_ENTRIES: usize = 64;
 /// The number of chunks per segment, which makes a segment slightly larger than 2 MiB.
 const SEGMENT_CHUNKS: usize = 1024;
 
-/// Marks the end of a chain.
-const NONE: u32 = u32::MAX;
+/// The null chunk index, which ends a linked list.
+const NO_CHUNK: u32 = u32::MAX;
 
 /// An unordered collection of entries: a linked list of chunks, all full except possibly the newest.
 #[derive(Clone, Copy, Debug)]
@@ -21,22 +21,22 @@ pub(super) struct Bag {
 }
 
 impl Bag {
-    pub(super) const EMPTY: Self = Self { newest: NONE, count: 0 };
+    pub(super) const EMPTY: Self = Self { newest: NO_CHUNK, count: 0 };
 
     #[inline]
     pub(super) fn count(self) -> usize {
         self.count as usize
     }
 
-    /// Whether the next push needs a new chunk. True for an empty bag.
+    /// Whether the next push needs a new chunk, because the newest chunk is full or the bag has none.
     #[inline]
-    pub(super) fn is_full(self) -> bool {
+    pub(super) fn needs_chunk(self) -> bool {
         (self.count as usize).is_multiple_of(CHUNK_ENTRIES)
     }
 }
 
-// The alignment makes the stride 65 * 32 bytes. With a stride of 2,048 bytes, the first cache lines of all chunks would compete
-// for two sets of the L1 cache.
+// The alignment pads a chunk to 65 * 32 bytes. If chunks were exactly 2,048 bytes apart, their first cache lines would all
+// compete for two sets of the L1 cache.
 #[derive(Clone, Debug)]
 #[repr(align(32))]
 struct Chunk {
@@ -54,10 +54,10 @@ pub(super) struct Chunks {
 
 impl Chunks {
     pub(super) const fn new() -> Self {
-        Self { segments: Vec::new(), first_free_chunk: NONE }
+        Self { segments: Vec::new(), first_free_chunk: NO_CHUNK }
     }
 
-    /// Appends an entry. If [`Bag::is_full`], the caller must call [`Chunks::grow`] first.
+    /// Appends an entry. If [`Bag::needs_chunk`], the caller must call [`Chunks::grow`] first.
     #[inline(always)]
     pub(super) fn push(&mut self, bag: &mut Bag, entry: Entry) {
         let position = bag.count as usize % CHUNK_ENTRIES;
@@ -65,20 +65,20 @@ impl Chunks {
         bag.count += 1;
     }
 
-    /// Adds a chunk to a full or empty bag.
+    /// Adds an empty chunk to a bag that needs one.
     ///
     /// # Panics
     /// If the bag could then hold more than 2^32 - 1 entries.
     pub(super) fn grow(&mut self, bag: &mut Bag) {
         assert!(bag.count <= u32::MAX - CHUNK_ENTRIES as u32, "a bag of {} entries is full", bag.count);
-        let new_chunk = if self.first_free_chunk == NONE {
+        let new_chunk = if self.first_free_chunk == NO_CHUNK {
             self.allocate()
         } else {
             let free_chunk = self.first_free_chunk;
             self.first_free_chunk = self.chunk(free_chunk).older;
             free_chunk
         };
-        self.chunk_mut(new_chunk).older = if bag.count == 0 { NONE } else { bag.newest };
+        self.chunk_mut(new_chunk).older = if bag.count == 0 { NO_CHUNK } else { bag.newest };
         bag.newest = new_chunk;
     }
 
@@ -130,8 +130,8 @@ impl Chunks {
         }
         let chunks_before = (self.segments.len() - 1) * SEGMENT_CHUNKS;
         let last = self.segments.last_mut().expect("the pool has at least one segment");
-        let index = u32::try_from(chunks_before + last.len()).expect("at most 2^32 chunks");
-        last.push(Chunk { older: NONE, entries: [Entry::FILLER; CHUNK_ENTRIES] });
+        let index = u32::try_from(chunks_before + last.len()).expect("the pool holds at most 2^32 chunks");
+        last.push(Chunk { older: NO_CHUNK, entries: [Entry::FILLER; CHUNK_ENTRIES] });
         index
     }
 

@@ -1,11 +1,9 @@
-//! An entry of the queue: a unique key, the destination, a packed tag, and eight bytes of message.
-//!
-//! The queue does not read the tag. The order depends on the key alone.
+//! An entry of the event queue: a unique key that determines the order, the destination node, a packed tag, and a payload.
 
 use super::Payload;
 use std::cmp::Ordering;
 
-/// The total order of events: by time, then by the source's rank, then by the source's sequence number.
+/// The total order of events: by time, then by the source node's rank (a permuted node id), then by its sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Key(pub(super) u128);
 
@@ -22,7 +20,7 @@ impl Key {
         (self.0 >> 64) as u64
     }
 
-    /// The rank of the source, which orders sources at equal times.
+    /// The rank of the source node, which breaks ties between events at the same time.
     #[inline]
     pub const fn rank(self) -> u32 {
         (self.0 >> 32) as u32
@@ -35,7 +33,7 @@ impl Key {
     }
 }
 
-/// Four fields packed into 32 bits: class (2), timer (6), incarnation (8), causal depth (16).
+/// Metadata of an event, packed into 32 bits: class (2 bits), timer (6), incarnation (8) and causal depth (16).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Tag(u32);
 
@@ -46,35 +44,34 @@ impl Tag {
     /// Packs the four fields.
     ///
     /// # Panics
-    /// If `class` exceeds [`Tag::CLASS_MAX`] or `timer` exceeds [`Tag::TIMER_MAX`], in debug builds; a release build keeps their
-    /// low bits.
+    /// In debug builds, if `class` or `timer` exceeds its maximum. Release builds truncate them instead.
     #[inline]
     pub const fn new(class: u32, timer: u32, incarnation: u8, depth: u16) -> Self {
-        debug_assert!(class <= Self::CLASS_MAX, "an event's class has 2 bits");
-        debug_assert!(timer <= Self::TIMER_MAX, "a timer's number has 6 bits");
+        debug_assert!(class <= Self::CLASS_MAX, "an event class must fit into 2 bits");
+        debug_assert!(timer <= Self::TIMER_MAX, "a timer index must fit into 6 bits");
         let (class, timer) = (class & Self::CLASS_MAX, timer & Self::TIMER_MAX);
         Self(class << 30 | timer << 24 | (incarnation as u32) << 16 | depth as u32)
     }
 
-    /// The class of event, 0 to [`Tag::CLASS_MAX`].
+    /// The class of the event, such as message or timer: 0 to [`Tag::CLASS_MAX`].
     #[inline]
     pub const fn class(self) -> u32 {
         self.0 >> 30
     }
 
-    /// The timer's number, 0 to [`Tag::TIMER_MAX`].
+    /// The timer's index: 0 to [`Tag::TIMER_MAX`].
     #[inline]
     pub const fn timer(self) -> u32 {
         self.0 >> 24 & Self::TIMER_MAX
     }
 
-    /// The incarnation of the destination that the event is meant for, modulo 256.
+    /// A byte for the destination's incarnation (its crash count modulo 256). For messages, it holds the link class instead.
     #[inline]
     pub const fn incarnation(self) -> u8 {
         (self.0 >> 16) as u8
     }
 
-    /// The causal depth in message delays.
+    /// The causal depth: the number of messages in the chain that led to the event.
     #[inline]
     pub const fn depth(self) -> u16 {
         self.0 as u16

@@ -1,12 +1,13 @@
 //! The hold model, the classic benchmark of event queues: fill a queue, then repeatedly pop one entry and push one.
 //!
-//! The caller times [`Hold::run`], which excludes the initial fill. The digest covers every popped key, so correct queues return
-//! equal digests for equal parameters.
+//! The caller measures the time of [`Hold::run`], which excludes the initial fill. That method returns a hash of all popped keys,
+//! so all correct queues return the same value for the same parameters.
 
 use super::entry::EarliestFirst;
 use super::{Entry, Key, Payload, Tag, Wheel};
 use std::collections::BinaryHeap;
 
+/// A priority queue that the benchmark can measure.
 pub trait Queue {
     fn push(&mut self, entry: Entry);
     /// Removes the entry with the smallest key.
@@ -41,39 +42,38 @@ impl Queue for Heap {
     }
 }
 
-/// A filled queue, ready for the measurement.
+/// The state of the benchmark: a filled queue and a random number generator.
 #[derive(Clone)]
 pub struct Hold<Q> {
     queue: Q,
     delta_max: u64,
-    state: u64,
+    rng_state: u64,
     sequence: u32,
     digest: u64,
 }
 
 impl<Q: Queue> Hold<Q> {
-    /// Fills `queue` with `pending` entries at uniform times from 1 to `delta_max` nanoseconds.
+    /// Fills `queue` with `pending` entries, at times drawn uniformly from 1 to `delta_max` ns.
     ///
     /// # Panics
     /// If `delta_max` is zero.
     pub fn new(mut queue: Q, pending: u32, delta_max: u64, seed: u64) -> Self {
         assert!(delta_max > 0, "delta_max must not be 0");
-        let mut state = seed;
+        let mut rng_state = seed;
         for destination in 0..pending {
-            let key = Key::new(draw_delta(&mut state, delta_max), destination, destination);
+            let key = Key::new(draw_delta(&mut rng_state, delta_max), destination, destination);
             queue.push(Entry { key, destination, tag: Tag::default(), payload: Payload::EMPTY });
         }
-        Self { queue, delta_max, state, sequence: pending, digest: 0 }
+        Self { queue, delta_max, rng_state, sequence: pending, digest: 0 }
     }
 
-    /// Repeats `operations` times: pop an entry, and push it again 1 to `delta_max` nanoseconds later. Returns the digest of all
-    /// keys popped so far, in order.
+    /// Pops an entry and pushes it 1 to `delta_max` ns later, `operations` times. Returns the hash of all keys popped so far.
     pub fn run(&mut self, operations: u64) -> u64 {
         for _ in 0..operations {
             let Some(mut entry) = self.queue.pop() else { break };
-            let low = u64::from(entry.key.sequence()) ^ u64::from(entry.key.rank()) << 32;
-            self.digest = (self.digest.rotate_left(5) ^ entry.key.time() ^ low).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-            let time = entry.key.time().saturating_add(draw_delta(&mut self.state, self.delta_max));
+            let source_bits = u64::from(entry.key.sequence()) ^ u64::from(entry.key.rank()) << 32;
+            self.digest = (self.digest.rotate_left(5) ^ entry.key.time() ^ source_bits).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+            let time = entry.key.time().saturating_add(draw_delta(&mut self.rng_state, self.delta_max));
             self.sequence = self.sequence.wrapping_add(1);
             entry.key = Key::new(time, entry.destination, self.sequence);
             self.queue.push(entry);
@@ -88,9 +88,9 @@ impl<Q: Queue> Hold<Q> {
 
 /// Draws a uniform delay in `1..=delta_max` with SplitMix64 and a multiply-shift range reduction.
 #[inline]
-fn draw_delta(state: &mut u64, delta_max: u64) -> u64 {
-    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let mut z = *state;
+fn draw_delta(rng_state: &mut u64, delta_max: u64) -> u64 {
+    *rng_state = rng_state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let mut z = *rng_state;
     z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     z ^= z >> 31;

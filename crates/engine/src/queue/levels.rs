@@ -1,14 +1,14 @@
-//! The slots of the timing wheel. Each 8-bit digit of the key has a level with 256 slots and an occupancy bitmap.
+//! The slots of the hierarchical timing wheel. The 128-bit key is read as 8-bit digits. Each digit has a level with 256 slots and
+//! an occupancy bitmap, and each slot holds an unordered [`Bag`] of entries. The wheel chooses the level of each entry.
 //!
-//! The lowest digit starts at bit `align` (0 to 7) of the key. Lower bits belong to no digit and are ordered when a slot is
-//! sorted. The wheel chooses the level of each entry.
+//! The lowest digit starts at bit `align` (0 to 7) of the key. Lower bits matter only when a slot is sorted.
 
 use super::Entry;
 use super::chunks::{Bag, Chunks};
 
 const LEVELS: usize = 16;
 const SLOTS_PER_LEVEL: usize = 256;
-/// The lowest level whose digit lies entirely within the time.
+/// The lowest level whose digit lies entirely within the key's timestamp, the upper 64 bits.
 const FIRST_TIME_LEVEL: u32 = 8;
 
 #[derive(Clone, Debug)]
@@ -16,8 +16,8 @@ pub(super) struct Levels {
     /// Empty until the first push.
     slots: Vec<Bag>,
     // Occupancy bitmaps. Invariant: a slot's bit is set iff the slot is non-empty, and a level's bit iff it has such a slot.
-    slots_used: [[u64; SLOTS_PER_LEVEL / 64]; LEVELS],
-    levels_used: u32,
+    occupied_slots: [[u64; SLOTS_PER_LEVEL / 64]; LEVELS],
+    occupied_levels: u32,
     /// The position in the key at which the lowest digit starts.
     align: u32,
     /// A buffer for the entries of one chunk, see [`Levels::drain`].
@@ -29,8 +29,8 @@ impl Levels {
     pub(super) fn new(align: u32) -> Self {
         Self {
             slots: Vec::new(),
-            slots_used: [[0; SLOTS_PER_LEVEL / 64]; LEVELS],
-            levels_used: 0,
+            occupied_slots: [[0; SLOTS_PER_LEVEL / 64]; LEVELS],
+            occupied_levels: 0,
             align,
             chunk_copy: Vec::new(),
             chunks: Chunks::new(),
@@ -49,8 +49,8 @@ impl Levels {
         self.align + 8 * level
     }
 
-    /// The common case of a push, in 64-bit arithmetic: a digit of the entry's time is after the cursor's, and the slot has room.
-    /// Returns whether it added the entry.
+    /// The fast path of a push, in 64-bit arithmetic. Applies if the entry's time is in a later slot than `cursor_time` (the
+    /// wheel's current position) and that slot's newest chunk has room. Returns whether it added the entry.
     #[inline(always)]
     pub(super) fn try_push_by_time(&mut self, cursor_time: u64, entry: Entry) -> bool {
         let (digits, cursor_digits) = (entry.key.time() >> self.align, cursor_time >> self.align);
@@ -59,7 +59,7 @@ impl Levels {
         }
         let time_level = (digits ^ cursor_digits).ilog2() / 8;
         match self.slots.get_mut(Self::index(FIRST_TIME_LEVEL + time_level, (digits >> (8 * time_level)) as u8)) {
-            Some(bag) if !bag.is_full() => {
+            Some(bag) if !bag.needs_chunk() => {
                 self.chunks.push(bag, entry);
                 true
             }
@@ -74,20 +74,20 @@ impl Levels {
             None => (entry.key.0 >> self.bits_below(level)) as u8,
         };
         match self.slots.get_mut(Self::index(level, digit)) {
-            Some(bag) if !bag.is_full() => self.chunks.push(bag, entry),
-            _ => self.push_growing(level, digit, entry),
+            Some(bag) if !bag.needs_chunk() => self.chunks.push(bag, entry),
+            _ => self.push_into_new_chunk(level, digit, entry),
         }
     }
 
     /// The slow path of `push`, for a slot that needs a new chunk.
     #[cold]
     #[inline(never)]
-    fn push_growing(&mut self, level: u32, digit: u8, entry: Entry) {
+    fn push_into_new_chunk(&mut self, level: u32, digit: u8, entry: Entry) {
         if self.slots.is_empty() {
             self.slots = vec![Bag::EMPTY; LEVELS * SLOTS_PER_LEVEL];
         }
-        self.levels_used |= 1 << level;
-        self.slots_used[level as usize][usize::from(digit) / 64] |= 1 << (digit % 64);
+        self.occupied_levels |= 1 << level;
+        self.occupied_slots[level as usize][usize::from(digit) / 64] |= 1 << (digit % 64);
         let bag = &mut self.slots[Self::index(level, digit)];
         self.chunks.grow(bag);
         self.chunks.push(bag, entry);
@@ -96,17 +96,17 @@ impl Levels {
     /// Removes the first occupied slot of the lowest occupied level. Returns the level and the entries.
     #[inline]
     pub(super) fn take_first(&mut self) -> Option<(u32, Bag)> {
-        if self.levels_used == 0 {
+        if self.occupied_levels == 0 {
             return None;
         }
-        let level = self.levels_used.trailing_zeros();
+        let level = self.occupied_levels.trailing_zeros();
         Some((level, self.take_first_of(level)))
     }
 
     /// The slot that [`Levels::take_first`] would remove.
     #[inline]
     pub(super) fn first(&self) -> Option<Bag> {
-        let level = (self.levels_used != 0).then(|| self.levels_used.trailing_zeros())?;
+        let level = (self.occupied_levels != 0).then(|| self.occupied_levels.trailing_zeros())?;
         Some(self.slots[Self::index(level, self.first_digit(level))])
     }
 
@@ -129,8 +129,8 @@ impl Levels {
         self.chunk_copy = copy;
     }
 
-    /// A mask of the bits in which the keys of a slot at `level` differ. Stops at the first difference in the next lower digit,
-    /// usually after a few entries, because further bits would not change [`Levels::level_of`] the result.
+    /// A mask of the bits in which the keys of a slot at `level` differ. The scan stops at the first difference in the next lower
+    /// digit, usually after a few entries, because the mask's [`Levels::level_of`] cannot change after that.
     #[inline]
     pub(super) fn key_difference(&self, bag: Bag, level: u32) -> u128 {
         let next_digit_bit = 1 << self.bits_below(level - 1);
@@ -149,7 +149,7 @@ impl Levels {
     /// Removes all slots of the levels below `end`.
     pub(super) fn take_below(&mut self, end: u32) -> Vec<Bag> {
         let mut bags = Vec::new();
-        while self.levels_used.trailing_zeros() < end {
+        while self.occupied_levels.trailing_zeros() < end {
             bags.extend(self.take_first().map(|(_, bag)| bag));
         }
         bags
@@ -175,18 +175,18 @@ impl Levels {
     #[inline]
     fn take_first_of(&mut self, level: u32) -> Bag {
         let digit = self.first_digit(level);
-        let words = &mut self.slots_used[level as usize];
+        let words = &mut self.occupied_slots[level as usize];
         words[usize::from(digit) / 64] &= !(1 << (digit % 64));
         if *words == [0; SLOTS_PER_LEVEL / 64] {
-            self.levels_used &= !(1 << level);
+            self.occupied_levels &= !(1 << level);
         }
         std::mem::replace(&mut self.slots[Self::index(level, digit)], Bag::EMPTY)
     }
 
     #[inline]
     fn first_digit(&self, level: u32) -> u8 {
-        let words = &self.slots_used[level as usize];
-        let word = words.iter().position(|&word| word != 0).expect("a level in use has a slot in use");
+        let words = &self.occupied_slots[level as usize];
+        let word = words.iter().position(|&word| word != 0).expect("an occupied level has an occupied slot");
         (word as u32 * 64 + words[word].trailing_zeros()) as u8
     }
 

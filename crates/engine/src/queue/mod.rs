@@ -1,8 +1,7 @@
 //! The event queue: a hierarchical timing wheel with adaptive bucket width, holding 32-byte entries with unique 128-bit keys.
 //!
-//! The order of entries depends only on their keys; the internal structure (tick, level, bucket, heap) affects only speed. The
-//! queue is *not* a scheduler: it has no notion of clocks, nodes or cancellation. A cancelled event stays in the queue, and the
-//! caller must recognise it as stale when it is popped.
+//! The order of entries depends only on their keys; the internal structure affects only speed. The queue knows nothing of clocks,
+//! nodes or cancellation. A cancelled event stays in the queue, and the caller must recognise it as stale when it is popped.
 //!
 //! | file | content |
 //! |---|---|
@@ -10,11 +9,11 @@
 //! | `payload` | [`Payload`], [`Store`]: the message of an entry, inline or in a slab |
 //! | `wheel` | [`Wheel`]: the queue |
 //! | `levels` | the wheel's slots and their bitmaps, one level per digit of the key |
-//! | `chunks` | the memory behind the slots |
+//! | `chunks` | the memory pool for the slots |
 //! | `bucket` | the open bucket: sorted entries, ready to pop |
 //! | `tick` | adapts the width of buckets to the observed entries |
 //! | `prefetch` | loads the destinations of the next bucket into the processor's cache |
-//! | `hold` | [`Hold`]: the classic benchmark of event queues, for the wheel and for std's heap |
+//! | `hold` | [`Hold`]: the hold model, a benchmark that compares the wheel with std's binary heap |
 
 mod bucket;
 mod chunks;

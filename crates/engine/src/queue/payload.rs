@@ -1,4 +1,4 @@
-//! The message of an entry: stored inline if it fits into eight bytes, otherwise in a slab.
+//! The payload of a queue entry: a message that is stored inline if it fits into eight bytes, and otherwise in a slab.
 //!
 //! Entries are copied bitwise, both between slots and when the queue is cloned. A message is therefore stored inline only if it
 //! is small *and* has no destructor. Stale slab handles are not detected, because a payload carries no generation counter.
@@ -6,14 +6,14 @@
 use std::fmt;
 use std::mem::{MaybeUninit, needs_drop};
 
-/// Eight raw bytes: a small message, or its index in the [`Store`] that made the payload.
+/// Eight raw bytes: a small message, or the index of a larger message in the [`Store`] that created the payload.
 ///
-/// The message of a payload that is never taken stays in the store until the store is dropped.
+/// A larger message stays in the store until it is taken out or the store is dropped.
 #[derive(Clone, Copy)]
 pub struct Payload(MaybeUninit<u64>);
 
 impl Payload {
-    /// The payload of an event without a message. It must not be taken.
+    /// The payload of an event without a message. It must never be passed to `Store::take`.
     pub const EMPTY: Self = Self(MaybeUninit::new(0));
 }
 
@@ -51,7 +51,7 @@ impl<M> Store<M> {
     /// Stores a message. It stays until its payload is taken or the store is dropped.
     ///
     /// # Panics
-    /// If the slab would have more than 2^32 messages.
+    /// If the slab would exceed 2^32 messages.
     #[inline]
     pub fn put(&mut self, message: M) -> Payload {
         if Self::INLINE {
@@ -61,17 +61,16 @@ impl<M> Store<M> {
             return Payload(raw);
         }
         let index = self.free_indices.pop().unwrap_or_else(|| self.add_slot());
-        // The slot is free, so there is nothing to drop.
+        // The slot held `None`, so skip the drop check.
         std::mem::forget(self.slab[index as usize].replace(message));
         Payload(MaybeUninit::new(u64::from(index)))
     }
 
     /// Removes and returns a payload's message. The caller must ensure that this store (or the store it was cloned from) created
-    /// `payload`, and that `payload` has not been taken before. Types cannot enforce this contract, so the method is
-    /// crate-private.
+    /// `payload`, and that `payload` has not been taken before. The method is crate-private because types cannot enforce this.
     ///
     /// # Panics
-    /// If the message was taken from the slab before, and its slot is still free.
+    /// If the payload was taken before and its slab slot has not been reused.
     #[inline]
     pub(crate) fn take(&mut self, payload: Payload) -> M {
         if Self::INLINE {
@@ -80,7 +79,7 @@ impl<M> Store<M> {
             return unsafe { payload.0.as_ptr().cast::<M>().read() };
         }
         let index = Self::slab_index(&payload);
-        let message = self.slab[index as usize].take().expect("a payload is taken once");
+        let message = self.slab[index as usize].take().expect("a payload may be taken only once");
         self.free_indices.push(index);
         message
     }
@@ -110,6 +109,7 @@ mod tests {
     use std::cell::Cell;
     use std::rc::Rc;
 
+    /// Checks that `messages` survive a round trip, and whether their type is stored inline.
     fn check<M: Clone + PartialEq + fmt::Debug>(inline: bool, messages: &[M]) {
         assert_eq!(Store::<M>::INLINE, inline);
         let mut store = Store::new();
@@ -176,7 +176,7 @@ mod tests {
         }
         let mut copy = store.clone();
         drop(copy.take(payloads[9]));
-        assert_eq!(drops.get(), 7, "the clone's copy, not the original");
+        assert_eq!(drops.get(), 7, "only the clone's message is dropped");
         drop(copy);
         assert_eq!(drops.get(), 10);
         // The four messages that were never taken are dropped with the store.
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "taken once")]
+    #[should_panic(expected = "taken only once")]
     fn taking_twice_from_the_slab_panics() {
         let mut store = Store::new();
         let payload = store.put([1_u64, 2]);

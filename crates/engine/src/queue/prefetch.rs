@@ -1,16 +1,16 @@
-//! Hints to the processor which nodes the next events will touch. This affects only speed.
+//! Prefetches the state of the nodes that upcoming events are addressed to. This affects only speed.
 //!
-//! While one bucket is being popped, the destinations of the next are prefetched a few at a time. They are not all prefetched at
-//! once, because a processor may drop hints when too many loads are outstanding.
+//! While one bucket of the timing wheel is being popped, the destination nodes of the next bucket are prefetched a few at a time.
+//! Prefetching all at once would not work, because a processor may drop prefetches when too many loads are outstanding.
 
 const CACHE_LINE_BYTES: usize = 64;
 
-/// Prefetches elements of a slice that is indexed by the destinations of entries. The slice is never read, so it may move or be
-/// freed; the hints are then merely useless.
+/// Prefetches elements of a table that is indexed by destination node. The table is never dereferenced, so it may safely move or
+/// be freed; prefetching then only loses its benefit.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Prefetcher {
     address: usize,
-    /// 0 if there is no slice.
+    /// 0 if there is no table, which disables prefetching.
     element_bytes: usize,
     /// The destinations that are yet to be prefetched.
     pub(super) upcoming: Vec<u32>,
@@ -22,11 +22,11 @@ impl Prefetcher {
     }
 
     #[inline]
-    pub(super) fn is_on(&self) -> bool {
+    pub(super) fn is_enabled(&self) -> bool {
         self.element_bytes > 0
     }
 
-    /// Prefetches two destinations, so that it keeps up even if the next bucket is twice as large as the current one.
+    /// Prefetches two destinations per call, which keeps up even if the next bucket is twice as large as the current one.
     #[inline(always)]
     pub(super) fn advance(&mut self) {
         for _ in 0..2 {
@@ -35,6 +35,7 @@ impl Prefetcher {
         }
     }
 
+    /// Prefetches all remaining destinations.
     pub(super) fn finish(&mut self) {
         while let Some(destination) = self.upcoming.pop() {
             self.prefetch_element(destination);

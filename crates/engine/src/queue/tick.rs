@@ -1,4 +1,4 @@
-//! Adapts the timing wheel's bucket width (the tick), a power of two in nanoseconds, to the sizes of recently opened buckets.
+//! Adapts the timing wheel's *tick* (the time span of a bucket, a power of two in ns) to the sizes of recently sorted buckets.
 //!
 //! The tick affects only speed, never order. Changing it rebuilds the wheel. To amortise the rebuild, the tick changes only after
 //! at least as many entries have been observed as are currently pending.
@@ -10,7 +10,7 @@ const ENTRIES_PER_BUCKET_MIN: u64 = 8;
 /// If buckets have more distinct times than this on average, they are too wide.
 const TIMES_PER_BUCKET_MAX: u64 = 64;
 /// The base-2 logarithm of the target number of entries per bucket.
-const TARGET_LOG2: u32 = 4;
+const TARGET_ENTRIES_LOG2: u32 = 4;
 /// The minimum number of entries to observe before the tick may change.
 const SAMPLE_ENTRIES_MIN: u64 = 512;
 /// A tick of 1 ns. A tick is stored as the position of the lowest key bit that distinguishes buckets; time starts at bit 64.
@@ -20,7 +20,7 @@ const BIT_MAX: u32 = 64 + 56;
 /// The initial tick: 2^10 ns.
 const INITIAL_BIT: u32 = 64 + 10;
 
-/// The width of a bucket, and statistics since it was set.
+/// The current tick, and statistics of the buckets opened since the last decision.
 #[derive(Clone, Debug)]
 pub(super) struct Tick {
     bit: u32,
@@ -29,15 +29,15 @@ pub(super) struct Tick {
     /// The number of distinct times among `entries`. Narrowing a bucket cannot separate entries with equal times.
     times: u64,
     /// Multiplies the sample size required for a change. Doubles whenever a change reverses the previous change, so that the tick
-    /// stops oscillating even if no width suits the schedule.
-    evidence_factor: u64,
+    /// stops oscillating even if no width suits the event times.
+    sample_size_factor: u64,
     /// The direction of the last decision: wider, narrower or unchanged.
     last_direction: Ordering,
 }
 
 impl Tick {
     pub(super) const fn new() -> Self {
-        Self { bit: INITIAL_BIT, buckets: 0, entries: 0, times: 0, evidence_factor: 1, last_direction: Ordering::Equal }
+        Self { bit: INITIAL_BIT, buckets: 0, entries: 0, times: 0, sample_size_factor: 1, last_direction: Ordering::Equal }
     }
 
     /// The lowest bit of the key that differs between two buckets.
@@ -60,6 +60,7 @@ impl Tick {
         self.times += 1;
     }
 
+    /// The number of entries and buckets observed since the last decision.
     #[cfg(test)]
     pub(super) fn counts(&self) -> (u64, u64) {
         (self.entries, self.buckets)
@@ -68,7 +69,7 @@ impl Tick {
     /// Whether there is enough data for a decision, given the number of pending entries.
     #[inline]
     pub(super) fn has_enough_samples(&self, pending: usize) -> bool {
-        self.entries >= self.evidence_factor * (pending as u64).max(SAMPLE_ENTRIES_MIN)
+        self.entries >= self.sample_size_factor * (pending as u64).max(SAMPLE_ENTRIES_MIN)
     }
 
     /// Decides on the tick and resets the statistics. Returns whether the tick changed.
@@ -77,20 +78,20 @@ impl Tick {
     pub(super) fn adapt(&mut self) -> bool {
         let (entries, times) = (self.entries / self.buckets, self.times / self.buckets);
         let bit = if times > TIMES_PER_BUCKET_MAX {
-            self.bit.saturating_sub(times.ilog2() - TARGET_LOG2).max(BIT_MIN)
+            self.bit.saturating_sub(times.ilog2() - TARGET_ENTRIES_LOG2).max(BIT_MIN)
         } else if self.entries * 4 < self.buckets * 5 {
-            // Nearly all buckets hold a single entry, so the spacing of entries is unknown. Widen by a whole digit.
+            // Nearly all buckets hold a single entry, so the spacing of entries is unknown. Widen by one level (a factor of 256).
             (self.bit + 8).min(BIT_MAX)
         } else if entries < ENTRIES_PER_BUCKET_MIN {
-            (self.bit + TARGET_LOG2 - entries.max(1).ilog2()).min(BIT_MAX)
+            (self.bit + TARGET_ENTRIES_LOG2 - entries.max(1).ilog2()).min(BIT_MAX)
         } else {
             self.bit
         };
         let direction = bit.cmp(&self.bit);
-        self.evidence_factor = match direction {
+        self.sample_size_factor = match direction {
             Ordering::Equal => 1,
-            _ if direction == self.last_direction.reverse() => (self.evidence_factor * 2).min(1 << 20),
-            _ => self.evidence_factor,
+            _ if direction == self.last_direction.reverse() => (self.sample_size_factor * 2).min(1 << 20),
+            _ => self.sample_size_factor,
         };
         (self.bit, self.buckets, self.entries, self.times, self.last_direction) = (bit, 0, 0, 0, direction);
         direction.is_ne()
@@ -108,7 +109,7 @@ mod tests {
             tick.record_bucket(entries, times);
         }
         let changed = tick.adapt();
-        assert_eq!(tick.bit() as i32 - INITIAL_BIT as i32, expected_change, "{entries} entries, {times} times a bucket");
+        assert_eq!(tick.bit() as i32 - INITIAL_BIT as i32, expected_change, "{entries} entries, {times} times per bucket");
         assert_eq!(changed, expected_change != 0);
         assert!(!tick.has_enough_samples(1), "a decision resets the statistics");
     }

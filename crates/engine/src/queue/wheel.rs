@@ -1,13 +1,13 @@
-//! The queue: a hierarchical timing wheel over the digits of the key.
+//! A hierarchical timing wheel. It reads each key as 8-bit digits, with one level of slots per digit. The *cursor* is a key that
+//! separates the sorted entries from the unsorted ones.
 //!
-//! Every pending entry is in one of three places. Entries after the cursor are unsorted in the slots of [`Levels`], at the level
-//! of the highest digit in which their key differs from the cursor. Entries up to the cursor are sorted in the open [`Bucket`],
-//! or in a heap of *late* entries, which were pushed while a large bucket was open. When the bucket and the heap are empty, the
-//! first occupied slot of the lowest level becomes the open bucket, and the slot's last key becomes the cursor. A slot that is
-//! too large to sort, or that spans more than one [`Tick`], first cascades to a lower level.
+//! Entries after the cursor are unsorted in the slots of [`Levels`], at the level of the highest digit in which their key differs
+//! from the cursor. Entries up to the cursor are sorted in the open [`Bucket`], or in a heap of *late* entries, which were pushed
+//! while a large bucket was open. When the bucket and the heap are empty, the first occupied slot of the lowest level becomes the
+//! open bucket, and the slot's last key becomes the cursor. A slot that is too large to sort, or that spans more than one
+//! [`Tick`] (the current bucket width), first cascades to a lower level.
 //!
 //! A new queue has its cursor at the greatest key, so it is just a sorted bucket. It needs slots only once that bucket is full.
-//!
 //! There is no decrease-key and no removal: see [`super`].
 
 use super::bucket::Bucket;
@@ -28,7 +28,7 @@ const SORT_ANY_WIDTH_MAX: usize = 4;
 /// While the open bucket has fewer entries than this, late entries are inserted into it, which is faster than the heap.
 const INSERT_MAX: usize = 32;
 /// After this many pushes into the middle of the open bucket, the bucket is spilled back into the wheel's slots.
-const CROWDING_MAX: usize = 64;
+const MID_BUCKET_PUSHES_MAX: usize = 64;
 
 /// A priority queue of [`Entry`]s, ordered by [`Key`]. The cost of an operation is nearly independent of the queue's length.
 ///
@@ -49,8 +49,8 @@ pub struct Wheel {
     len: usize,
     levels: Levels,
     tick: Tick,
-    /// The number of late entries since the last opening whose keys fall in the middle of the open bucket.
-    crowding_entries: usize,
+    /// The number of late entries that sorted after the open bucket's first entry, since the bucket was opened.
+    mid_bucket_pushes: usize,
     prefetcher: Prefetcher,
     /// Whether the prefetcher was given the destinations of the slot after the open bucket.
     is_next_slot_prefetched: bool,
@@ -75,7 +75,7 @@ impl Wheel {
             len: 0,
             levels: Levels::new(tick.bit() % 8),
             tick,
-            crowding_entries: 0,
+            mid_bucket_pushes: 0,
             prefetcher: Prefetcher::default(),
             is_next_slot_prefetched: false,
             uses_slots: false,
@@ -130,7 +130,7 @@ impl Wheel {
         self.prefetcher = Prefetcher::new(table);
     }
 
-    /// Issues the next few hints of [`Wheel::prefetch_from`]. Call this once for each pop.
+    /// Issues the next few prefetches for [`Wheel::prefetch_from`]. Call this once for each pop.
     #[inline(always)]
     pub fn prefetch_next(&mut self) {
         self.prefetcher.advance();
@@ -154,8 +154,8 @@ impl Wheel {
         self.levels.push(level, entry);
     }
 
-    /// Takes the entry's fields in registers. An `Entry` would be written to the stack field by field and then read in two wide
-    /// loads, which stalls the processor, and the compiler would do so on the fast path too.
+    /// Takes the entry's fields separately, so that they are passed in registers. An `Entry` would be written to the stack field
+    /// by field and read back in two wide loads, which stalls the processor, and the writes would slow the fast path too.
     #[inline(never)]
     fn push_slow_path(&mut self, key: Key, destination: u32, tag: Tag, payload: Payload) {
         let entry = Entry { key, destination, tag, payload };
@@ -173,15 +173,15 @@ impl Wheel {
         }
         self.late_entries.push(EarliestFirst(entry));
         if !std::mem::replace(&mut self.uses_slots, true) {
-            // The insertions so far say nothing about the width of buckets.
+            // The queue has outgrown its first bucket. Discard the statistics so far, which do not reflect any bucket width.
             self.tick = Tick::new();
             return self.spill_open_bucket();
         }
-        // An entry that precedes the whole bucket, such as a zero-delay event, needs the heap at any tick, so it is not counted.
+        // Do not count an entry that precedes the whole bucket, such as a zero-delay event: narrower buckets would not help it.
         if self.open_bucket.nth_next(0).is_some_and(|first| first.key < entry.key) {
             self.tick.record_late_entry();
-            self.crowding_entries += 1;
-            if self.crowding_entries >= CROWDING_MAX && self.crowding_entries * 2 > self.late_entries.len() {
+            self.mid_bucket_pushes += 1;
+            if self.mid_bucket_pushes >= MID_BUCKET_PUSHES_MAX && self.mid_bucket_pushes * 2 > self.late_entries.len() {
                 self.spill_open_bucket();
             }
         }
@@ -219,8 +219,8 @@ impl Wheel {
                 return true;
             }
             if within_tick && level >= tick_level {
-                let at_one_time = difference >> 64 == 0;
-                self.tick.record_bucket(count, if at_one_time { 1 } else { count });
+                let has_single_time = difference >> 64 == 0;
+                self.tick.record_bucket(count, if has_single_time { 1 } else { count });
             }
             // Cascade directly to the digit in which the keys differ. Otherwise, a tight cluster of far-future entries would be
             // moved once per level in between.
@@ -234,11 +234,11 @@ impl Wheel {
     fn open_slot(&mut self, bag: Bag, level: u32, counts_for_tick: bool) {
         let count = bag.count();
         let bits = self.levels.bits_below(level);
-        if self.prefetcher.is_on() {
+        if self.prefetcher.is_enabled() {
             self.plan_prefetches(bag);
         }
         self.cursor = self.open_bucket.fill(&mut self.levels.chunks, bag, bits).0;
-        self.crowding_entries = 0;
+        self.mid_bucket_pushes = 0;
         if counts_for_tick {
             // A small bucket cannot be too wide, so its distinct times need not be counted.
             let times = if count <= 64 { count } else { self.open_bucket.distinct_times() };
@@ -273,7 +273,7 @@ impl Wheel {
     #[cold]
     #[inline(never)]
     fn spill_open_bucket(&mut self) {
-        self.crowding_entries = 0;
+        self.mid_bucket_pushes = 0;
         let Some(first) = self.open_bucket.nth_next(0).map(|entry| entry.key.0) else { return };
         let changed_level = self.levels.level_of(first ^ self.cursor);
         self.cursor = first;
@@ -316,7 +316,7 @@ impl fmt::Debug for Wheel {
         f.debug_struct("Wheel")
             .field("len", &self.len)
             .field("open", &self.open_bucket.len())
-            .field("side", &self.late_entries.len())
+            .field("late", &self.late_entries.len())
             .field("tick", &self.tick)
             .finish_non_exhaustive()
     }
@@ -327,7 +327,7 @@ mod tests {
     use super::*;
 
     /// Runs the hold model with these delays. Returns how often the tick changed.
-    fn tick_changes(wheel: &mut Wheel, operations: u32, mut delay: impl FnMut(u32) -> u64) -> u32 {
+    fn count_tick_changes(wheel: &mut Wheel, operations: u32, mut delay: impl FnMut(u32) -> u64) -> u32 {
         let (mut changes, mut bit) = (0, wheel.tick.bit());
         for number in 0..operations {
             let Some(mut entry) = wheel.pop() else { break };
@@ -348,20 +348,21 @@ mod tests {
         wheel
     }
 
+    /// Maps `number` to a pseudo-random value below `range`.
     fn scramble(number: u32, range: u64) -> u64 {
         ((u128::from(number.wrapping_mul(0x9e37_79b9)) * u128::from(range)) >> 32) as u64
     }
 
     #[test]
-    fn the_tick_settles_at_8_to_64_entries_a_bucket() {
+    fn the_tick_settles_at_8_to_64_entries_per_bucket() {
         for pending in [100, 1_000, 20_000] {
             for range in [1_000_000, 1_000_000_000, 1 << 45] {
                 let mut wheel = filled_wheel(pending, |number| scramble(number, range));
-                tick_changes(&mut wheel, 5 * pending.max(2_000), |number| 1 + scramble(number, range));
-                let changes = tick_changes(&mut wheel, 20 * pending.max(2_000), |number| 1 + scramble(number, range));
+                count_tick_changes(&mut wheel, 5 * pending.max(2_000), |number| 1 + scramble(number, range));
+                let changes = count_tick_changes(&mut wheel, 20 * pending.max(2_000), |number| 1 + scramble(number, range));
                 let (entries, buckets) = wheel.tick.counts();
                 assert!(changes == 0, "{pending} pending in {range} ns: {changes} changes");
-                assert!((8 * buckets..=64 * buckets).contains(&entries), "{entries} in {buckets}");
+                assert!((8 * buckets..=64 * buckets).contains(&entries), "{entries} entries in {buckets} buckets");
             }
         }
     }
@@ -370,12 +371,12 @@ mod tests {
     fn the_tick_settles_if_no_width_suits_the_entries() {
         // First, all entries are at one instant. Then half of them are, and the others are far apart.
         let mut wheel = filled_wheel(20_000, |_| 1_000_000);
-        assert!(tick_changes(&mut wheel, 200_000, |_| 1_000_000) <= 2);
+        assert!(count_tick_changes(&mut wheel, 200_000, |_| 1_000_000) <= 2);
         let mut wheel = filled_wheel(20_000, |_| 1_000_000);
         let delay = |number: u32| {
             if number.is_multiple_of(2) { 1_000_000_000 } else { 1 + scramble(number, 1 << 40) }
         };
-        assert!(tick_changes(&mut wheel, 400_000, delay) <= 8);
+        assert!(count_tick_changes(&mut wheel, 400_000, delay) <= 8);
     }
 
     #[test]
@@ -388,6 +389,6 @@ mod tests {
         for entry in filled_wheel(10_000, |number| 1 + scramble(number, 1 << 39)).iter() {
             wheel.push(*entry);
         }
-        assert!(wheel.late_entries.len() <= 2 * CROWDING_MAX + wheel.open_bucket.len(), "{wheel:?}");
+        assert!(wheel.late_entries.len() <= 2 * MID_BUCKET_PUSHES_MAX + wheel.open_bucket.len(), "{wheel:?}");
     }
 }

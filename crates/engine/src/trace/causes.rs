@@ -1,4 +1,4 @@
-//! Finds the cause of each event while a run is recorded.
+//! Finds the cause of each traced event: a receive is caused by its send, and a handler's effects by the event that it handles.
 
 use crate::collections::HashMap;
 use crate::id::{NodeId, OpId};
@@ -8,8 +8,7 @@ use crate::time::Time;
 /// Identifies a message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum MessageKey {
-    /// A message between replicas: (rank, sequence number) of its queue [`Key`]. The rank identifies the sender, and breaks ties
-    /// between events at equal times.
+    /// A message between replicas: the sender's rank (a permuted node id) and sequence number, from its queue [`Key`].
     Protocol(u32, u32),
     /// A client's request, by its message number.
     Request(u32),
@@ -30,14 +29,14 @@ impl From<Key> for MessageKey {
 pub(super) struct Cause {
     /// The event's index in the trace.
     pub(super) index: u32,
+    /// The client operation that led to the event, if any.
     pub(super) operation: Option<OpId>,
 }
 
 /// The recorded events that may still cause later events. The size of this set does not grow with the length of the run.
 #[derive(Clone, Default)]
 pub(super) struct PendingCauses {
-    /// For each message in flight: its id in the trace, and the event that sent it. Messages sent before the trace begins are
-    /// absent.
+    /// The trace id and the send event of each message in flight. Messages sent before the trace begins are absent.
     pub(super) sent: HashMap<MessageKey, (u32, Cause)>,
     message_count: u32,
     /// For each node, the last event for which a handler was called, and its time.
@@ -56,6 +55,7 @@ impl PendingCauses {
         (at == now).then_some(cause)
     }
 
+    /// Records that `node` starts to handle `event`.
     pub(super) fn start_handler(&mut self, node: NodeId, now: Time, event: Cause) {
         if self.last_handled.len() <= node.index() {
             self.last_handled.resize(node.index() + 1, None);
@@ -63,7 +63,7 @@ impl PendingCauses {
         self.last_handled[node.index()] = Some((now, event));
     }
 
-    /// Message ids ascend in the order in which the messages are sent.
+    /// Allocates a message's id in the trace. Ids increase in the order of sending.
     pub(super) fn next_message_id(&mut self) -> u32 {
         self.message_count += 1;
         self.message_count - 1

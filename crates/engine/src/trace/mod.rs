@@ -20,6 +20,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use text::LazyTexts;
 
+/// Selects the part of a run that a trace records.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TraceSelection {
     /// Omit events before this time.
@@ -69,23 +70,23 @@ impl StateSummary {
     }
 }
 
-/// An event at a node. Larger data is stored in the trace and referenced by index: see [`Trace::text`], [`Trace::state`] and
-/// [`Trace::violation`].
+/// What happened at a node. Larger data is referenced by index: see [`Trace::text`], [`Trace::state`], [`Trace::violation`].
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum TraceEventKind {
     Send {
-        /// Messages are numbered in the order of sending.
+        /// The message's id. Ids increase in the order of sending.
         message: u32,
         to: NodeId,
         /// An index into [`Trace::kinds`].
         kind: u16,
         /// The scheduled arrival time, or why the message was dropped when sent. A scheduled message may still be lost later.
         fate: Result<Time, DropCause>,
+        /// The index of the message's content; see [`Trace::text`].
         content: u32,
     },
     /// The network duplicated a message that the node sent.
     Copy {
-        /// The duplicate.
+        /// The id of the duplicate.
         message: u32,
         copy_of: u32,
         arrives: Time,
@@ -101,12 +102,15 @@ pub enum TraceEventKind {
         message: u32,
         cause: DropCause,
     },
+    /// The timer with this index fired.
     Timer(u32),
-    /// The node requested a forced write that covers this many records.
+    /// The node requested a forced write (`fsync`) that covers this many records.
     Sync(u32),
     /// The forced write that covers this many records completed.
     Synced(u32),
+    /// The node announced a fact, such as "elected in term 4". Holds the fact's index.
     Fact(u32),
+    /// The node's [`StateSummary`] changed. Holds the index for [`Trace::state`].
     State(u32),
     /// The node published this digest of its replicated state.
     Publish(u64),
@@ -114,7 +118,7 @@ pub enum TraceEventKind {
     Restart,
     Pause,
     Resume,
-    /// A fact stated by the node violated a property.
+    /// The node violated a property. Holds the index for [`Trace::violation`].
     Violation(u32),
 }
 
@@ -134,7 +138,7 @@ pub struct TraceEvent {
 const _: () = assert!(size_of::<TraceEvent>() <= 64);
 
 /// The last two entries of [`Trace::kinds`] are client requests and responses.
-const CLIENT_KINDS: usize = 2;
+const CLIENT_KIND_COUNT: usize = 2;
 
 /// The texts and states that events refer to by their indices.
 #[derive(PartialEq, Debug)]
@@ -152,6 +156,7 @@ struct EventDetails {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct InitialState {
     pub summary: StateSummary,
+    /// The state digest that the node had last published.
     pub published: Option<u64>,
     pub is_down: bool,
     pub is_paused: bool,
@@ -193,7 +198,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Names the timers of a freshly recorded trace whose actor knew them only by index.
+    /// Sets the names of the timers. Needed after a type-erased run, whose actor knows its timers only by index.
     pub(crate) fn with_timer_names<T: crate::Timer>(mut self) -> Trace {
         Rc::get_mut(&mut self.details).expect("a fresh trace has no clones").timers = LazyTexts::of_timers::<T>();
         self
@@ -202,7 +207,7 @@ impl Trace {
     /// The text of an event: the content of a sent message, the name of a timer, or a fact. Empty for other events.
     pub fn text(&self, event: &TraceEvent) -> &str {
         match event.kind {
-            TraceEventKind::Send { kind, content, .. } if usize::from(kind) < self.kinds.len() - CLIENT_KINDS => {
+            TraceEventKind::Send { kind, content, .. } if usize::from(kind) < self.kinds.len() - CLIENT_KIND_COUNT => {
                 self.details.messages.get(content)
             }
             TraceEventKind::Send { content, .. } => self.details.client_messages.get(content),
@@ -212,7 +217,7 @@ impl Trace {
         }
     }
 
-    /// A sentence that describes a [`TraceEventKind::Fact`], with the node as its subject. May be empty.
+    /// The description of a [`TraceEventKind::Fact`], with the node as its implied subject. May be empty.
     pub fn fact_summary(&self, fact: u32) -> &'static str {
         self.details.fact_summaries[fact as usize]
     }
@@ -235,11 +240,7 @@ impl Trace {
             new_indices[*old_index] = Some(new_index);
         }
         self.omitted_events += (self.events.len() - past.len()) as u64;
-        let mut index = 0;
-        self.events.retain(|_| {
-            index += 1;
-            new_indices[index - 1].is_some()
-        });
+        self.events = past.iter().map(|index| self.events[*index]).collect();
         for event in &mut self.events {
             event.cause = event.cause.and_then(|cause| new_indices[cause as usize]);
         }

@@ -1,5 +1,5 @@
-//! Records the events of a run. Writing events dominates the cost of recording, so events are kept small. Message contents and
-//! facts are stored as typed values and formatted only on demand.
+//! Records the events of a run for a trace. Writing events dominates the cost of recording, so events are kept small. Message
+//! contents and facts (the events that actors announce) are stored as typed values, and formatted only on demand.
 
 use super::causes::{Cause, MessageKey, PendingCauses};
 use super::text::LazyTexts;
@@ -11,7 +11,7 @@ use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
 use crate::ledger::DropCause;
 use crate::monitor::PropertyViolation;
-use crate::network::Ends;
+use crate::network::Endpoints;
 use crate::outcome::Outcome;
 use crate::time::Time;
 use crate::wire::Wire;
@@ -23,6 +23,7 @@ use std::rc::Rc;
 /// The limit on the total encoded size of recorded messages. Beyond the limit, events are counted but not stored.
 const CONTENT_BYTES_MAX: u64 = 256 << 20;
 
+/// The maximum number of fault applications that a trace keeps.
 const FAULTS_MAX: usize = 10_000;
 
 /// The content of a message between replicas, of a request or of a response.
@@ -52,7 +53,7 @@ pub(crate) struct MessageHeader {
     pub(crate) kind: u16,
 }
 
-/// The request and the response of an operation as texts.
+/// The formatted request and response of an operation.
 pub type OperationTexts = (String, Option<String>);
 
 /// An optional [`Recording`]. Does nothing unless tracing is enabled.
@@ -104,11 +105,11 @@ impl<A: Actor> Recorder<A> {
     }
 
     #[inline]
-    pub(crate) fn is_on(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
 
-    /// Calls `add` with the recording, if the run is recorded.
+    /// Calls `add` with the recording, if tracing is enabled.
     #[inline(always)]
     pub(crate) fn record(&mut self, add: impl FnOnce(&mut Recording<A>)) {
         if let Some(recording) = &mut self.0 {
@@ -157,12 +158,12 @@ impl<A: Actor> Recording<A> {
     pub(crate) fn add_message(
         &mut self,
         at: Time,
-        ends: Ends,
+        endpoints: Endpoints,
         key: MessageKey,
         fate: Result<Time, DropCause>,
         message: &A::Message,
     ) {
-        let header = MessageHeader { message: key, from: ends.0, to: ends.1, kind: message.kind() as u16 };
+        let header = MessageHeader { message: key, from: endpoints.0, to: endpoints.1, kind: message.kind() as u16 };
         self.add_send(at, header, fate, || MessageContent::Message(message.clone()));
     }
 
@@ -178,13 +179,12 @@ impl<A: Actor> Recording<A> {
         if !self.should_store(at, from, to) {
             return;
         }
-        let content = content();
-        let (content, operation) = match content {
+        let (content, operation) = match content() {
             MessageContent::Message(message) => {
                 self.content_bytes += message.wire_len();
                 (push_detail(&mut self.messages, message), None)
             }
-            MessageContent::Request(operation, _) | MessageContent::Response(operation, _) => {
+            content @ (MessageContent::Request(operation, _) | MessageContent::Response(operation, _)) => {
                 (push_detail(&mut self.client_messages, content), Some(operation))
             }
         };
@@ -196,12 +196,13 @@ impl<A: Actor> Recording<A> {
         }
     }
 
-    /// Keeps the event that the node is handling as the cause of a message that leaves later.
+    /// Remembers the event that the node is handling as the cause of the delayed send with this number.
     #[cold]
     pub(crate) fn suspend_send(&mut self, at: Time, from: NodeId, number: u64) {
         self.causes.delayed_sends.extend(self.causes.handled_event(from, at).map(|cause| (number, cause)));
     }
 
+    /// Restores the cause that [`Recording::suspend_send`] remembered, just before the delayed message is sent.
     #[cold]
     pub(crate) fn resume_send(&mut self, at: Time, from: NodeId, number: u64) {
         if let Some(cause) = self.causes.delayed_sends.remove(&number) {
@@ -209,6 +210,7 @@ impl<A: Actor> Recording<A> {
         }
     }
 
+    /// Records that the network duplicated the message `original`.
     #[cold]
     pub(crate) fn add_copy(&mut self, at: Time, from: NodeId, original: MessageKey, copy: MessageKey, arrives: Time) {
         if !self.should_store(at, from, from) {
@@ -288,7 +290,7 @@ impl<A: Actor> Recording<A> {
     /// Adds a node's state after a handler or a crash, if it has changed.
     #[inline(always)]
     pub(crate) fn add_state(&mut self, at: Time, node: NodeId, state: StateSummary) {
-        // The compiler removes this for protocols without a summary.
+        // For protocols without a state summary, the first test is a constant, so this check is nearly free.
         if !(state.is_empty() && self.current_states.is_empty()) {
             self.update_state(at, node, state);
         }
@@ -312,6 +314,7 @@ impl<A: Actor> Recording<A> {
         }
     }
 
+    /// Records that a replica published a digest of its state.
     #[cold]
     pub(crate) fn add_publication(&mut self, at: Time, node: NodeId, digest: u64) {
         if at < self.selection.from {

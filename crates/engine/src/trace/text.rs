@@ -13,6 +13,7 @@ const CHARACTERS_MAX: usize = 400;
 #[derive(Clone)]
 pub(super) struct LazyTexts(Rc<dyn DebugValues>);
 
+/// Hides the type of the values from [`LazyTexts`].
 trait DebugValues {
     fn count(&self) -> usize;
     fn text(&self, index: usize) -> &str;
@@ -66,7 +67,7 @@ impl Debug for LazyTexts {
     }
 }
 
-/// The debug text of a value, truncated if it is long.
+/// The `Debug` text of a value, truncated to [`CHARACTERS_MAX`] characters.
 pub(super) fn truncated_debug_text(value: &(impl Debug + ?Sized)) -> String {
     /// Accepts a limited number of characters, then fails.
     struct TruncatedText {

@@ -1,4 +1,4 @@
-//! Applies the effects that a handler has pushed. No other code interprets effects.
+//! Applies the effects that a handler has requested, such as sends, timers and log appends. No other code interprets effects.
 
 use super::operations::ReplyBody;
 use super::triggers::NodeAction;
@@ -24,11 +24,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.apply_effects_inline(id, depth);
     }
 
-    /// The body of [`World::apply_effects`], for the main loop.
+    /// The body of [`World::apply_effects`], inlined into the main loop.
     #[inline(always)]
     pub(super) fn apply_effects_inline(&mut self, id: NodeId, mut depth: u16) {
         self.handling_node = id;
-        // Effects may be large, so each one is read where it is. A crash or a full disk clears the list, which ends the loop. The
+        // Effects may be large, so they are matched in place. A crash or a full disk clears the list, which ends the loop. The
         // list cannot grow: the only handler that can run here is `disk_full`, which starts and ends with an empty list.
         let mut index = 0;
         while let Some(effect) = self.effects.get_mut(index) {
@@ -42,7 +42,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             index += 1;
         }
-        // No remaining effect owns anything, but `clear` would examine each of them.
+        // Empty the list without running destructors. Applied effects own no memory, but `clear` would inspect each one.
         while self.effects.pop().map(std::mem::forget).is_some() {}
     }
 
@@ -90,12 +90,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let delay = if low == high || self.exploration_script.is_some() {
             low
         } else {
-            // Index the draw by `choices_drawn`, which only the node's own handlers advance. The sequence number would not do,
+            // Index the draw by `choices_drawn`, which only the node's own handlers advance. The sequence number is unsuitable,
             // because faults advance it too.
             let draw = self.stream_keys.timer.draw(id.0, node.choices_drawn);
             node.choices_drawn = node.choices_drawn.wrapping_add(1);
             let delay = if low == 0 && high == u64::MAX { draw } else { low + Draw(draw).below(high - low + 1) };
-            self.decide(NodeDraw::Timer, id, delay, low..=high)
+            self.resolve_draw(NodeDraw::Timer, id, delay, low..=high)
         };
         let due = match self.clocks.get(id.index()) {
             None => self.now + delay,
@@ -110,11 +110,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Records that `operation` became `update`. Reports a violation if the update already belongs to another operation.
+    /// Records that `operation` created `update`. Reports a violation if the update already belongs to another operation.
     fn accept_update(&mut self, id: NodeId, operation: OpId, update: Update) {
         if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
-            let evidence =
-                format!("{id} accepted operation {} as {update}, which was operation {}", operation.0, first_operation.0);
+            let (new, old) = (operation.0, first_operation.0);
+            let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");
             self.record_violation(id, PropertyViolation { property: UNIQUE_UPDATES, evidence });
         }
     }
@@ -126,6 +126,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    /// Passes a fact (an event that the actor announced) to the trace, the monitor, the leader tracker and the fault triggers.
     fn record_fact(&mut self, id: NodeId, depth: u16, fact: A::Fact) {
         self.recorder.record(|trace| trace.add_fact(self.now, id, &fact));
         if let Err(violation) = self.monitor.fact(&self.options, id, &fact) {
@@ -140,13 +141,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.fact_depths.push(depth);
         }
         if let Some(kind) = kind {
-            self.last_stated_by[kind] = Some(id);
+            self.last_announcers[kind] = Some(id);
             self.notify_triggers(id, NodeAction::Fact(kind));
         }
     }
 }
 
-/// Moves an effect out of the list, and leaves one that owns nothing in its place.
+/// Moves an effect out of the list, and leaves a placeholder that owns no memory.
 #[inline(always)]
 fn take_effect<A: Actor>(effect: &mut Effect<A>) -> Effect<A> {
     std::mem::replace(effect, Effect::Sync)

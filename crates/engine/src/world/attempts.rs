@@ -1,8 +1,8 @@
-//! The life cycle of a client operation. The client sends requests, collects replies, follows redirects, runs the protocol's
-//! rounds, and retries until it knows the result or gives up. The operation keeps one id throughout.
+//! The life cycle of a client operation. An *attempt* sends requests, follows redirects and collects replies, in as many *rounds*
+//! as the protocol needs. The client makes further attempts, under the same operation id, until it knows the result or gives up.
 //!
-//! A reply triggers further requests only through a scheduled event. A client without latency receives the reply while a
-//! handler's effects are being applied, and sending at that point would re-enter the effect loop.
+//! A reply never sends further requests directly, but schedules an event that does. A client without latency receives the reply
+//! while a handler's effects are being applied, and sending at that point would re-enter the effect loop.
 
 use super::World;
 use super::operations::{ClientPhase, ClientReply, OpenOperation, ReplyBody};
@@ -34,7 +34,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Records the invocation of an operation, and sends its first requests.
     pub(super) fn start_operation(&mut self, operation: OpId, timeout: Option<Nanos>, open_operation: OpenOperation<A>) {
         self.open_operation_count += 1;
-        let event_number = self.operations.next_client_event();
+        let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.record_invocation(self.now, event_number);
         let client = outcome.client;
@@ -61,7 +61,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let request = open_operation.request.as_ref().unwrap_or(&self.operations.exchanges[operation.index()].0);
         let mut targets = std::mem::take(&mut self.request_targets);
         A::request_targets(&self.options, self.setup.nodes, request, open_operation.target, &mut targets);
-        assert!(!targets.is_empty(), "the protocol chooses no recipient for a request of operation {}", operation.0);
+        assert!(!targets.is_empty(), "`request_targets` chose no recipient for operation {}", operation.0);
         open_operation.pending_requests.extend(targets.iter().map(|to| (open_operation.attempts, *to)));
         let follow_up = open_operation.request.clone().map(|request| (open_operation.round, request));
         let (depth, wait_generation, client) = (open_operation.depth, open_operation.wait_generation, outcome.client);
@@ -77,8 +77,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.request_targets = targets;
     }
 
-    /// Handles the expiry of a client's wait. The client sends its next requests or, if it was awaiting replies, retries or gives
-    /// up.
+    /// Handles the end of a client's wait: sends the next requests or, if replies were outstanding, retries or gives up.
     pub(super) fn handle_wait_expiry(&mut self, operation: OpId, wait_generation: u32) {
         match self.operations.open.get(&operation).filter(|open| open.wait_generation == wait_generation).map(|open| open.phase) {
             Some(ClientPhase::BeforeAttempt | ClientPhase::BeforeMoreRequests) => self.send_requests(operation),
@@ -92,20 +91,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let open = self.operations.open.get_mut(&operation).expect("only operations in progress send requests");
         open.phase = phase;
         open.wait_generation += 1;
-        let wait_generation = open.wait_generation;
-        self.schedule_client_event(
-            self.operations.outcomes[operation.index()].client,
-            delay,
-            Event::WaitOver(operation, wait_generation),
-        );
+        let event = Event::WaitOver(operation, open.wait_generation);
+        self.schedule_client_event(self.operations.outcomes[operation.index()].client, delay, event);
     }
 
-    /// Handles a response, a refusal or a redirect, unless the operation or its round is over.
+    /// Handles a response, a refusal or a redirect. `depth` is the number of messages in the chain that led to the reply.
     pub(super) fn handle_reply(&mut self, reply: ClientReply<A>, depth: u16) {
         let ClientReply { operation, from, round, body } = reply;
         let Some(open_operation) = self.operations.open.get_mut(&operation) else { return };
         match body {
-            // Ignore responses to earlier rounds.
+            // Ignore replies to earlier rounds.
             _ if open_operation.round != round => {}
             ReplyBody::Response(response) => {
                 open_operation.responses.retain(|(node, _)| *node != from);
@@ -124,12 +119,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
             }
             ReplyBody::Refusal => {
-                if open_operation.remove_pending(from) && open_operation.is_refused() {
+                if open_operation.remove_pending(from) && open_operation.is_attempt_refused() {
                     open_operation.depth = open_operation.depth.max(depth);
-                    let membership = open_operation.population;
-                    let retries = membership.and_then(|(population_index, _)| {
-                        self.populations[population_index as usize].generator.population.retries
-                    });
+                    let state = open_operation.population.map(|(index, _)| &self.populations[index as usize]);
+                    let retries = state.and_then(|state| state.generator.population.retries);
                     if retries.is_some_and(|retries| retries.retry_refused) {
                         return self.retry_or_give_up(operation);
                     }
@@ -171,10 +164,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         let next_attempt = open.attempts + 1;
         let index_in_population = self.operations.outcomes[operation.index()].client - state.first_client;
-        let backoff_delay = retries
-            .backoff
-            .delay_before(next_attempt, state.generator.backoff_draw(index_in_population, operation_number, next_attempt));
-        self.schedule_requests(operation, ClientPhase::BeforeAttempt, backoff_delay);
+        let draw = state.generator.backoff_draw(index_in_population, operation_number, next_attempt);
+        self.schedule_requests(operation, ClientPhase::BeforeAttempt, retries.backoff.delay_before(next_attempt, draw));
     }
 
     /// Ends an operation without a response. The status is `Refused` only if every request was refused; otherwise the operation
@@ -201,11 +192,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.close_operation(operation, OperationStatus::Ok);
     }
 
-    /// Records the final status of an operation. In a closed loop, also schedules the client's next operation.
+    /// Records the final status of an operation. For a closed-loop client, also schedules its next operation.
     fn close_operation(&mut self, operation: OpId, status: OperationStatus) {
         let open = self.operations.close(operation);
         self.open_operation_count -= 1;
-        let event_number = self.operations.next_client_event();
+        let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.status = status;
         if status != OperationStatus::Unknown {

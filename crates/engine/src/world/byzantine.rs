@@ -21,11 +21,12 @@ use std::collections::{BTreeMap, VecDeque};
 /// The byzantine nodes, and all delayed sends. A send is delayed by a byzantine sender, or while any sender signs or verifies.
 #[derive(Clone)]
 pub(crate) struct ByzantineNodes<A: Actor> {
+    /// The key of the random streams.
     key: StreamKey,
     active: BTreeMap<NodeId, ActiveBehaviour<A::Message>>,
-    /// Delayed sends by number, each with its sender's incarnation. A send is dropped if the sender has crashed in the meantime.
+    /// Delayed sends by number, each with its sender's incarnation (crash count), so that a crash can cancel the send.
     delayed: BTreeMap<u64, (u16, DelayedSend<A>)>,
-    next_number: u64,
+    next_send_number: u64,
     /// The number of random values that each node has drawn.
     draw_counts: BTreeMap<NodeId, u32>,
     ever_byzantine: Vec<NodeId>,
@@ -47,11 +48,11 @@ pub(super) enum DelayedSend<A: Actor> {
 struct ActiveBehaviour<M> {
     behaviour: Behaviour,
     delay: Option<Sampler>,
-    /// The index of the causing fault in `fault_records`.
-    fault: usize,
+    /// The index in `fault_records` of the fault that made the node byzantine.
+    fault_index: usize,
     /// Determines which nodes receive false messages, and their content.
     seed: u64,
-    /// The most recently sent messages. Only a replaying node records them.
+    /// The most recently sent messages. Kept only for [`Behaviour::Replaying`].
     recent_messages: VecDeque<M>,
 }
 
@@ -63,13 +64,13 @@ impl<A: Actor> ByzantineNodes<A> {
             key,
             active: BTreeMap::new(),
             delayed: BTreeMap::new(),
-            next_number: 0,
+            next_send_number: 0,
             draw_counts: BTreeMap::new(),
             ever_byzantine: Vec::new(),
         }
     }
 
-    /// Whether no node is byzantine now.
+    /// Whether no node is currently byzantine.
     pub(super) fn is_empty(&self) -> bool {
         self.active.is_empty()
     }
@@ -92,11 +93,11 @@ impl<A: Actor> ByzantineNodes<A> {
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Makes a node byzantine. Returns whether this changes its behaviour.
-    pub(super) fn set_byzantine(&mut self, id: NodeId, behaviour: &Behaviour, fault: usize) -> bool {
+    pub(super) fn set_byzantine(&mut self, id: NodeId, behaviour: &Behaviour, fault_index: usize) -> bool {
         let delay = if let Behaviour::Delaying(delay) = behaviour { Some(delay.sampler()) } else { None };
         let seed = self.byzantine.draw(id);
         let active_behaviour =
-            ActiveBehaviour { behaviour: behaviour.clone(), delay, fault, seed, recent_messages: VecDeque::new() };
+            ActiveBehaviour { behaviour: behaviour.clone(), delay, fault_index, seed, recent_messages: VecDeque::new() };
         let previous_behaviour = self.byzantine.active.insert(id, active_behaviour);
         if let Err(position) = self.byzantine.ever_byzantine.binary_search(&id) {
             self.byzantine.ever_byzantine.insert(position, id);
@@ -115,6 +116,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         was_byzantine
     }
 
+    /// Sends a byzantine node's message through its filter.
     #[cold]
     #[inline(never)]
     pub(super) fn send_byzantine(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
@@ -128,7 +130,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn filter_message(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) -> Option<A::Message> {
         let draw = self.byzantine.draw(from);
         let active_behaviour = self.byzantine.active.get_mut(&from).expect("only messages of byzantine nodes are filtered");
-        let record = &mut self.fault_records[active_behaviour.fault];
+        let record = &mut self.fault_records[active_behaviour.fault_index];
         let forger = Forger { sender: from, recipient: to, nodes: self.setup.nodes, signatures: &self.signatures };
         match &active_behaviour.behaviour {
             Behaviour::Silent => {
@@ -137,12 +139,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             Behaviour::Delaying(_) => {
                 record.messages_changed += 1;
-                let delay = active_behaviour.delay.as_ref().expect("a delaying node has delays").sample(draw);
+                let delay = active_behaviour.delay.as_ref().expect("a delaying node has a sampler").sample(draw);
                 self.delay_send(from, depth, delay, DelayedSend::Message(to, depth, message));
                 None
             }
             Behaviour::Equivocating => {
-                // The seed selects every second node as a recipient of forgeries. All those nodes get the same forged content.
+                // The seed selects the odd or the even nodes to receive forgeries. They all get the same forged content.
                 let receives_forgery = (active_behaviour.seed ^ u64::from(to.0)) & 1 != 0;
                 let forge = || message.forge_signed(mix(message.wire_digest(), active_behaviour.seed), &forger);
                 let forged = if receives_forgery { forge() } else { None };
@@ -167,45 +169,44 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
                 active_behaviour.recent_messages.push_back(message.clone());
                 self.route_message(from, to, depth, message);
-                // A trigger may have crashed the node when the message was sent.
+                // Sending the original may have triggered a fault that crashed the node.
                 replayed.filter(|_| self.nodes[from.index()].status != NodeStatus::Down)
             }
         }
     }
 
+    /// Schedules `send` to happen after `delay`.
     pub(super) fn delay_send(&mut self, from: NodeId, depth: u16, delay: Nanos, send: DelayedSend<A>) {
         let node = &mut self.nodes[from.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(from)) };
-        let number = self.byzantine.next_number;
-        self.byzantine.next_number += 1;
+        let number = self.byzantine.next_send_number;
+        self.byzantine.next_send_number += 1;
         if matches!(send, DelayedSend::UnfilteredMessage(..) | DelayedSend::UnfilteredReply(..)) {
             self.recorder.record(|trace| trace.suspend_send(self.now, from, number));
         }
         self.byzantine.delayed.insert(number, (node.incarnation, send));
-        // An untimed schedule ignores the delay.
+        // Exploration and replay choose the order of events themselves, so they ignore the delay.
         let key = Key::new((self.now + if S::TIMED { delay } else { 0 }).0, node.rank, sequence);
         self.schedule.push_event(key, from, depth, Event::DelayedSend(number));
     }
 
-    /// Applies a byzantine node's behaviour to its response to a client. The response may be dropped, delayed, or replaced by the
-    /// result of [`Actor::forge_response`].
+    /// Applies a byzantine node's behaviour to its response, which may be dropped, delayed or [forged](Actor::forge_response).
     #[cold]
     #[inline(never)]
     pub(super) fn reply_byzantine(&mut self, from: NodeId, depth: u16, reply: ClientReply<A>) {
         let active_behaviour = &self.byzantine.active[&from];
-        let fault = active_behaviour.fault;
+        let fault_index = active_behaviour.fault_index;
         match &active_behaviour.behaviour {
-            Behaviour::Silent => self.fault_records[fault].messages_lost += 1,
+            Behaviour::Silent => self.fault_records[fault_index].messages_lost += 1,
             Behaviour::Delaying(_) => {
-                self.fault_records[fault].messages_changed += 1;
+                self.fault_records[fault_index].messages_changed += 1;
                 let draw = self.byzantine.draw(from);
-                let delay = self.byzantine.active[&from].delay.as_ref().expect("a delaying node has delays").sample(draw);
+                let delay = self.byzantine.active[&from].delay.as_ref().expect("a delaying node has a sampler").sample(draw);
                 self.delay_send(from, depth, delay, DelayedSend::Reply(reply, depth));
             }
             Behaviour::Replaying(_) => self.send_reply(reply, depth),
             behaviour @ (Behaviour::Equivocating | Behaviour::Forging(_)) => {
-                // This draw does not advance the node's draw counter, so responses do not affect the draws for messages to
-                // replicas.
+                // Do not advance the node's draw counter, so that responses do not affect the draws for other messages.
                 let draw = mix(active_behaviour.seed, u64::from(reply.operation.0));
                 let should_forge = match behaviour {
                     Behaviour::Forging(probability) => probability.happens(draw),
@@ -217,7 +218,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     }
                     _ => None,
                 };
-                self.fault_records[fault].messages_changed += u64::from(forged.is_some());
+                self.fault_records[fault_index].messages_changed += u64::from(forged.is_some());
                 self.send_reply(ClientReply { body: forged.map_or(reply.body, ReplyBody::Response), ..reply }, depth);
             }
         }
@@ -225,10 +226,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Sends a delayed message, unless the node has crashed since.
     pub(super) fn release_delayed(&mut self, from: NodeId, number: u64) {
-        // An untimed schedule may explore other event orders later, so the send stays in the map.
+        // Without timing, the same event may be run again in another order, so the send stays in the map.
         let sends = &mut self.byzantine.delayed;
         let delayed = if S::TIMED { sends.remove(&number) } else { sends.get(&number).cloned() };
-        let (incarnation, delayed) = delayed.expect("a delayed message is sent once");
+        let (incarnation, delayed) = delayed.expect("a delayed send is released only once");
         self.recorder.record(|trace| trace.resume_send(self.now, from, number));
         let node = &self.nodes[from.index()];
         match delayed {

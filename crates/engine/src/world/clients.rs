@@ -1,7 +1,8 @@
 //! Carries requests and replies between clients and replicas. [`super::attempts`] decides what a client does with a reply.
 //!
-//! A client is a pseudo-node with a home replica. Its connection has the configured client latency, or none. If clients are
-//! placed at sites, messages to and from any other replica also cross the link between that replica and the home replica.
+//! A client has a node id but no actor, and is located next to one replica, its *home*. Its connection has the configured client
+//! latency, or none. If clients are placed at sites (regions), messages to and from any other replica also cross the link between
+//! that replica and the home. `depth` is the number of messages in the chain that led to an event.
 
 use super::World;
 use super::byzantine::DelayedSend;
@@ -9,7 +10,7 @@ use super::operations::{ClientReply, ReplyBody};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
-use crate::network::{Ends, Transit};
+use crate::network::{Endpoints, Transit};
 use crate::outcome::RunError;
 use crate::partitions::Partitions;
 use crate::queue::Key;
@@ -27,11 +28,12 @@ pub(crate) struct Client {
     /// Breaks ties between events at the same instant.
     rank: u32,
     pub(super) home: NodeId,
-    /// The index of its population; `NO_POPULATION` for clients of planned operations.
+    /// The index of the client's population (a group of clients that generate operations), or [`Client::NO_POPULATION`] if the
+    /// workload lists its operations in advance.
     pub(crate) population: u32,
-    /// The number of operations that the client has generated. Planned operations do not count.
+    /// The number of operations that the client has generated. Operations listed in advance do not count.
     pub(crate) operations_started: u32,
-    /// The replica that a sticky client contacts next.
+    /// The replica to contact next, if the client sticks to the replica that last answered.
     pub(crate) preferred_replica: NodeId,
 }
 
@@ -47,26 +49,26 @@ impl Client {
 #[derive(Clone, Copy, Debug)]
 struct ClientPath {
     client: u32,
-    /// Sender and receiver. The client's end is its pseudo-node.
-    ends: Ends,
+    /// The node ids of the sender and the receiver.
+    endpoints: Endpoints,
     /// The client's home replica and the other replica, if the message also crosses the link between them.
-    site_link: Option<Ends>,
+    site_link: Option<Endpoints>,
 }
 
 impl ClientPath {
     fn reversed(self) -> ClientPath {
         let swap = |(from, to)| (to, from);
-        ClientPath { ends: swap(self.ends), site_link: self.site_link.map(swap), ..self }
+        ClientPath { endpoints: swap(self.endpoints), site_link: self.site_link.map(swap), ..self }
     }
 
     /// The first leg of the path that a partition currently blocks. A client is always on the same side as its home replica.
-    fn blocked_leg(&self, partitions: &Partitions) -> Option<Ends> {
-        [Some(self.ends), self.site_link].into_iter().flatten().find(|(from, to)| partitions.blocks(*from, *to))
+    fn blocked_leg(&self, partitions: &Partitions) -> Option<Endpoints> {
+        [Some(self.endpoints), self.site_link].into_iter().flatten().find(|(from, to)| partitions.blocks(*from, *to))
     }
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// In the ledger, requests and responses are numbered after the protocol's own message kinds.
+    /// The index under which requests are counted. Requests and responses follow the protocol's own message kinds.
     fn request_kind(&self) -> usize {
         A::message_kinds(&self.options).len()
     }
@@ -75,12 +77,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.request_kind() + 1
     }
 
-    /// The pseudo-node of a client.
+    /// The node id of a client.
     pub(super) fn client_node(&self, client: u32) -> NodeId {
         NodeId(self.setup.nodes + client)
     }
 
-    fn client_of(&self, operation: OpId) -> NodeId {
+    fn client_node_of(&self, operation: OpId) -> NodeId {
         self.client_node(self.operations.outcomes[operation.index()].client)
     }
 
@@ -106,8 +108,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn path(&self, client: u32, replica: NodeId) -> Option<ClientPath> {
         let home = self.clients[client as usize].home;
         let site_link = (self.setup.network.clients_at_sites && home != replica).then_some((home, replica));
-        let ends = (self.client_node(client), replica);
-        (site_link.is_some() || self.setup.network.client_latency.is_some()).then_some(ClientPath { client, ends, site_link })
+        let endpoints = (self.client_node(client), replica);
+        let has_latency = site_link.is_some() || self.setup.network.client_latency.is_some();
+        has_latency.then_some(ClientPath { client, endpoints, site_link })
     }
 
     fn path_for_operation(&self, operation: OpId, replica: NodeId) -> Option<ClientPath> {
@@ -122,7 +125,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// The delay of the next request or reply, or the cause of its loss. The run's script may override the random draw.
     fn client_delay(&mut self, path: &ClientPath, bytes: u64) -> Result<Nanos, DropCause> {
         let drawn = self.draw_client_delay(path, bytes);
-        self.decide_fate(path.ends, drawn.map(Transit::after)).map(|transit| transit.delay)
+        self.resolve_fate(path.endpoints, drawn.map(Transit::after)).map(|transit| transit.delay)
     }
 
     /// Draws the delay or the loss from the client's random stream.
@@ -143,7 +146,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         let home_delay = self.links.client_delay(id, draw).ok_or(DropCause::Loss)?;
         let Some(link) = path.site_link else { return Ok(home_delay) };
-        Ok(self.links.transmit_for_client(self.now, path.ends, link, bytes, draw)?.saturating_add(home_delay))
+        Ok(self.links.transmit_for_client(self.now, path.endpoints, link, bytes, draw)?.saturating_add(home_delay))
     }
 
     fn record_client_loss(&mut self, path: &ClientPath, kind: usize, cause: DropCause) {
@@ -153,8 +156,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Sends a request to a replica. `follow_up` holds the round number and that round's request; it is `None` in the first
-    /// round.
+    /// Sends a request to a replica. `follow_up` is `None` in the first round, and (round, request) in later rounds.
     pub(super) fn send_request(&mut self, operation: OpId, to: NodeId, depth: u16, follow_up: Option<(u32, A::Request)>) {
         let client = self.operations.outcomes[operation.index()].client;
         let message_number = self.operations.take_message_number();
@@ -197,12 +199,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     fn request_header(&self, operation: OpId, to: NodeId, message_number: u32) -> MessageHeader {
-        let from = self.client_of(operation);
+        let from = self.client_node_of(operation);
         MessageHeader { message: MessageKey::Request(message_number), from, to, kind: self.request_kind() as u16 }
     }
 
     fn reply_header(&self, message: MessageKey, reply: &ClientReply<A>) -> MessageHeader {
-        let to = self.client_of(reply.operation);
+        let to = self.client_node_of(reply.operation);
         MessageHeader { message, from: reply.from, to, kind: self.response_kind() as u16 }
     }
 
@@ -222,7 +224,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         true
     }
 
-    /// Passes a request to the handler of replica `id`, and notes its round so that the reply can be matched to that round.
+    /// Passes a request to the handler of replica `id`. Notes the request's round, so that the reply can be matched to it.
     pub(super) fn handle_request(&mut self, id: NodeId, depth: u16, operation: OpId, message_number: u32) {
         let header = self.request_header(operation, id, message_number);
         self.recorder.record(|trace| trace.add_receive(self.now, header));
@@ -239,7 +241,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 request
             }
         };
-        self.signatures.start_request(self.client_of(operation), operation, &request);
+        self.signatures.start_request(self.client_node_of(operation), operation, &request);
         self.run_handler(id, depth, |actor, ctx| {
             actor.request(ctx, operation, request);
             ctx.signatures.end_request();
@@ -270,7 +272,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Sends a replica's reply, once the replica has finished its pending signature work.
     pub(super) fn reply(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
         if let ReplyBody::Redirect(to) = &body {
-            assert!(to.0 < self.setup.nodes, "{id} redirects a client to {to}, which is not a replica");
+            assert!(to.0 < self.setup.nodes, "{id} redirected a client to {to}, which is not a replica");
         } else {
             self.record_first_reply(operation, &body);
         }
@@ -298,7 +300,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.record_reply_received(message, &reply);
             return self.handle_reply(reply, depth);
         };
-        let (id, to) = path.ends;
+        let (id, to) = path.endpoints;
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         let rank = node.rank;
@@ -319,11 +321,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn receive_reply(&mut self, message_number: u32, depth: u16) {
-        let reply = self.operations.replies_in_flight.remove(&message_number).expect("a response arrives once");
+        let reply = self.operations.replies_in_flight.remove(&message_number).expect("a reply arrives only once");
         let path = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed);
         if let Some(path) = path.filter(|path| path.blocked_leg(&self.partitions).is_some()) {
             let message = MessageKey::Response(message_number);
-            self.recorder.record(|trace| trace.add_loss(self.now, path.ends.1, message, DropCause::Partition));
+            self.recorder.record(|trace| trace.add_loss(self.now, path.endpoints.1, message, DropCause::Partition));
             return self.record_client_loss(&path, self.response_kind(), DropCause::Partition);
         }
         self.record_reply_received(MessageKey::Response(message_number), &reply);

@@ -1,4 +1,5 @@
-//! Sets up the replicas' clocks, applies jumps and changes of drift, and checks the configured error bounds.
+//! Sets up the replicas' clocks, applies jumps and changes of drift, and checks the configured error bounds. A clock's error is
+//! its distance from *true time*, the simulator's own time.
 
 use super::World;
 use crate::actor::Actor;
@@ -15,8 +16,8 @@ use crate::setup::{ClockGroup, Setup};
 use crate::time::{Nanos, Time};
 use crate::timers::Slots;
 
-/// Indices (lanes) into a clock's random stream. The first three determine the initial state. From `JUMPS_LANE` on, each jump
-/// takes two lanes: one for its time and one for its size.
+/// Positions in a clock's random stream. The first three determine the initial state. From `JUMPS_LANE` on, each jump takes two
+/// positions: one for its time and one for its size.
 const OFFSET_LANE: u32 = 0;
 const DRIFT_LANE: u32 = 1;
 const PHASE_LANE: u32 = 2;
@@ -115,39 +116,38 @@ impl ClockBounds {
 
 /// Generates the random jumps of one wall clock.
 #[derive(Clone, Debug)]
-pub(crate) struct ClockJumper {
+pub(crate) struct JumpGenerator {
     interval: RandomDuration,
     by_ns: Spread,
     /// The number of jumps so far. Indexes the random draws.
     jump_count: u32,
 }
 
-impl ClockJumper {
+impl JumpGenerator {
     /// One entry per clock with jumps, ordered by node.
-    pub(super) fn build_all(setup: &Setup) -> Vec<(NodeId, ClockJumper)> {
-        let mut jumpers = Vec::new();
+    pub(super) fn build_all(setup: &Setup) -> Vec<(NodeId, JumpGenerator)> {
+        let mut generators = Vec::new();
         for group in &setup.clocks {
             let Some(jumps) = &group.jumps else { continue };
-            let jumper = ClockJumper { interval: jumps.every.clone(), by_ns: jumps.by_ns, jump_count: 0 };
-            jumpers.extend(group.nodes.iter().map(|node| (node, jumper.clone())));
+            let generator = JumpGenerator { interval: jumps.every.clone(), by_ns: jumps.by_ns, jump_count: 0 };
+            generators.extend(group.nodes.iter().map(|node| (node, generator.clone())));
         }
-        jumpers.sort_by_key(|(node, _)| *node);
-        jumpers
+        generators.sort_by_key(|(node, _)| *node);
+        generators
     }
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn schedule_first_jumps(&mut self) {
-        for jumper_index in 0..self.clock_jumpers.len() {
-            self.schedule_jump(jumper_index);
+        for generator_index in 0..self.jump_generators.len() {
+            self.schedule_jump(generator_index);
         }
     }
 
-    fn schedule_jump(&mut self, jumper_index: usize) {
-        let (id, jumper) = &self.clock_jumpers[jumper_index];
-        let id = *id;
-        let draw = self.stream_keys.clock.draw(id.0, JUMPS_LANE.wrapping_add(2 * jumper.jump_count));
-        let wait: Nanos = jumper.interval.sample(draw).max(1);
+    fn schedule_jump(&mut self, generator_index: usize) {
+        let (id, ref generator) = self.jump_generators[generator_index];
+        let draw = self.stream_keys.clock.draw(id.0, JUMPS_LANE.wrapping_add(2 * generator.jump_count));
+        let wait: Nanos = generator.interval.sample(draw).max(1);
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         // A replay takes the times of the jumps from the recorded run.
@@ -158,19 +158,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Applies a random jump to a wall clock, even if its node is down, and schedules the next jump.
-    pub(super) fn jump_clock(&mut self, id: NodeId) {
-        let jumper_index = self.clock_jumpers.binary_search_by_key(&id, |(node, _)| *node);
-        let jumper_index = jumper_index.expect("only clocks with jumps have such events");
-        let jumper = &mut self.clock_jumpers[jumper_index].1;
-        let lane = JUMPS_LANE.wrapping_add(2 * jumper.jump_count + 1);
-        jumper.jump_count = jumper.jump_count.wrapping_add(1);
-        let by_ns = jumper.by_ns.draw(self.stream_keys.clock, id.0, lane);
-        self.move_clock(id, by_ns);
-        self.schedule_jump(jumper_index);
+    pub(super) fn apply_random_jump(&mut self, id: NodeId) {
+        let generator_index = self.jump_generators.binary_search_by_key(&id, |(node, _)| *node);
+        let generator_index = generator_index.expect("only a clock with random jumps gets a jump event");
+        let generator = &mut self.jump_generators[generator_index].1;
+        let lane = JUMPS_LANE.wrapping_add(2 * generator.jump_count + 1);
+        generator.jump_count = generator.jump_count.wrapping_add(1);
+        let by_ns = generator.by_ns.draw(self.stream_keys.clock, id.0, lane);
+        self.jump_clock(id, by_ns);
+        self.schedule_jump(generator_index);
     }
 
     /// Moves a wall clock, and checks its error bound before and after the jump.
-    pub(super) fn move_clock(&mut self, id: NodeId, by_ns: i64) {
+    pub(super) fn jump_clock(&mut self, id: NodeId, by_ns: i64) {
         self.check_clock_bound(id);
         self.clocks[id.index()].jump(by_ns);
         self.check_clock_bound(id);

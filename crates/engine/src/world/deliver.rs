@@ -1,6 +1,6 @@
 //! Dispatches due events to their nodes: messages, timers, requests and completed writes. A paused node defers its events, and a
 //! node that is down drops them. Throughout, `depth` is the causal depth: the number of messages in the chain that led to the
-//! event.
+//! event. A *trigger* is a condition, such as the receipt of a message, that starts a fault.
 
 use super::hosts::{Envelope, WorkItem};
 use super::{Deferred, NodeStatus, World};
@@ -13,7 +13,7 @@ use crate::timers::{Slots, TimerEntry};
 use crate::trace::MessageHeader;
 use crate::wire::Wire;
 
-/// Tags that distinguish timers and requests from messages in a node's event digest.
+/// These constants are hashed into a node's event digest, to distinguish timers and requests from other events.
 const TIMER_MARK: u64 = 1 << 56;
 const REQUEST_MARK: u64 = 3 << 56;
 
@@ -23,13 +23,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.delivers_on_arrival && !self.inspects_states()
     }
 
-    /// Whether a message that took the fast path in `partition_epoch` is sure to reach the handler of `to` now.
+    /// Whether a message that was sent on the fast path is certain to reach the handler of `to` now: the node is up, and no
+    /// partition has started since `partition_epoch`.
     #[inline(always)]
     pub(crate) fn is_deliverable(&self, to: NodeId, partition_epoch: u8) -> bool {
         self.partitions.none_started_since(partition_epoch) && self.nodes[to.index()].status == NodeStatus::Up
     }
 
-    /// The fast path of [`World::handle_arrival`], for a message that [`World::is_deliverable`].
+    /// The fast path of [`World::handle_arrival`]. The caller must have checked [`World::is_deliverable`].
     #[inline(always)]
     pub(crate) fn deliver_directly(&mut self, key: Key, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         self.count_delivery(key, LinkClass::FIRST, to, depth, &message);
@@ -44,15 +45,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if node.status != NodeStatus::Up {
             return self.handle_arrival_while_paused_or_down(envelope, to, depth);
         }
-        // A partition never blocks a loopback message, even if both of its node sets contain the node.
+        // A partition never blocks a loopback message, even a one-way partition with the node on both sides.
         if envelope.class != LinkClass::LOCAL && self.partitions.blocks(envelope.origin, to) {
             return self.drop_at_partition(&envelope, to);
         }
         self.deliver_or_enqueue(envelope, to, depth);
     }
 
-    /// Delivers a message immediately, or takes the slower path through the inbox if hosts have a service time or a trigger waits
-    /// for a delivery.
+    /// Delivers a message immediately, or through the inbox if hosts have a service time or a trigger waits for a delivery.
     #[inline(always)]
     pub(super) fn deliver_or_enqueue(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
         if self.delivers_on_arrival || envelope.class == LinkClass::LOCAL {
@@ -80,7 +80,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         depth: u16,
         message: &A::Message,
     ) {
-        if self.recorder.is_on() {
+        if self.recorder.is_enabled() {
             self.trace_delivery(key, from, to, message.kind());
         }
         self.count_delivery(key, class, to, depth, message);
@@ -142,8 +142,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         true
     }
 
-    /// Fires a due timer, or defers it if the node is paused. When the node resumes, an earlier deferred event may still reset or
-    /// cancel the timer.
+    /// Fires a due timer, or defers it if the node is paused. An earlier deferred event may then still reset or cancel it.
     #[inline]
     pub(crate) fn handle_due_timer(&mut self, id: NodeId, timer: u8) {
         let node = &mut self.nodes[id.index()];
@@ -175,7 +174,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Event::NextOperation => return self.start_next_operation(to.0 - self.setup.nodes),
             Event::HopArrival(number) => return self.receive_hop(to, depth, number),
             Event::ServiceDone(number) => return self.finish_service(to, number),
-            Event::ClockJump => return self.jump_clock(to),
+            Event::ClockJump => return self.apply_random_jump(to),
             Event::Synced(incarnation, upto) => return self.complete_write(to, depth, incarnation, upto),
             Event::RequestArrival(operation, number)
                 if self.partitions.any_active && self.drop_request_if_partitioned(to, operation, number) =>
@@ -215,7 +214,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 self.enqueue_work(id, depth, request);
             }
             Event::DelayedSend(number) => self.release_delayed(id, number),
-            _ => unreachable!("only timers, requests and delayed sends depend on the node's status"),
+            _ => unreachable!("`handle_event` handles all other events"),
         }
     }
 

@@ -1,7 +1,8 @@
 //! The replicas' disks: appends, forced writes (`fsync`) and disk faults.
 //!
-//! Forced writes that take time form a queue, and only the completion of the head is scheduled. A change of the disk's speed
-//! therefore has to reschedule only that one event.
+//! Forced writes that take time form a queue, and only the completion of the first is scheduled. A change of the disk's speed
+//! therefore has to reschedule only that one event. `depth` is the number of messages in the chain that led to an event, and a
+//! node's `incarnation` is its crash count.
 
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, World};
@@ -23,7 +24,7 @@ use crate::time::{Nanos, Time};
 use crate::wire::Wire;
 use std::sync::Arc;
 
-/// Tags that identify disk events in a node's event digest.
+/// These constants are hashed into a node's event digest, to distinguish the kinds of disk event.
 const SYNCED_MARK: u64 = 2 << 56;
 const SLOWED_MARK: u64 = 32 << 56;
 const FILLED_MARK: u64 = 33 << 56;
@@ -38,7 +39,7 @@ pub(crate) struct DiskStates<R> {
     kinds: Arc<[DiskKind]>,
     /// One entry per replica. Allocated on first use.
     pub(crate) by_node: Vec<Disk<R>>,
-    /// The queueing times of the forced writes that have left the queue or started. `None` if forced writes take no time.
+    /// The queueing times of the forced writes that have started or were lost in a crash. `None` if writes take no time.
     waits: Option<WaitTimes>,
     pub(crate) totals: DiskTotals,
     /// The replica whose `disk_full` handler is running.
@@ -113,14 +114,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Handles a record that did not fit on the disk. Discards the handler's remaining effects, because they may rely on the
-    /// record.
+    /// Handles a record that did not fit on the disk. Discards the handler's remaining effects, which may rely on the record.
     #[cold]
     fn handle_full_disk(&mut self, id: NodeId, depth: u16, record_number: u64) {
         self.effects.clear();
         self.multicast_recipients.clear();
         self.disks.totals.refused += 1;
-        // Crash a node that overflows its disk again from within its `disk_full` handler.
+        // If the `disk_full` handler itself appends a record that does not fit, crash the node.
         if self.disks.node_in_disk_full_handler.replace(id) == Some(id) {
             self.crash(id);
         } else {
@@ -149,7 +149,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             Some(latency) => {
                 let drawn = latency.sample(key.draw(id.0, draw_index.wrapping_mul(2)));
-                let duration = self.decide(NodeDraw::Write, id, drawn, 0..=Nanos::MAX);
+                let duration = self.resolve_draw(NodeDraw::Write, id, drawn, 0..=Nanos::MAX);
                 let write = PendingSync { upto, depth, sequence, requested_at: self.now, duration };
                 if self.disks.by_node[id.index()].queue().push(write) {
                     self.start_write(id);
@@ -177,11 +177,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Handles the completion of a forced write, unless the node has crashed since. A paused node is notified when it resumes.
-    pub(super) fn complete_write(&mut self, id: NodeId, depth: u16, incarnation: u16, upto: u32) {
+    pub(super) fn complete_write(&mut self, id: NodeId, mut depth: u16, incarnation: u16, mut upto: u32) {
         if self.nodes[id.index()].incarnation != incarnation {
             return;
         }
-        let (mut depth, mut upto) = (depth, upto);
         if let Some(queue) = self.disks.by_node[id.index()].existing_queue().filter(|_| self.exploration_script.is_none()) {
             // If no write ends now, this event is stale: the disk's speed has changed since it was scheduled.
             let Some(write) = queue.finish(self.now) else { return };
@@ -210,7 +209,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Discards the unsynced records after a crash. With a torn tail, a random prefix of their bytes survives.
+    /// Discards the unsynced records after a crash. With [`UnsyncedTail::Torn`], a random prefix of their bytes survives.
     pub(super) fn crash_disk(&mut self, id: NodeId, tail: UnsyncedTail, fault: Option<usize>) {
         let Some(disk) = self.disks.by_node.get(id.index()) else { return };
         let torn_bytes_max = if tail == UnsyncedTail::Torn { disk.unsynced_bytes() } else { 0 };
@@ -226,7 +225,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.record_lost_records(lost, fault);
     }
 
-    /// Counts lost records, and charges them to the fault that caused the loss.
+    /// Counts lost records, and attributes them to the fault that caused the loss.
     fn record_lost_records(&mut self, lost: u64, fault_index: Option<usize>) {
         self.disks.totals.records_lost += lost;
         if let Some(fault) = fault_index {
@@ -234,8 +233,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Reads a disk for recovery. Returns its readable records, the damage found, and whether the disk was replaced since the
-    /// last start.
+    /// Reads a disk for recovery. Returns (readable records, damage found, whether the disk was replaced since the last start).
     pub(super) fn read_disk(&mut self, id: NodeId) -> (Vec<A::Record>, Option<Damage>, bool) {
         let Some(disk) = self.disks.by_node.get_mut(id.index()) else { return (Vec::new(), None, false) };
         let report = disk.recover();
@@ -261,9 +259,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Erases a disk. Returns whether the disk held any data. A running node does not notice.
     pub(super) fn wipe_disk(&mut self, id: NodeId, fault: Option<usize>) -> bool {
-        // A running node will still be told that its pending writes are durable.
-        let durable = self.disk(id).durable_count();
-        self.monitor.durable(id, &self.disks.by_node[id.index()].records()[durable..]);
+        // A running node will still be told that its pending writes are durable, so tell the monitor the same.
+        let durable_count = self.disk(id).durable_count();
+        self.monitor.durable(id, &self.disks.by_node[id.index()].records()[durable_count..]);
         let Some(lost) = self.disk(id).wipe() else { return false };
         self.disks.totals.wiped += 1;
         self.record_lost_records(lost, fault);
@@ -279,29 +277,27 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Scales the duration of forced writes by `permille` / 1000, including the remainder of the write in progress. Returns
-    /// whether the speed changed.
+    /// Scales write durations by `permille` / 1000, even for the write in progress. Returns whether the speed changed.
     pub(super) fn slow_disk(&mut self, id: NodeId, permille: u32) -> bool {
         let (now, kind) = (self.now, self.disk(id).kind);
-        let slowed = self.disks.kinds[kind as usize].sync_latency.is_some() && self.disk(id).queue().set_slowdown(now, permille);
-        if slowed {
+        let changed = self.disks.kinds[kind as usize].sync_latency.is_some() && self.disk(id).queue().set_slowdown(now, permille);
+        if changed {
             self.schedule_write(id);
             self.add_to_digest(id, SLOWED_MARK | u64::from(permille));
         }
-        slowed
+        changed
     }
 
     /// Fills a disk. Returns `false` if it was already full.
     pub(super) fn fill_disk(&mut self, id: NodeId) -> bool {
-        let filled = self.disk(id).fill_up();
-        if filled {
+        let had_room = self.disk(id).fill_up();
+        if had_room {
             self.add_to_digest(id, FILLED_MARK);
         }
-        filled
+        had_room
     }
 
-    /// Frees space on a full disk, and restarts the node if it had stopped because of the full disk. Returns whether the disk was
-    /// full.
+    /// Frees space on a full disk, and restarts the node if the full disk had stopped it. Returns whether the disk was full.
     pub(super) fn free_disk(&mut self, id: NodeId) -> bool {
         let had_stopped = self.disk(id).cancel_restart();
         let was_full = self.disk(id).free_space() || had_stopped;

@@ -1,4 +1,7 @@
-//! Applies faults to the world, chooses their targets at run time, and records what each fault changed.
+//! Applies faults, chooses their targets at run time, and records what each fault changed.
+//!
+//! A fault starts at a fixed time or on a *trigger*, such as a kind of message being sent. A *dynamic target* is chosen during
+//! the run: the node that fired the trigger, or the last node to announce a kind of fact, such as "elected".
 
 use super::triggers::is_recovery;
 use super::{NodeStatus, TimelineEvent, World, configured_drift};
@@ -13,7 +16,7 @@ use crate::schedule::Schedule;
 use crate::trace::{StateSummary, TraceEventKind};
 use std::collections::VecDeque;
 
-/// Tags that identify changes of status in a node's event digest.
+/// These constants are hashed into a node's event digest, to distinguish the changes of status.
 const CRASH_MARK: u64 = 4 << 56;
 const RESTART_MARK: u64 = 5 << 56;
 const PAUSE_MARK: u64 = 6 << 56;
@@ -26,8 +29,8 @@ enum FaultEffect {
     EndedCount(u64),
 }
 
-/// Faults with the same target number affect the same node, as a crash and its restart do. A recurring trigger may start a new
-/// activation of such a pair before the previous one has ended. The role says which activation's target a fault uses.
+/// Faults with the same target number affect the same node, as a crash and its restart do. A recurring trigger may activate such
+/// a pair again before the previous activation has ended. A fault's role determines which activation's target it uses.
 enum ActivationRole {
     /// The trigger does not recur. The first fault chooses the node, and all the others reuse it.
     Single,
@@ -94,13 +97,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             TargetSelector::TriggeringNode => triggered_by,
             TargetSelector::LastToState(fact) => {
                 let kind = A::fact_kinds(&self.options).iter().position(|kind| kind.name == fact);
-                let stated_by = kind.and_then(|kind| self.last_stated_by[kind]);
+                let last_announcer = kind.and_then(|kind| self.last_announcers[kind]);
                 let role = self.activation_role(index, target.number);
                 let targets = self.dynamic_targets.entry(target.number).or_default();
                 match role {
-                    ActivationRole::Single if targets.is_empty() => targets.push_back(stated_by),
-                    ActivationRole::Single => {}
-                    ActivationRole::Begins => targets.push_back(stated_by),
+                    ActivationRole::Single if !targets.is_empty() => {}
+                    ActivationRole::Single | ActivationRole::Begins => targets.push_back(last_announcer),
                     ActivationRole::Ends => {
                         let oldest = targets.pop_front()??;
                         return Some((fault.with_target(target, oldest, self.setup.nodes), Some(oldest)));
@@ -112,7 +114,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         Some((fault.with_target(target, chosen, self.setup.nodes), Some(chosen)))
     }
 
-    /// The role of a fault that targets the last node to state a fact.
+    /// The role of fault `index`, whose target is the last node to announce a fact.
     fn activation_role(&self, index: usize, target_number: u32) -> ActivationRole {
         let faults = &self.setup.faults;
         let recurs = faults[index].trigger.as_ref().is_some_and(|trigger| trigger.occurrence.is_none());
@@ -211,7 +213,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             Fault::Honest(nodes) => self.apply_to_each(nodes, |world, node| world.set_honest(node)),
             Fault::ClockJump(nodes, by_ns) => self.apply_to_each(nodes, |world, node| {
-                world.move_clock(node, *by_ns);
+                world.jump_clock(node, *by_ns);
                 true
             }),
             Fault::Drift(nodes, ppb) => self.apply_to_each(nodes, |world, node| {
@@ -249,7 +251,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         self.recorder.record(|trace| trace.add_status(self.now, id, change));
         if status == NodeStatus::Down {
-            // A node that is down has no state.
+            // Clear the state that the trace shows for the node.
             self.recorder.record(|trace| trace.add_state(self.now, id, StateSummary::default()));
         }
         self.update_leader_status(id);
@@ -260,12 +262,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.crash_with_tail(id, UnsyncedTail::Lost, None)
     }
 
-    /// Crashes a node. `tail` decides what remains of its unsynced records, and `fault_index` is the fault to charge, if any.
+    /// Crashes a node. `tail` decides what remains of its unsynced records. The losses are attributed to `fault_index`, if given.
     /// Returns whether the node was running or had an automatic restart cancelled.
     pub(crate) fn crash_with_tail(&mut self, id: NodeId, tail: UnsyncedTail, fault_index: Option<usize>) -> bool {
         if self.nodes[id.index()].status == NodeStatus::Down {
-            // A crash fault keeps the node down, so cancel its automatic restarts. `|` does not short-circuit: both calls must
-            // run.
+            // A crash fault must keep the node down, so cancel its automatic restarts. Use `|` so that both calls run.
             return fault_index.is_some() && self.cancel_disk_restart(id) | self.cancel_overflow_restart(id);
         }
         self.set_status(id, NodeStatus::Down, CRASH_MARK);

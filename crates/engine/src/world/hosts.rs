@@ -1,5 +1,6 @@
-//! Hosts with a service time. Messages and requests queue in an inbox and are served one at a time in FIFO order. The handler
-//! runs when the service time has elapsed. A full inbox drops new arrivals or crashes the host, depending on its overflow policy.
+//! Models the processing time of hosts, the machines that run replicas. Messages and requests queue in an inbox and are served
+//! one at a time in FIFO order. The handler runs when the service time has elapsed. A full inbox drops new arrivals or crashes
+//! the host, depending on its overflow policy. `depth` is the number of messages in the chain that led to an event.
 
 use super::triggers::NodeAction;
 use super::{TimelineEvent, World};
@@ -30,7 +31,7 @@ pub(super) enum WorkItem<M> {
 pub(crate) struct Envelope<M> {
     pub(crate) key: Key,
     pub(crate) class: LinkClass,
-    /// The original sender, as the receiver sees it.
+    /// The original sender, even if other replicas relayed the message.
     pub(crate) origin: NodeId,
     pub(crate) message: M,
 }
@@ -44,6 +45,7 @@ struct QueuedWork<M> {
 
 #[derive(Clone, Debug)]
 pub(crate) struct HostStates<M> {
+    /// The key of the random streams for service times.
     key: StreamKey,
     kinds: Vec<HostKind>,
     /// One entry per replica. Empty if no host has a service time.
@@ -107,7 +109,7 @@ impl<M> HostStates<M> {
         HostStates { key, kinds, by_node, waits: WaitTimes::default() }
     }
 
-    /// The host with the longest total service time up to `now`.
+    /// The host with the longest total service time up to `now`, and that time.
     pub(crate) fn busiest(&self, now: Time) -> Option<(NodeId, Nanos)> {
         let busy_time =
             |(id, host): (usize, &Host<M>)| (NodeId(id as u32), host.busy_ns.saturating_add(host.server.busy_time(now)));
@@ -145,7 +147,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.hosts.waits.record(self.now.since(head.arrived_at));
         let drawn = self.hosts.kinds[kind as usize].service.sample(self.hosts.key.draw(id.0, host.services_started));
         host.services_started = host.services_started.wrapping_add(1);
-        let duration = self.decide(NodeDraw::Service, id, drawn, 0..=Nanos::MAX);
+        let duration = self.resolve_draw(NodeDraw::Service, id, drawn, 0..=Nanos::MAX);
         let end = self.hosts.by_node[id.index()].server.start_job(self.now, duration);
         self.schedule_service(id, end);
     }
@@ -178,8 +180,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.perform_work(id, job.depth, job.work);
     }
 
-    /// Passes a message or request to the replica's handler. Marked cold, so that the compiler inlines handlers into the hot
-    /// path, [`World::deliver_or_enqueue`], instead.
+    /// Passes a message or request to its handler. Cold, so that handlers are inlined into [`World::deliver_or_enqueue`] instead.
     #[cold]
     #[inline(never)]
     pub(super) fn perform_work(&mut self, id: NodeId, depth: u16, work: WorkItem<A::Message>) {
@@ -216,7 +217,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Restarts a host that crashed because of a full inbox, unless a fault keeps it down.
     pub(super) fn restart_overflowed_host(&mut self, id: NodeId, incarnation: u16) {
-        // An event of an earlier incarnation must leave a later pending restart alone.
+        // If the host has crashed again since this event was scheduled, its pending restart belongs to the later crash.
         if self.nodes[id.index()].incarnation == incarnation && self.cancel_overflow_restart(id) {
             self.restart(id);
         }
@@ -227,8 +228,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.hosts.by_node.get_mut(id.index()).is_some_and(|host| std::mem::take(&mut host.restart_pending))
     }
 
-    /// Scales a host's service time by `permille` / 1000, including the remainder of the current service. Returns whether the
-    /// speed changed.
+    /// Scales the service time by `permille` / 1000, even for the service in progress. Returns whether the speed changed.
     pub(super) fn slow_host(&mut self, id: NodeId, permille: u32) -> bool {
         let Some(host) = self.hosts.by_node.get_mut(id.index()).filter(|host| host.kind.is_some()) else { return false };
         let was_working = host.server.is_working();
@@ -241,8 +241,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn pause_host(&mut self, id: NodeId) {
-        let now = self.now;
-        self.hosts.by_node.get_mut(id.index()).into_iter().for_each(|host| host.pause_server(now));
+        self.hosts.by_node.get_mut(id.index()).into_iter().for_each(|host| host.pause_server(self.now));
     }
 
     pub(super) fn resume_host(&mut self, id: NodeId) {

@@ -15,7 +15,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.record_leader_availability();
     }
 
-    /// Call this after a node has crashed, paused or resumed.
+    /// Updates the leader's availability after `node` has crashed, paused or resumed.
     pub(super) fn update_leader_status(&mut self, node: NodeId) {
         if self.leaders.leader() == Some(node) {
             if self.nodes[node.index()].status == NodeStatus::Down {
@@ -25,7 +25,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Call this after a partition has begun or ended, or the membership has changed.
+    /// Updates the leader's availability after a partition has begun or ended, or the membership has changed.
     pub(super) fn update_leader_reachability(&mut self) {
         if A::fact_kinds(&self.options).iter().any(|kind| kind.leads) {
             let members = NodeSet::range(0, self.setup.nodes).without(&self.absent);

@@ -1,7 +1,8 @@
 //! The simulated system: replicas, clients, links, disks, clocks and faults. The world defines what each event does; a driver
-//! decides which event happens next.
+//! (simulation, exploration or replay) decides which event happens next.
 //!
-//! Many functions take a causal `depth`: the number of messages in the chain that led to the current event.
+//! An event's causal `depth` is the number of messages in the chain that led to it. A *fact* is an event that an actor announces
+//! about itself. A *trigger* is a condition that starts a fault. A *population* is a group of clients that generate operations.
 
 mod apply;
 mod attempts;
@@ -45,7 +46,7 @@ use crate::workload::{RequestFactory, Workload};
 use byzantine::ByzantineNodes;
 pub(crate) use clients::Client;
 pub(crate) use clocks::configured_drift;
-use clocks::{ClockBounds, ClockJumper};
+use clocks::{ClockBounds, JumpGenerator};
 use disks::DiskStates;
 pub(crate) use hosts::Envelope;
 use hosts::HostStates;
@@ -76,13 +77,13 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) open_operation_count: u32,
     /// Operations of populations that are scheduled but have not started.
     pub(crate) scheduled_operation_count: u32,
-    /// The last value that each client saw in each register, keyed by (client, register). Kept only for clients that use
-    /// compare-and-set.
+    /// The last value that each compare-and-set client saw in each register, keyed by (client, register).
     pub(crate) last_values: BTreeMap<(u32, u32), u64>,
-    /// Maps a client to the lock that it requested and the fencing token. The token is 0 until the client learns that it holds
-    /// the lock.
+    /// Maps a client to (requested lock, fencing token). The token is 0 until the client learns that it holds the lock.
     pub(crate) requested_locks: BTreeMap<u32, (u32, u64)>,
+    /// The pending messages, timers and other events at nodes.
     pub(crate) schedule: S,
+    /// The pending faults, network changes and planned operations.
     pub(crate) timeline: Timeline,
     pub(crate) observer: O,
     pub(crate) recorder: Recorder<A>,
@@ -92,8 +93,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) facts: Vec<(Time, NodeId, A::Fact)>,
     /// The causal depth of each entry of `facts`.
     pub(crate) fact_depths: Vec<u16>,
-    /// For each kind of fact, the node that last stated such a fact.
-    last_stated_by: Vec<Option<NodeId>>,
+    /// For each kind of fact, the node that last announced one.
+    last_announcers: Vec<Option<NodeId>>,
     pub(crate) leaders: LeaderTracker,
     /// Nodes that have left or have not joined yet.
     absent: NodeSet,
@@ -102,21 +103,22 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) signatures: Signatures,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
     delivers_on_arrival: bool,
-    /// The number of crashes because of a full inbox.
+    /// The number of crashes caused by a full inbox.
     pub(crate) overflows: u32,
-    /// The nodes that faults chose at run time, by target number: one entry per activation, oldest first.
+    /// The targets that faults chose at run time, by target number. A recurring fault has one entry per activation, oldest first.
     dynamic_targets: BTreeMap<u32, VecDeque<Option<NodeId>>>,
     pub(crate) fault_records: Vec<FaultRecord>,
     pub(crate) mismatches: Vec<DigestMismatch>,
     /// The number of messages delivered and timers fired.
     pub(crate) events: u64,
-    /// The number of published digests that were recomputed and compared.
+    /// The number of published state digests that were recomputed and compared.
     pub(crate) verified: u64,
     pub(crate) error: Option<RunError>,
     /// The answers that exploration dictates for a handler's random choices. `Some` only during exploration.
     pub(crate) exploration_script: Option<ChoiceScript>,
     /// Overrides and records random draws. `None` if the setup has no script and the run is not recorded.
     pub(crate) active_script: Option<Box<ActiveScript>>,
+    /// Counts the handlers' reads of clocks, so that exploration can check [`Actor::reads_clocks`].
     pub(crate) clock_reads: u32,
     pub(crate) clock_bounds: ClockBounds,
     pub(crate) links: Links,
@@ -132,7 +134,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// Empty if all clocks show true time throughout the run.
     pub(crate) clocks: Vec<Clock>,
     /// The clocks with random jumps, ordered by node.
-    clock_jumpers: Vec<(NodeId, ClockJumper)>,
+    jump_generators: Vec<(NodeId, JumpGenerator)>,
     pub(crate) disks: DiskStates<A::Record>,
     /// The events that wait for each paused node, in order of arrival.
     deferred: BTreeMap<NodeId, Vec<Deferred<A::Message>>>,
@@ -145,6 +147,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     request_targets: Vec<NodeId>,
 }
 
+/// The keys of the run's independent random streams.
 #[derive(Clone, Copy)]
 struct StreamKeys {
     network: StreamKey,
@@ -153,14 +156,13 @@ struct StreamKeys {
     clock: StreamKey,
 }
 
-/// A replica's actor and the simulator's bookkeeping for it. They are stored together, so that an event touches a single cache
-/// line if the actor is small.
+/// A replica's actor and its bookkeeping. They are adjacent, so that an event touches a single cache line if the actor is small.
 #[derive(Clone)]
 #[repr(align(64))]
 pub(crate) struct Node<A: Actor, O: Observer> {
     pub(crate) actor: A,
     pub(crate) timers: <A::Timer as Timer>::Slots,
-    /// The next sequence number. Even for messages and timers; odd numbers are for duplicates.
+    /// The next sequence number for a message or timer. Always even: the following odd number is reserved for a duplicate.
     next_sequence: u32,
     /// The number of messages sent to other replicas. Also indexes the random draws for links.
     pub(crate) sent: u32,
@@ -168,6 +170,7 @@ pub(crate) struct Node<A: Actor, O: Observer> {
     pub(crate) received: u32,
     /// The number of random choices and timer delays drawn so far.
     choices_drawn: u32,
+    /// The node's position in the order that breaks ties between events at the same instant.
     rank: u32,
     pub(crate) status: NodeStatus,
     /// Incremented at each crash, so that events from before the crash can be recognised as stale.
@@ -198,13 +201,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let highest_node = setup.node_sets().filter_map(NodeSet::last).max();
         assert!(
             highest_node.is_none_or(|highest_node| highest_node.0 < setup.nodes),
-            "the setup names {highest_node:?}, but has only {} replicas",
+            "the setup refers to {highest_node:?}, but has only {} replicas",
             setup.nodes
         );
         let streams = RandomStreams::from_seed(setup.seed);
         let clock_key = streams.stream(Purpose::Clock);
         let ranks = match setup.ties {
-            // Untimed drivers identify a sender by its rank, so they need the identity permutation.
+            // Exploration and replay read a sender's id from its rank, so they need the identity permutation.
             TieBreak::Permuted if S::TIMED => Permutation::new(streams.stream(Purpose::Order)),
             _ => Permutation::identity(),
         };
@@ -252,7 +255,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             violations: Vec::new(),
             facts: Vec::new(),
             fact_depths: Vec::new(),
-            last_stated_by: vec![None; A::fact_kinds(options).len()],
+            last_announcers: vec![None; A::fact_kinds(options).len()],
             delivers_on_arrival: setup.hosts.iter().all(|hosts| hosts.service.is_none()) && !triggers.has_receipt_triggers(),
             leaders: LeaderTracker::new(),
             absent: absent_at_start(&setup.faults),
@@ -281,7 +284,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 clock: clock_key,
             },
             ranks,
-            clock_jumpers: ClockJumper::build_all(setup),
+            jump_generators: JumpGenerator::build_all(setup),
             clocks: clocks::build_clocks(setup, clock_key),
             disks: DiskStates::new(setup, streams.stream(Purpose::Disk)),
             deferred: BTreeMap::new(),
@@ -329,7 +332,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Runs a handler, and leaves its effects in the list.
+    /// Runs a handler, and leaves its effects in `self.effects` without applying them.
     #[inline(always)]
     fn call_handler(&mut self, id: NodeId, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
         let node = &mut self.nodes[id.index()];
@@ -358,12 +361,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         handler(&mut node.actor, &mut ctx);
     }
 
+    /// Whether [`World::inspect_state`] must be called after each handler.
     #[inline]
     fn inspects_states(&self) -> bool {
-        self.recorder.is_on() || self.setup.verify
+        self.recorder.is_enabled() || self.setup.verify
     }
 
-    /// Records and verifies the state in which a handler has left its replica.
+    /// Adds the replica's current state to the trace, and occasionally verifies its published digest.
     #[cold]
     #[inline(never)]
     fn inspect_state(&mut self, id: NodeId) {
@@ -375,10 +379,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Returns the script's value for the node's next draw if the script has one within `valid_range`, otherwise `drawn`.
     #[inline]
-    fn decide(&mut self, draw: NodeDraw, node: NodeId, drawn: u64, valid_range: RangeInclusive<u64>) -> u64 {
+    fn resolve_draw(&mut self, draw: NodeDraw, node: NodeId, drawn: u64, valid_range: RangeInclusive<u64>) -> u64 {
         match &mut self.active_script {
             None => drawn,
-            Some(script) => script.decide(draw, node, drawn, valid_range),
+            Some(script) => script.resolve_draw(draw, node, drawn, valid_range),
         }
     }
 
@@ -396,14 +400,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Disables the fast path for sending while anything besides the link affects or records messages, and enables it afterwards.
+    /// Enables the fast path for sending only while nothing besides the link may affect or record messages.
     fn update_message_inspection(&mut self) {
         let needs_inspection = self.triggers.has_send_triggers()
             || !self.byzantine.is_empty()
             || self.signatures.has_processing_cost()
-            || self.links.are_degraded()
+            || self.links.has_degradations()
             || self.active_script.is_some()
-            || self.recorder.is_on();
+            || self.recorder.is_enabled();
         self.links.inspect_every_message(needs_inspection);
     }
 

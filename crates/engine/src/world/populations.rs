@@ -1,4 +1,6 @@
-//! Drives the client populations: decides when each client starts its next operation, and keeps the retry budgets.
+//! Drives the populations, groups of clients that generate operations. Decides when each client starts its next operation, and
+//! tracks the retry budgets. In a closed loop, a client starts an operation after its previous one has ended. In an open loop,
+//! operations arrive at a given rate. *Planned* operations are listed in the workload in advance, and belong to no population.
 
 use super::World;
 use super::clients::Client;
@@ -16,9 +18,10 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug)]
 pub(crate) struct PopulationState {
     pub(super) generator: RequestGenerator,
+    /// The index of the population's first client among all clients.
     pub(super) first_client: u32,
     /// The number of arrivals scheduled so far. Unused in a closed loop.
-    arrivals: u32,
+    arrival_count: u32,
     /// The token bucket of the retry budget, in fixed point: one retry costs 2^64.
     retry_tokens: u128,
 }
@@ -27,10 +30,9 @@ pub(crate) struct PopulationState {
 const RETRY_TOKENS_MAX: u128 = 10 << 64;
 
 impl PopulationState {
-    /// Takes a token for one retry. Returns whether the retry is allowed, which it always is without a budget.
+    /// Takes a token for one retry. Returns whether the retry is allowed. Without a budget, every retry is allowed.
     pub(super) fn take_retry_token(&mut self) -> bool {
-        let has_budget = self.generator.population.retries.is_some_and(|retries| retries.budget.is_some());
-        if !has_budget {
+        if self.generator.population.retries.is_none_or(|retries| retries.budget.is_none()) {
             return true;
         }
         let remaining_tokens = self.retry_tokens.checked_sub(1 << 64);
@@ -38,7 +40,7 @@ impl PopulationState {
         remaining_tokens.is_some()
     }
 
-    /// Credits the budget for one new operation.
+    /// Adds the tokens that one new operation earns.
     fn add_retry_tokens(&mut self) {
         if let Some(budget) = self.generator.population.retries.and_then(|retries| retries.budget) {
             self.retry_tokens = (self.retry_tokens + budget.of_two_pow_64()).min(RETRY_TOKENS_MAX);
@@ -47,7 +49,7 @@ impl PopulationState {
 
     /// The part of the state that exploration compares.
     pub(crate) fn search_state(&self) -> (u32, u128) {
-        (self.arrivals, self.retry_tokens)
+        (self.arrival_count, self.retry_tokens)
     }
 }
 
@@ -61,7 +63,7 @@ pub(super) fn build_populations<R>(
     let planned_clients =
         (0..setup.clients).map(|client| Client::new(ranks.rank(setup.nodes + client), Client::NO_POPULATION, NodeId(0)));
     let mut clients: Vec<Client> = planned_clients.collect();
-    // A planned client's home is the target of its first operation. Iterate in reverse, so that the first one wins.
+    // A planned client's home is the replica of its first operation. Iterate in reverse, so that the first operation wins.
     for PlannedOperation { client, to, .. } in planned_operations.iter().rev() {
         clients.get_mut(*client as usize).into_iter().for_each(|client| client.home = *to);
     }
@@ -75,7 +77,7 @@ pub(super) fn build_populations<R>(
                 .map(|client| Client::new(ranks.rank(setup.nodes + first_client + client), index, population.home(client))),
         );
         let generator = RequestGenerator::new(population, streams, setup.nodes);
-        states.push(PopulationState { generator, first_client, arrivals: 0, retry_tokens: RETRY_TOKENS_MAX });
+        states.push(PopulationState { generator, first_client, arrival_count: 0, retry_tokens: RETRY_TOKENS_MAX });
     }
     (states, clients)
 }
@@ -95,11 +97,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Schedules the next operation of an open loop, `delay` plus one interval from now, or the next listed operation.
+    /// Schedules the next arrival. In an open loop, it comes `delay` plus one inter-arrival time from now. If the population
+    /// follows a list of operations, it comes at the listed time.
     fn schedule_arrival(&mut self, population: u32, delay: Nanos) {
         let state = &mut self.populations[population as usize];
-        let number = state.arrivals;
-        state.arrivals = number.wrapping_add(1);
+        let number = state.arrival_count;
+        state.arrival_count = number.wrapping_add(1);
         let (client, wait) = match &state.generator.population.load_model {
             LoadModel::Listed { operations } => match operations.get(number as usize) {
                 Some(listed) => (listed.client, listed.at.0.saturating_sub(self.now.0)),
@@ -124,8 +127,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Schedules a client's next operation after `wait`, unless the client has used up its operations or the population has
-    /// stopped by then.
+    /// Schedules a client's next operation after `wait`, unless that would exceed its limit of operations or its end time.
     fn schedule_operation_start(&mut self, population: u32, client: u32, wait: Nanos) {
         let config = &self.populations[population as usize].generator.population;
         let at = self.now.0.saturating_add(wait);
@@ -136,7 +138,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Starts the operation for which a client was scheduled.
+    /// Generates and starts a client's next operation, which is now due.
     pub(super) fn start_next_operation(&mut self, client: u32) {
         self.scheduled_operation_count -= 1;
         let Client { population, operations_started: operation_number, preferred_replica, .. } = self.clients[client as usize];
@@ -147,7 +149,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let lock = self.requested_locks.get(&client).copied();
         let last_seen = |key| self.last_values.get(&(client, key)).copied();
         let listed = match &state.generator.population.load_model {
-            LoadModel::Listed { operations } => Some(operations[state.arrivals as usize - 1].clone()),
+            LoadModel::Listed { operations } => Some(operations[state.arrival_count as usize - 1].clone()),
             _ => None,
         };
         let client_operation = match &listed {
@@ -165,9 +167,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let is_closed_loop = matches!(state.generator.population.load_model, LoadModel::Closed { .. });
         if let Some(record) = self.active_script.as_mut().and_then(|script| script.record.as_mut()) {
             let operation = client_operation.without_knowledge();
-            record
-                .operations
-                .push((population, ListedOperation { at: self.now, client: index_in_population, to: target, operation }));
+            let entry = ListedOperation { at: self.now, client: index_in_population, to: target, operation };
+            record.operations.push((population, entry));
         }
         let request = (self.make_request)(self.operations.next_id(), &client_operation);
         let operation = self.operations.add(client, target, request);
@@ -178,14 +179,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Sets the replica that a sticky client will contact next.
+    /// Sets the replica that the client will contact next, if its population uses [`ReplicaChoice::Sticky`].
     pub(super) fn update_preferred_replica(&mut self, client: u32, to: NodeId) {
         let client = &mut self.clients[client as usize];
-        if self
-            .populations
-            .get(client.population as usize)
-            .is_some_and(|state| state.generator.population.replica_choice == ReplicaChoice::Sticky)
-        {
+        let state = self.populations.get(client.population as usize);
+        if state.is_some_and(|state| state.generator.population.replica_choice == ReplicaChoice::Sticky) {
             client.preferred_replica = to;
         }
     }

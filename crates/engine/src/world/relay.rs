@@ -1,9 +1,9 @@
-//! Relays messages between replicas that are not neighbours. Each hop counts as a message in the ledger. A multicast or broadcast
-//! follows the sender's shortest-path tree and crosses each link once.
+//! Relays messages between replicas that are not neighbours. Each hop counts as a message. A multicast or broadcast follows the
+//! sender's shortest-path tree and crosses each link once. `depth` is the number of messages in the chain that led to a hop.
 //!
 //! The network relays messages without involving the actor, and without processing delay. Routing ignores crashes, so a message
-//! is lost at a relay that is down. A unicast is routed anew at each hop. A multicast keeps the tree from the time of sending: if
-//! a link of that tree has disappeared, the message counts as lost for every recipient below the link.
+//! is lost at a relay that is down. A unicast is routed again at each hop. A multicast keeps the tree from the time of sending:
+//! if a link of that tree has disappeared, the message counts as lost for every recipient below the link.
 
 use super::hosts::Envelope;
 use super::triggers::NodeAction;
@@ -50,7 +50,7 @@ impl Recipients {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Whether messages take several hops. Exploration may deliver any message next, so it needs no hops.
+    /// Whether relayed messages are simulated hop by hop. Exploration skips the hops, because it tries every order anyway.
     pub(super) fn relays_hop_by_hop(&self) -> bool {
         self.links.forwards_messages() && self.exploration_script.is_none()
     }
@@ -87,7 +87,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.notify_sends(from, message.kind(), recipient_count);
     }
 
-    /// Reports to triggers that a message was sent to each of `recipient_count` replicas.
+    /// Notifies the fault triggers of one send per recipient. Stops if a triggered fault crashes the sender.
     fn notify_sends(&mut self, from: NodeId, kind: usize, recipient_count: usize) {
         if !self.triggers.has_send_triggers() {
             return;
@@ -100,8 +100,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// The tree for relaying a multicast from `origin`; `None` if each recipient needs a separate message. That is also the case
-    /// for a byzantine sender, which may equivocate, and for messages that wait for signatures.
+    /// The tree for relaying a multicast from `origin`. `None` if each recipient needs a separate message: if nothing is relayed,
+    /// if the sender is byzantine and may equivocate, or if its messages must wait for signatures.
     fn multicast_tree(&mut self, origin: NodeId) -> Option<Arc<BroadcastTree>> {
         if self.relays_hop_by_hop() && self.byzantine.is_honest(origin) && self.signature_backlog(origin).is_none() {
             self.links.broadcast_tree(origin)
@@ -165,7 +165,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if relay != origin {
             self.observer.on_relay();
         }
-        // Number lost messages too: a replay does not know which were lost, and must give the others the same numbers.
+        // Lost messages get numbers too, because a replay does not know which were lost and must assign the same numbers.
         let number = self.next_hop_number;
         self.next_hop_number += 2;
         let Some((arrival, message)) = self.send_over_link(relay, next, message) else { return };
@@ -178,12 +178,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.schedule.push_event(arrival.key, next, depth, Event::HopArrival(number));
     }
 
+    /// Handles the arrival of the hop with this number at `relay`.
     pub(super) fn receive_hop(&mut self, relay: NodeId, depth: u16, number: u64) {
-        // A replay does not know which messages were duplicated, so it keeps each message in case a duplicate (odd number)
-        // arrives.
+        // A replay does not know which messages were duplicated, so it keeps each one for a possible duplicate (odd number).
         let hops = &mut self.hops_in_flight;
         let hop = if S::TIMED { hops.remove(&number) } else { hops.get(&(number & !1)).cloned() };
-        let hop = hop.expect("a message arrives once per hop");
+        let hop = hop.expect("a hop arrives only once");
         if self.nodes[relay.index()].status == NodeStatus::Down {
             return self.drop_hop(relay, &hop);
         }

@@ -1,5 +1,5 @@
 //! Sends messages over links that may lose, delay or duplicate them. Messages to nodes that are not neighbours are forwarded by
-//! [`super::relay`].
+//! [`super::relay`]. The *byzantine filter* ([`super::byzantine`]) alters the messages of byzantine senders.
 
 use super::World;
 use super::byzantine::DelayedSend;
@@ -7,7 +7,7 @@ use super::triggers::NodeAction;
 use crate::actor::{Actor, Message};
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
-use crate::network::{Ends, NextHop, Transit, TransitCorruption};
+use crate::network::{Endpoints, NextHop, Transit, TransitCorruption};
 use crate::outcome::RunError;
 use crate::queue::Key;
 use crate::schedule::Schedule;
@@ -16,7 +16,7 @@ use crate::time::Nanos;
 use crate::trace::MessageKey;
 use crate::wire::Wire;
 
-/// The arrival of a message, and of its duplicate if there is one.
+/// The queue keys for the arrival of a message and of its duplicate, if there is one.
 pub(super) struct LinkArrival {
     pub(super) key: Key,
     pub(super) copy_key: Option<Key>,
@@ -25,8 +25,8 @@ pub(super) struct LinkArrival {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Sends a replica's message. `depth` is the message's own causal depth. The body is the fast path, for a message that is
-    /// only delayed and that nothing inspects.
+    /// Sends a replica's message. `depth` is the length of the causal chain of messages that ends with this one. The fast path
+    /// handles a message that is only delayed, and that no trace, script or fault trigger needs to see.
     #[inline(always)]
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         let is_to_other_replica = to != from && to.index() < self.nodes.len();
@@ -50,7 +50,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Sends a loopback message, which is free, immediate and never lost.
-    fn send_to_itself(&mut self, id: NodeId, depth: u16, message: A::Message) {
+    fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         self.observer.on_send(&mut node.observer_state, message.kind(), LinkClass::LOCAL, || message.wire_len(), Some(0));
@@ -64,16 +64,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     fn send_slow_path(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         if to == from {
-            return self.send_to_itself(from, depth, message);
+            return self.send_loopback(from, depth, message);
         }
-        assert!(to.index() < self.nodes.len(), "{from} sends to {to}, but there are {} replicas", self.nodes.len());
+        assert!(to.index() < self.nodes.len(), "{from} sent a message to {to}, but there are only {} replicas", self.nodes.len());
         if let Some(backlog) = self.signature_backlog(from) {
             return self.delay_send(from, depth, backlog, DelayedSend::UnfilteredMessage(to, depth, message));
         }
         self.filter_and_route(from, to, depth, message);
     }
 
-    /// How long a node's messages wait for its work on signatures. Exploration may deliver any message next, so it needs no wait.
+    /// How long a node's messages must wait until it has finished signing and verifying. `None` if they need not wait, and during
+    /// exploration, which tries every order anyway.
     #[inline]
     pub(super) fn signature_backlog(&self, id: NodeId) -> Option<Nanos> {
         self.signatures.backlog(id, self.now).filter(|_| self.exploration_script.is_none())
@@ -107,8 +108,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.schedule.push_message(arrival.key, to, depth, arrival.class, message);
     }
 
-    /// Sends a message over the link to a neighbour. Returns the arrival and the possibly corrupted message, or `None` if the
-    /// message was dropped.
+    /// Sends a message to a neighbour. Returns the arrival and the possibly corrupted message; `None` if it was dropped.
     pub(super) fn send_over_link(&mut self, from: NodeId, to: NodeId, message: A::Message) -> Option<(LinkArrival, A::Message)> {
         let kind = message.kind();
         let arrival = self.draw_transit(from, to, &message)?;
@@ -119,9 +119,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         };
         // If the message has no content to falsify, treat the corruption as detected.
         let Some(message) = content else {
-            let copies = 1 + usize::from(arrival.copy_key.is_some());
-            (0..copies).for_each(|_| self.observer.on_drop(kind, arrival.class, DropCause::Corrupt));
             for key in [Some(arrival.key), arrival.copy_key].into_iter().flatten() {
+                self.observer.on_drop(kind, arrival.class, DropCause::Corrupt);
                 self.recorder.record(|trace| trace.add_loss(self.now, to, key.into(), DropCause::Corrupt));
             }
             return None;
@@ -153,7 +152,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         } else {
             self.links.transmit(self.now, from, to, bytes, draw)
         };
-        let transit = self.decide_fate((from, to), transit);
+        let transit = self.resolve_fate((from, to), transit);
         let delay = transit.map(|transit| transit.delay);
         self.observer.on_send(&mut self.nodes[from.index()].observer_state, kind, class, || bytes, delay.ok());
         let message_key = MessageKey::Protocol(rank, sequence);
@@ -175,20 +174,20 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         None
     }
 
-    /// Returns the script's fate (delay or loss) for the next message on a link if the script has one, otherwise `drawn`.
+    /// Returns the scripted fate (delay or loss) of the next message on a link, or `drawn` if there is none.
     #[inline]
-    pub(super) fn decide_fate(&mut self, link: Ends, drawn: Fate) -> Fate {
+    pub(super) fn resolve_fate(&mut self, link: Endpoints, drawn: Fate) -> Fate {
         match &mut self.active_script {
             Some(script) if self.exploration_script.is_none() => {
                 // Untimed drivers choose arrivals and duplicates themselves, so keep only the corruption.
                 let without_delay = |transit: Transit| Transit { corruption: transit.corruption, ..Transit::after(0) };
-                script.decide_fate(link, drawn).map(|transit| if S::TIMED { transit } else { without_delay(transit) })
+                script.resolve_fate(link, drawn).map(|transit| if S::TIMED { transit } else { without_delay(transit) })
             }
             _ => drawn,
         }
     }
 
-    /// Records a message that a partition blocks, and charges it to the fault that caused the partition.
+    /// Records a message that a partition blocked, and attributes the loss to the fault that caused the partition.
     #[cold]
     pub(super) fn record_partition_loss(&mut self, from: NodeId, to: NodeId, class: LinkClass, kind: usize) {
         self.observer.on_drop(kind, class, DropCause::Partition);

@@ -6,14 +6,14 @@ use crate::setup::{PlannedOperation, Setup};
 use crate::time::Time;
 use std::collections::BTreeMap;
 
-/// Indices refer to the setup's lists of network changes and faults.
+/// An external event. The `usize` fields are indices into the setup's lists of network changes and faults.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum TimelineEvent {
     NetworkChange(usize),
     Fault(usize),
     /// The fault with this index, triggered by this node.
     TriggeredFault(usize, NodeId),
-    /// Restarts a host that crashed on a full inbox, if the host still has this incarnation.
+    /// Restarts a host that crashed on a full inbox, unless its incarnation (crash count) has changed since.
     HostRestart(NodeId, u16),
     InvokeOperation(OpId),
 }
@@ -27,7 +27,7 @@ pub(super) fn planned_events<R>(setup: &Setup, operations: &[PlannedOperation<R>
     faults.chain(operations).chain(changes.map(|(index, change)| (change.at, TimelineEvent::NetworkChange(index)))).collect()
 }
 
-/// The events of the timeline that are still to come.
+/// The pending external events.
 #[derive(Clone, Debug)]
 pub(crate) struct Timeline {
     /// The events known at the start, in order of time. Those before `next_index` have happened.
@@ -51,14 +51,14 @@ impl Timeline {
         timeline
     }
 
-    /// The time of the next timeline event, or the end of the run if that is earlier. The driver may process only node events
-    /// before this time.
+    /// The time of the next timeline event, or the end of the run if that is earlier. The driver may process messages and timers
+    /// up to, but not including, this time without consulting the timeline.
     #[inline]
     pub(crate) fn horizon(&self) -> u64 {
         self.horizon
     }
 
-    /// Whether no event is pending. Triggers may still add events later.
+    /// Whether no event is pending. Triggered faults may still add events later.
     pub(crate) fn is_empty(&self) -> bool {
         self.next_index == self.planned_events.len() && self.added_events.is_empty()
     }
@@ -96,7 +96,7 @@ impl Timeline {
         *self = Timeline::new(Vec::new(), self.end);
     }
 
-    /// Must be called when the next event has changed.
+    /// Recomputes the horizon. Call this whenever the next event may have changed.
     fn update_horizon(&mut self) {
         let planned = self.planned_events.get(self.next_index).map_or(u64::MAX, |(at, _)| at.0);
         let added = self.added_events.first_key_value().map_or(u64::MAX, |((at, _), _)| at.0);

@@ -1,5 +1,6 @@
-//! Triggered faults. Each counts the occurrences of a replica's action, and fires at the configured occurrence. Where possible
-//! the fault is applied immediately, so that a node can crash between two sends of one handler.
+//! Faults that are triggered by a replica's action: sending or receiving a message, a forced write (`fsync`), or announcing a
+//! fact such as "elected". A trigger counts the occurrences of its action, and fires at the configured one, or at each. Where
+//! possible the fault is applied immediately, so that a node can crash between two sends of one handler.
 
 use super::{TimelineEvent, World};
 use crate::actor::{Actor, FactKind, MessageKind};
@@ -9,8 +10,7 @@ use crate::ledger::Observer;
 use crate::schedule::Schedule;
 use crate::setup::Setup;
 
-/// For each action, the faults that it triggers, as indices into the setup's faults. The outer vectors are indexed by the kind of
-/// fact or message.
+/// The faults that each action triggers, as indices into the setup's faults. Outer vectors are indexed by fact or message kind.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Triggers {
     by_fact: Vec<Vec<usize>>,
@@ -22,15 +22,15 @@ pub(crate) struct Triggers {
     occurrence_counts: Vec<u32>,
 }
 
-/// An action of a replica that a fault can wait for.
+/// An action of a replica that can trigger a fault. The numbers are indices into the protocol's kinds of fact or message.
 #[derive(Clone, Copy)]
 pub(super) enum NodeAction {
-    /// The index of the fact's kind.
     Fact(usize),
-    /// The index of the message's kind.
     Sent(usize),
     Received(usize),
+    /// The replica requested a forced write.
     Sync,
+    /// A forced write completed.
     Synced,
 }
 
@@ -87,18 +87,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn notify_triggers(&mut self, node: NodeId, action: NodeAction) {
         // Exploration injects its own faults.
         if !self.triggers.faults_waiting_for(action).is_empty() && self.exploration_script.is_none() {
-            self.count_and_apply(node, action);
+            self.fire_triggers(node, action);
         }
     }
 
     /// Counts the action for each fault that waits for it, and applies or schedules the faults that fire.
     #[cold]
     #[inline(never)]
-    fn count_and_apply(&mut self, node: NodeId, action: NodeAction) {
+    fn fire_triggers(&mut self, node: NodeId, action: NodeAction) {
         for position in 0..self.triggers.faults_waiting_for(action).len() {
             let index = self.triggers.faults_waiting_for(action)[position];
             let scheduled_fault = &self.setup.faults[index];
-            let trigger = scheduled_fault.trigger.as_ref().expect("only faults with a trigger wait");
+            let trigger = scheduled_fault.trigger.as_ref().expect("only faults with a trigger are registered");
             if self.now < scheduled_fault.at || trigger.nodes.as_ref().is_some_and(|nodes| !nodes.contains(node)) {
                 continue;
             }
@@ -106,8 +106,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             if trigger.occurrence.is_some_and(|occurrence| occurrence != self.triggers.occurrence_counts[index]) {
                 continue;
             }
-            // A recovery runs a handler, which must not happen while another handler's effects are being applied. It therefore
-            // goes through the timeline even without a delay.
+            // A recovery, such as a restart, runs a handler, which must not happen while another handler's effects are being
+            // applied. It therefore goes through the timeline even without a delay.
             if trigger.delay == 0 && !is_recovery(&scheduled_fault.fault) {
                 self.handle_timeline_event(TimelineEvent::TriggeredFault(index, node));
             } else {

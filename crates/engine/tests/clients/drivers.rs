@@ -113,7 +113,7 @@ fn duplicate_update_numbers_are_violations() {
     let run = simulate::<Counter>(&setup, &9, vec![update_at(10, 0), update_at(40, 0), update_at(50, 1)]).unwrap();
     let [violation] = &run.outcome.violations[..] else { panic!("{:?}", run.outcome.violations) };
     assert_eq!((violation.broken.property, violation.at, violation.node), (UNIQUE_UPDATES, Time(40 * MILLISECOND), NodeId(0)));
-    assert_eq!(violation.broken.evidence, "n0 accepted operation 1 as n0#1, which was operation 0");
+    assert_eq!(violation.broken.evidence, "n0 assigned update n0#1 to operation 1, but it already belongs to operation 0");
     assert_eq!(run.outcome.convergence.updates.len(), 2, "the duplicate is ignored");
 }
 
