@@ -1,12 +1,11 @@
-//! Embeds the repository's scenarios and tables in the command, so that an installed quorate has them, and records the commit
-//! that it is built from, so that every result can name it.
+//! Embeds the repository's scenarios and tables in the binary, so that they are available after installation. Also records the
+//! source commit, so that every result can name it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, io};
 
-/// Records version and commit, and embeds the scenario files as a list of names and contents. Also passes on the path of the
-/// example crate.
+/// Writes `library.rs`, a list of (name, contents), and sets the variables `QUORATE_{EXAMPLE,COMMIT,VERSION}`.
 fn main() -> io::Result<()> {
     let package_folder = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR"));
     let scenarios_folder = linked_folder(&package_folder, "scenarios", "../../scenarios")?;
@@ -23,17 +22,17 @@ fn main() -> io::Result<()> {
         files.sort();
     }
     let entry = |file: &PathBuf| {
-        let name = file.strip_prefix(&scenarios_folder).expect("a path in the folder").to_str().expect("a UTF-8 name");
+        let name = file.strip_prefix(&scenarios_folder).expect("the file is in the folder").to_str().expect("the name is UTF-8");
         format!("    ({:?}, include_bytes!({:?})),\n", name.replace('\\', "/"), file.display().to_string())
     };
     let code = format!("&[\n{}]\n", files.iter().map(entry).collect::<String>());
     fs::write(PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR")).join("library.rs"), code)
 }
 
-/// A folder that the package has as a symbolic link, which becomes a plain file in checkouts on systems without links.
+/// Resolves a symbolic link to a folder. Falls back to `target`, because git checks a link out as a plain file on some systems.
 fn linked_folder(package_folder: &Path, link: &str, target: &str) -> io::Result<PathBuf> {
     let candidates = [package_folder.join(link), package_folder.join(target)];
-    let folder = candidates.iter().find(|folder| folder.is_dir()).expect("a folder of the repository").canonicalize()?;
+    let folder = candidates.iter().find(|folder| folder.is_dir()).expect("the link or its target exists").canonicalize()?;
     println!("cargo::rerun-if-changed={}", folder.display());
     Ok(folder)
 }

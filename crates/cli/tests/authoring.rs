@@ -247,8 +247,8 @@ fn planted_mistakes_break_the_expected_laws() {
 
 #[test]
 fn protocols_without_laws_are_rejected_with_alternatives() {
-    check(&run(&["describe", "raft", "--laws"]), 2, &["raft has no replicated data type", "g-counter", "replicated-tree"]);
-    check(&run(&["describe", "partition", "--laws"]), 2, &["partition has no replicated data type", "text"]);
+    check(&run(&["describe", "raft", "--laws"]), 2, &["raft has no laws", "g-counter", "replicated-tree"]);
+    check(&run(&["describe", "partition", "--laws"]), 2, &["partition has no laws", "text"]);
     check(&run(&["describe", "or-sat", "--laws"]), 2, &["did you mean", "or-set"]);
     check(&run(&["describe", "or-set", "--laws", "--variant", "cart-id"]), 2, &["no variant", "orset-no-tombstone"]);
     check(&run(&["describe", "--laws"]), 2, &[]);
@@ -301,7 +301,7 @@ fn new_never_overwrites_files_and_links_the_schema() {
     check(&new_with(&["x", "--protocol", "gossip", "--out", file]), 0, &["quorate run scenarios/mine/deep/x.toml"]);
     let before = folder.read(file);
     assert!(before.starts_with("#:schema ../../scenario.schema.json\n# gossip: "), "{before}");
-    check(&new_with(&["y", "--protocol", "local", "--out", file]), 4, &["exists already"]);
+    check(&new_with(&["y", "--protocol", "local", "--out", file]), 4, &["already exists"]);
     assert_eq!(folder.read(file), before);
     check(&new_with(&["x", "--protocol", "gossip", "--out", "no/such/folder/x.toml"]), 4, &["no/such/folder/x.toml"]);
     check(&new_with(&["x", "--protocol", "gossip", "--out", "x.toml"]), 0, &[]);
@@ -322,7 +322,7 @@ fn new_writes_a_program_that_leaves_out_the_built_in_protocols() {
     assert_eq!(manifest["dependencies"]["quorate"]["package"].as_str(), Some("quorate-sdk"));
     assert!(folder.read("my-own/src/protocol.rs").contains("const NAME: &'static str = \"my-own\";"));
     assert!(folder.read("my-own/scenario.toml").contains("[protocol.my-own]"));
-    check(&folder.run(&["new", "raft", "--crate"]), 2, &["there is a protocol called raft already"]);
+    check(&folder.run(&["new", "raft", "--crate"]), 2, &["a protocol named raft already exists"]);
 }
 
 /// Reads the names of all subcommands from `quorate --help`.

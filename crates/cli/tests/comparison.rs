@@ -156,7 +156,7 @@ fn mistakes_are_reported_in_the_words_of_the_file() {
         ("\"five-regions\"", "\"moon\"", "there is no network \"moon\""),
         ("about = \"sent\"", "about = \"send\"", "there is no quantity \"send\""),
         ("\"2 * (n - 1)\"", "\"2ms\"", "\"2ms\" for \"sent\": this is a"),
-        ("\"guarantees\"", "\"costs\"", "name a comparison that has no \"from\" itself"),
+        ("\"guarantees\"", "\"costs\"", "name a comparison without a \"from\" of its own"),
         ("\"guarantees\"", "\"none.toml\"", "cannot read"),
         ("\"guarantee\" }", "\"beaten-by\" }", "name the columns in which mechanisms compete"),
         ("values =", "ascending = [\"Raft\"]\nvalues =", "write either values"),

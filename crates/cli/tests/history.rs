@@ -82,7 +82,7 @@ fn text_is_at_most_eighty_columns() {
 fn a_folder_means_all_histories_below_it() {
     let ended = run(&["history", "check", "docs/histories"]);
     check(&ended, 1, &["register.jsonl", "stale-read.jsonl", "write-skew.jsonl", "1 ok, 2 violated"]);
-    check(&run(&["history", "check", "docs/decisions"]), 4, &["no file below it ends in .jsonl"]);
+    check(&run(&["history", "check", "docs/decisions"]), 4, &["no file that ends in .jsonl"]);
 }
 
 #[test]
@@ -238,7 +238,7 @@ fn a_stored_test_of_jepsen_is_one_history() {
         "0\t:invoke\t:write\t3\n0\t:ok\t:write\t3\n0\t:invoke\t:read\tnil\n0\t:ok\t:read\t4\n",
     );
     let one = folder.run(&["history", "check", "store/register/1"]);
-    let guess = "  guessed from write, read: register; --model chooses another\n";
+    let guess = "  guessed from write, read: register; use --model to override\n";
     check(&one, 0, &["ok         linearizable  store/register/1/history.edn (2 operations, register)\n", guess]);
     let document = folder.run(&["history", "check", "store/register/1", "--format", "json"]).json();
     assert_eq!((&document["verdict"], &document["guessed_from"]), (&"ok".into(), &vec!["write", "read"].into()));
@@ -266,7 +266,7 @@ fn histories_can_be_converted() {
     );
     check(&folder.run(&["history", "check", "history.jsonl"]), 0, &["(2 operations, register)\n"]);
     let text = folder.run(&["history", "convert", "history.jsonl", "--to", "text", "--init", "5"]);
-    check(&text, 0, &["warning: events cannot express the initial value 5"]);
+    check(&text, 0, &["warning: an event log cannot express the initial value 5"]);
     assert_eq!(text.stdout, "0\t:invoke\t:write\t3\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\t3\n0\t:info\t:write\t3\n");
     folder.write("mixed.edn", EVENTS.replace(":f :read, :value 3", ":f :read, :value :three"));
     check(
@@ -283,5 +283,5 @@ fn the_initial_value_can_be_chosen() {
     let folder = TestFolder::with("history.edn", read);
     check(&folder.run(&["history", "check", "history.edn"]), 1, &["violation"]);
     check(&folder.run(&["history", "check", "history.edn", "--init", "3"]), 0, &["ok"]);
-    check(&folder.run(&["history", "check", "history.edn", "--init", "x"]), 2, &["write it as JSON"]);
+    check(&folder.run(&["history", "check", "history.edn", "--init", "x"]), 2, &["write a JSON value"]);
 }

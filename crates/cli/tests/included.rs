@@ -46,10 +46,10 @@ fn unreadable_included_files_are_reported_where_they_are_named() {
     folder.write("in/sample.txt", "5ms\n");
     assert_rejected(&folder, &["in/small.toml"], &[position, "did you mean in/sample.txt?", "   10 | latency = {"]);
     fs::create_dir(&samples).unwrap();
-    assert_rejected(&folder, &["in/small.toml"], &[position, "it is a directory; name a file in it"]);
+    assert_rejected(&folder, &["in/small.toml"], &[position, "it is a directory; name a file instead"]);
     fs::remove_dir(&samples).unwrap();
     File::create(&samples).unwrap().set_len((64 << 20) + 1).unwrap();
-    let too_long_message = "it is longer than 64 MiB, the limit for included files";
+    let too_long_message = "file is larger than 64 MiB, the limit for included files";
     assert_rejected(&folder, &["in/small.toml"], &[position, too_long_message]);
     let flag = "network.latency.empirical.file=none.txt";
     assert_rejected(

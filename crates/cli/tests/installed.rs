@@ -46,7 +46,7 @@ fn a_new_result_replaces_the_previous_one_and_keeps_other_files() {
     assert_eq!(run_into_folder(&["--seeds", "3"]), ("histories notes.txt report.json runs.jsonl".to_string(), String::new()));
     let (names, messages) = run_into_folder(&["--seed", "9", "--seeds", "2"]);
     assert_eq!(names, "histories notes.txt report.json runs.jsonl");
-    assert_eq!(messages, "the earlier result in out is replaced\n");
+    assert_eq!(messages, "replacing the earlier result in out\n");
     assert_eq!(fs::read_dir(out.join("histories")).unwrap().count(), 2);
     assert_eq!(run_into_folder(&[]).0, "histories history.jsonl notes.txt report.json");
     assert_eq!(fs::read_dir(out.join("histories")).unwrap().count(), 0);

@@ -128,7 +128,7 @@ fn impossible_figures_are_rejected_with_help() {
         (&["s", "--at", "nodes=6"], 2, "nodes has the values 4, 5"),
         (&["s", "--seeds", "3"], 2, "--seeds has no effect"),
         (&["s", "--kind", "latency"], 2, "a sweep contains only the metrics"),
-        (&["empty"], 2, "there is no result in it"),
+        (&["empty"], 2, "no result found"),
         (&["gossip/push", "--x", "nodes"], 2, "--vary KEY=A,B,C"),
         (&["gossip/push", "--kind", "claims"], 2, "only tables"),
         (&["split-vote"], 2, "did you mean split-votes?"),

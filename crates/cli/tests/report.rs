@@ -59,7 +59,7 @@ fn a_result_and_its_scenario_give_the_same_page() {
         "over 5 seeds, 42 to 46",
         "<th>95 % of mean</th>",
         "replicas that hold the update",
-        "about the run with seed 42, the first.",
+        "describe the run with seed 42, the first one.",
     ];
     assert_contains(&scenario_page, &parts);
     assert_contains(&scenario_page, &["quorate run gossip/push-pull-100 --seed 42 --seeds 5"]);
@@ -106,7 +106,7 @@ fn the_page_of_a_sweep_shows_its_points_and_first_failure() {
     let failed_page = write_page(&folder, 0, &["failed"]);
     assert_contains(
         &failed_page,
-        &["<strong>failed</strong>: 12 of 12 runs failed", "share of", "<canvas", "never fails:", "the first that failed"],
+        &["<strong>failed</strong>: 12 of 12 runs failed", "share of", "<canvas", "never fails:", "first failed run"],
     );
 }
 
@@ -156,10 +156,10 @@ fn impossible_reports_are_rejected_with_help() {
     fs::create_dir(folder.path("empty")).unwrap();
     folder.run(&["run", "gossip/push", "--out", "r"]);
     let cases: &[(&[&str], i32, &str)] = &[
-        (&["empty"], 2, "there is no result in it (report.json, sweep.json); quorate run FILE --out DIR makes a result"),
+        (&["empty"], 2, "no result found (report.json or sweep.json); create one with quorate run FILE --out DIR"),
         (&["gossip/pusch"], 4, "did you mean gossip/push?"),
         (&["split-vote"], 2, "did you mean split-votes?"),
-        (&["r", "--seeds", "3"], 2, "this is a result, so --seeds has no effect"),
+        (&["r", "--seeds", "3"], 2, "this is a stored result, so --seeds has no effect"),
         (&["split-votes", "--seed", "3"], 2, "so --seed has no effect"),
     ];
     for (args, status, message) in cases {

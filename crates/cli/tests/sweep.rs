@@ -128,7 +128,7 @@ fn merge_rejects_unrelated_parts() {
     assert!(output.status == 2 && output.stderr.contains("move it elsewhere"), "{}", output.stderr);
 
     fs::copy(part("one", 4), part("one", 3)).unwrap();
-    folder.assert_merge_fails("one", 2, &["part-00003.parquet", "it is a copy of part 4"]);
+    folder.assert_merge_fails("one", 2, &["part-00003.parquet", "the file is a copy of part 4"]);
 
     fs::write(part("one", 3), &undamaged[..undamaged.len() / 2]).unwrap();
     folder.assert_merge_fails("one", 2, &["part-00003.parquet", "truncated or damaged", "--out one"]);
@@ -142,7 +142,7 @@ fn merge_rejects_unrelated_parts() {
         fs::write(part("one", 3), &flipped).unwrap();
         folder.assert_merge_fails("one", 2, &["part-00003.parquet", "truncated or damaged"]);
     }
-    assert_eq!(folder.sweep_warnings("one"), "part-00003.parquet: it is truncated or damaged, and runs again\n");
+    assert_eq!(folder.sweep_warnings("one"), "part-00003.parquet: the file is truncated or damaged; running it again\n");
     assert_eq!(folder.merge("one")["digest"], digest);
 
     fs::remove_file(part("one", 3)).unwrap();
@@ -167,7 +167,7 @@ fn merge_rejects_unrelated_parts() {
         folder.assert_merge_fails("one", 2, &["sweep.json", message]);
     }
     fs::remove_file(folder.path("one/sweep.json")).unwrap();
-    folder.assert_merge_fails("one", 2, &["it has no sweep.json"]);
+    folder.assert_merge_fails("one", 2, &["sweep.json is missing"]);
     folder.assert_merge_fails("nowhere", 4, &["cannot read the folder nowhere"]);
     folder.assert_merge_fails("three.toml", 4, &["three.toml"]);
 }
@@ -195,7 +195,7 @@ fn a_folder_rejects_a_different_sweep() {
     ] {
         let output = folder.sweep("out", extra_args);
         assert_eq!(output.status, 2, "{extra_args:?}");
-        assert!(output.stderr.contains("another sweep is in out: ") && output.stderr.contains(message), "{}", output.stderr);
+        assert!(output.stderr.contains("out contains another sweep: ") && output.stderr.contains(message), "{}", output.stderr);
     }
     // A sweep is identified by the content of its scenario, not by the file's path.
     fs::create_dir(folder.path("moved")).unwrap();
@@ -215,7 +215,7 @@ fn the_whole_grid_is_checked_before_anything_runs() {
     for (vary, message) in [
         (&["nodes=3,x,5"][..], "--vary nodes=3,x,5: x: nodes: "),
         (&["nodes=3,5", "network.los=0,0.1"], "--vary network.los=0,0.1: 0: "),
-        (&["nodes=3,5", "workload.updates.from=0,4"], "this happens with --vary nodes=3 --vary workload.updates.from=4"),
+        (&["nodes=3,5", "workload.updates.from=0,4"], "this occurs with --vary nodes=3 --vary workload.updates.from=4"),
         (&["protocol.gossip.fanout=1,-1"], "--vary protocol.gossip.fanout=1,-1: -1: "),
         (&["nodes=3,3"], "the value 3 appears twice"),
         (&["nodes=3", "nodes=4"], "nodes is varied twice"),
@@ -310,7 +310,7 @@ fn rows_and_summaries_match_single_runs() {
 
     // The printed command replays the failure.
     let replay =
-        output.lines().find_map(|line| line.strip_prefix("the first failure: quorate ")).expect("the line of the first failure");
+        output.lines().find_map(|line| line.strip_prefix("first failure: quorate ")).expect("the line of the first failure");
     assert_eq!(folder.run(&replay.split(' ').collect::<Vec<_>>()).status, 1, "{replay}");
 }
 

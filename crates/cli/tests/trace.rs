@@ -174,7 +174,7 @@ fn the_diagram_shows_only_the_causes_of_a_violation() {
         ">truncated: from 10, term 1<",
         ">leader, term 1<",
         ">committed-kept is violated here<",
-        "5 of 117 messages, those that led to it",
+        "5 of 117 messages that led to it",
     ] {
         assert!(svg.contains(label), "{label}: {svg}");
     }
@@ -230,9 +230,9 @@ fn traces_escape_names() {
 fn invalid_flags_are_reported() {
     for (flags, message) in [
         (&["--from", "2s", "--until", "1s"][..], "--from must be before --until"),
-        (&["--nodes", "7"], "--nodes names 7, and the last node of the scenario is 2"),
+        (&["--nodes", "7"], "--nodes includes 7, but the last node of the scenario is 2"),
         (&["--nodes", "3..1"], "write numbers and ranges, such as 0,3..6"),
-        (&["--past"], "violates no check"),
+        (&["--past"], "has no violation"),
     ] {
         let output = run(&[&["trace", "crdt/alice-and-bob"], flags].concat());
         check(&output, 2, &[message]);

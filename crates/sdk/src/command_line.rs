@@ -4,7 +4,7 @@ use crate::library;
 pub(crate) use quorate_lab::report::escape::shell_quoted;
 use std::path::Path;
 
-/// The command with which the user invokes this program.
+/// Returns the command that the user types to start this program.
 pub(crate) fn program() -> String {
     let invoked_as = std::env::args().next().unwrap_or_default();
     if Path::new(&invoked_as).file_stem().is_some_and(|name| name == "quorate") {
@@ -17,7 +17,7 @@ pub(crate) fn program() -> String {
     }
 }
 
-/// The command that replays a seed.
+/// Returns the command that replays a seed. `sets` are the values of the `--set` flags.
 pub(crate) fn replay_command(file: &Path, sets: &[String], seed: u64) -> String {
     command_words("run", file, sets, seed).join(" ")
 }

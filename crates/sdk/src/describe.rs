@@ -1,5 +1,5 @@
-//! `quorate describe`: explains a protocol, fault, metric or other name, wrapped to 80 columns. All texts come from the
-//! registries and the table of scenario keys.
+//! `quorate describe`: explains a protocol, fault, metric or other name, wrapped to 80 columns. The descriptions come from the
+//! registries and from the schema of scenario files.
 
 use crate::command_line::program;
 use crate::flags::DescribeFlags;
@@ -48,7 +48,7 @@ pub(crate) fn unknown_name(registry: &Registry, name: &str) -> CliError {
     CliError::Input(format!("{name:?} is unknown{suggestion_text}\n{} describe lists all names", program()))
 }
 
-/// The names of everything that can be described, by kind.
+/// Lists every name that can be described, grouped by kind.
 fn overview(registry: &Registry) -> String {
     let mut text = format!("{} describe NAME explains any of these names.\n", program());
     for kind in TopicKind::ALL {
@@ -61,11 +61,11 @@ fn overview(registry: &Registry) -> String {
         };
         let heading = match kind {
             TopicKind::Latency => "latency distributions".to_string(),
-            TopicKind::Key => "keys of a scenario file (and those below: faults.partition.groups)".to_string(),
+            TopicKind::Key => "scenario keys (nested keys work too, such as faults.partition.groups)".to_string(),
             TopicKind::Nemesis => "nemeses: patterns of random faults, under [nemesis]".to_string(),
             TopicKind::Topology => "topologies".to_string(),
-            TopicKind::Model => "models of histories".to_string(),
-            TopicKind::HistoryCheck => "checks of histories".to_string(),
+            TopicKind::Model => "history models".to_string(),
+            TopicKind::HistoryCheck => "history checks".to_string(),
             kind => format!("{}s", kind.name()),
         };
         text.push_str(&format!("\n{heading}\n"));
@@ -79,7 +79,7 @@ fn overview_json(registry: &Registry) -> Value {
     TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(registry)).map(line).collect::<Vec<Value>>().into()
 }
 
-/// The description of a name, with an example where there is one.
+/// Formats the description of a topic, with an example if one exists.
 fn topic_page(registry: &Registry, topic: &Topic) -> String {
     let mut text = String::new();
     match topic {
@@ -118,7 +118,7 @@ fn topic_page(registry: &Registry, topic: &Topic) -> String {
         Topic::HistoryCheck(check) => {
             append_title(&mut text, topic, check.summary);
             let models: Vec<&str> = check.models.iter().map(|model| model.name()).collect();
-            append_rows(&mut text, 2, &[("judges", models.join(", "))]);
+            append_rows(&mut text, 2, &[("models", models.join(", "))]);
             append_example(&mut text, Some(format!("{} history check FILE --check {}", program(), check.name)));
         }
         Topic::Key(scenario_key) => {
@@ -130,7 +130,7 @@ fn topic_page(registry: &Registry, topic: &Topic) -> String {
             append_title(&mut text, topic, field.doc);
             let mut rows = vec![("takes".to_string(), option_takes(field)), ("default".to_string(), option_default(field))];
             rows.extend(choices(field).map(|(word, doc)| (format!("  {word}"), doc.to_string())));
-            rows.push(("of".to_string(), protocols.join(", ")));
+            rows.push(("protocols".to_string(), protocols.join(", ")));
             append_rows(&mut text, 2, &rows);
         }
     }
@@ -178,21 +178,21 @@ fn append_protocol_page(text: &mut String, protocol: &'static Protocol) {
     append_section(text, "Variants with a planted mistake: --set variant=NAME", variants);
     append_section(text, "Checks", protocol.checks.iter().map(|check| (check.name, sentence(check.summary))));
     let facts = protocol.facts.iter().map(|fact| {
-        let leads = if fact.leads { " The node that states it is the \"leader\"." } else { "" };
-        (fact.name, format!("{}{leads}", sentence(fact.summary)))
+        let leader_note = if fact.leads { " Marks the node as the \"leader\"." } else { "" };
+        (fact.name, format!("{}{leader_note}", sentence(fact.summary)))
     });
-    append_section(text, "Facts: \"fact:NAME\" is the node that stated it last; when = \"NAME\" waits for it", facts);
-    let kinds = protocol.kinds.iter().map(|kind| (kind.name, format!("Its role: {}.", kind.purpose.name())));
-    append_section(text, "Kinds of message: when = { sent = \"NAME\" } waits for one", kinds);
+    append_section(text, "Facts: when = \"NAME\" waits for one; \"fact:NAME\" is the last node to state it", facts);
+    let kinds = protocol.kinds.iter().map(|kind| (kind.name, format!("Purpose: {}.", kind.purpose.name())));
+    append_section(text, "Message kinds: when = { sent = \"NAME\" } waits for one", kinds);
     let metrics = protocol.metrics.iter().map(|metric| {
         let unit = if metric.unit.is_empty() { String::new() } else { format!(" In {}.", unit_in_words(metric.unit)) };
         (metric.name, format!("{}{unit}", sentence(metric.summary)))
     });
-    append_section(text, &format!("Metrics of this protocol, in addition to those of {} list metrics", program()), metrics);
+    append_section(text, &format!("Metrics of this protocol (for the general ones: {} list metrics)", program()), metrics);
     if protocol.laws.is_some() {
         text.push_str(&format!("\nTo test its laws: {} describe {} --laws\n", program(), protocol.name));
     }
-    text.push_str(&format!("\nTo begin: {} new my-{1} --protocol {1}\n", program(), protocol.name));
+    text.push_str(&format!("\nTo get started: {} new my-{1} --protocol {1}\n", program(), protocol.name));
 }
 
 fn append_section<'a>(text: &mut String, title: &str, entries: impl Iterator<Item = (&'a str, String)>) {
@@ -214,7 +214,7 @@ fn choices(field: &Field) -> impl Iterator<Item = (String, &'static str)> {
 
 fn append_variant_page(text: &mut String, variant: &'static Variant, protocols: &[&'static str]) {
     append_title(text, &Topic::Variant(variant, protocols.to_vec()), variant.summary);
-    append_rows(text, 2, &[("of", protocols.join(", ")), ("caught by", variant.caught_by.to_string())]);
+    append_rows(text, 2, &[("protocols", protocols.join(", ")), ("caught by", variant.caught_by.to_string())]);
     let examples = protocols.iter().filter_map(|protocol| planted::example(protocol, variant.name));
     let commands: String = examples.map(|example| example.command()).collect();
     match commands.is_empty() {
@@ -231,7 +231,7 @@ fn append_check_page(text: &mut String, name: &'static str, meanings: &[CheckMea
         } else {
             append_wrapped(text, "  ", &sentence(meaning.summary));
         }
-        append_rows(text, 4, &[("judges", meaning.protocols.join(", "))]);
+        append_rows(text, 4, &[("protocols", meaning.protocols.join(", "))]);
     }
     text.push_str(&format!("\nExample\n  [expect]\n  {name} = \"{name}\"\n"));
 }
@@ -239,8 +239,8 @@ fn append_check_page(text: &mut String, name: &'static str, meanings: &[CheckMea
 fn append_metric_page(text: &mut String, metric: &'static MetricInfo, protocols: &[&'static str]) {
     append_title(text, &Topic::Metric(metric, protocols.to_vec()), metric.summary);
     let unit_name = if metric.unit.is_empty() { "a plain number" } else { unit_in_words(metric.unit) };
-    let protocol_names = if protocols.is_empty() { "every protocol".to_string() } else { protocols.join(", ") };
-    append_rows(text, 2, &[("unit", unit_name), ("of", &protocol_names)]);
+    let protocol_names = if protocols.is_empty() { "all".to_string() } else { protocols.join(", ") };
+    append_rows(text, 2, &[("unit", unit_name), ("protocols", &protocol_names)]);
     // Any bound with the right unit will do for the example.
     let bound = match metric.unit {
         "s" => "30s",
@@ -255,9 +255,9 @@ fn append_fault_page(registry: &Registry, text: &mut String, name: &'static str,
     append_title(text, &Topic::Fault(name, summary, key), summary);
     append_accepted_values(text, key);
     append_child_keys(registry, text, key);
-    text.push_str("\nIts entry of [[faults]] also takes\n");
+    text.push_str("\nOther keys of the [[faults]] entry\n");
     let example_lines = fault_example(registry, name);
-    // Only some faults accept `for`. The example is known to be valid, so it tells whether this fault does.
+    // Only some faults accept `for`. The example is known to be valid, so it shows whether this fault accepts it.
     let has_duration = example_lines.as_deref().is_some_and(|lines| lines.contains("\nfor = "));
     let entry_keys = FAULT.iter().filter(|key| ["at", "when"].contains(&key.name) || (key.name == "for" && has_duration));
     append_rows(text, 2, &entry_keys.map(key_row).collect::<Vec<_>>());
@@ -291,7 +291,7 @@ fn append_child_keys(registry: &Registry, text: &mut String, key: &Key) {
     if keys.is_empty() {
         return;
     }
-    text.push_str("\nKeys in it\n");
+    text.push_str("\nNested keys\n");
     append_rows(text, 2, &keys.iter().map(key_row).collect::<Vec<_>>());
 }
 

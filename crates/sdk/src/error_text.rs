@@ -8,9 +8,8 @@ use quorate_lab::report::escape::escape_hidden;
 use quorate_lab::text::{Errors, Origin, Problem, line_column};
 
 /// Source lines longer than this are not quoted, because generated JSON may be one huge line.
-const LINE_MAX: usize = 200;
+const LINE_LENGTH_MAX: usize = 200;
 
-/// Formats all errors of a file.
 pub(crate) fn format_errors(errors: &Errors, texts: &SourceTexts) -> String {
     let mut text = String::new();
     for problem in &errors.problems {
@@ -39,7 +38,7 @@ fn format_plain(name: &str, problem: &Problem, bytes: &[u8]) -> String {
     if let (Some(span), Some((line_number, column))) = (&problem.span, position) {
         let line = String::from_utf8_lossy(line_at(bytes, span.start));
         let length = line.chars().count();
-        if length <= LINE_MAX {
+        if length <= LINE_LENGTH_MAX {
             let (indent, label) = (" ".repeat(column - 1), &problem.label);
             let underline = "^".repeat(span.len().clamp(1, length.saturating_sub(column - 1).max(1)));
             text.push_str(&format!("{line_number:>5} | {}\n      | {indent}{underline} {label}\n", line.trim_end()));
@@ -51,7 +50,7 @@ fn format_plain(name: &str, problem: &Problem, bytes: &[u8]) -> String {
     escape_hidden(&text).into_owned()
 }
 
-/// The line that contains the byte at an offset, without its line break.
+/// Returns the line that contains the byte at `offset`, without its line break.
 fn line_at(bytes: &[u8], offset: usize) -> &[u8] {
     let (before, after) = bytes.split_at(offset.min(bytes.len()));
     let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1);

@@ -1,4 +1,4 @@
-//! Writes files atomically, and finds the files below folders.
+//! Writes files atomically, and searches folders recursively.
 
 use crate::output::CliError;
 use std::io::{self, ErrorKind, Write};
@@ -11,7 +11,7 @@ pub(crate) enum Overwrite {
     Never,
 }
 
-/// Writes a file atomically.
+/// Writes a file atomically, replacing any existing file.
 pub(crate) fn write_file(path: &Path, content: &str) -> Result<(), CliError> {
     write_atomically(path, content.as_bytes(), ".tmp", Overwrite::Always).map_err(|error| CliError::io("write", path, &error))
 }
@@ -20,7 +20,7 @@ pub(crate) fn write_file(path: &Path, content: &str) -> Result<(), CliError> {
 pub(crate) fn write_new_file(path: &Path, content: &str) -> Result<(), CliError> {
     write_atomically(path, content.as_bytes(), ".tmp", Overwrite::Never).map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => {
-            CliError::System(format!("{} exists already; existing files are never overwritten", path.display()))
+            CliError::System(format!("{} already exists; existing files are never overwritten", path.display()))
         }
         _ => CliError::io("write", path, &error),
     })
@@ -46,8 +46,8 @@ pub(crate) fn write_atomically(path: &Path, bytes: &[u8], temporary_prefix: &str
     renamed.map(|_| ()).map_err(|error| error.error)
 }
 
-/// Returns `path` if it is a file, or otherwise the wanted files below it, sorted. Skips hidden files and folders tagged as
-/// caches, such as cargo's `target` (<https://bford.info/cachedir/>).
+/// Returns `path` if it is a file, or otherwise all files under it that satisfy `is_wanted`, sorted. Skips hidden files and
+/// folders tagged as caches, such as cargo's `target` (<https://bford.info/cachedir/>).
 pub(crate) fn files_below(path: &Path, is_wanted: impl Fn(&Path) -> bool) -> io::Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.to_path_buf()]);

@@ -32,25 +32,25 @@ pub(crate) fn check_histories(flags: &HistoryFlags) -> Result<Status, CliError> 
     let mut summary = Summary::default();
     if let Some(page) = &flags.html {
         // The page is written before anything is printed.
-        let judged: Vec<(PathBuf, Vec<Finding>)> =
-            files.into_iter().map(|path| (path.clone(), judge_file(flags, &path))).collect();
-        write_file(page, &render_html_page(&judged))?;
-        for (path, findings) in judged {
-            summary.add(flags.format, &path, findings)?;
+        let results_by_file: Vec<(PathBuf, Vec<CheckResult>)> =
+            files.into_iter().map(|path| (path.clone(), check_file(flags, &path))).collect();
+        write_file(page, &render_html_page(&results_by_file))?;
+        for (path, results) in results_by_file {
+            summary.add(flags.format, &path, results)?;
         }
         return summary.finish(flags.format, is_single_result);
     }
     for path in files {
-        let findings = judge_file(flags, &path);
-        summary.add(flags.format, &path, findings)?;
+        let results = check_file(flags, &path);
+        summary.add(flags.format, &path, results)?;
     }
     summary.finish(flags.format, is_single_result)
 }
 
-/// Renders the page for `--html`, with one section per judged check.
-fn render_html_page(judged: &[(PathBuf, Vec<Finding>)]) -> String {
-    let findings = || judged.iter().flat_map(|(_, findings)| findings);
-    let violation_count = findings().filter(|finding| finding.outcome.status() == Status::Failed).count();
+/// Renders the page for `--html`, with one section per check that ran.
+fn render_html_page(results_by_file: &[(PathBuf, Vec<CheckResult>)]) -> String {
+    let results = || results_by_file.iter().flat_map(|(_, results)| results);
+    let violation_count = results().filter(|result| result.outcome.status() == Status::Failed).count();
     html::report(
         &html::Report {
             title: match violation_count {
@@ -58,9 +58,9 @@ fn render_html_page(judged: &[(PathBuf, Vec<Finding>)]) -> String {
                 1 => "1 violation".to_string(),
                 count => format!("{count} violations"),
             },
-            subtitle: format!("{} checks of {} histories", findings().count(), judged.len()),
+            subtitle: format!("checks: {}, histories: {}", results().count(), results_by_file.len()),
             style: violation::STYLE.to_string(),
-            above: findings().filter_map(|finding| finding.html_section.as_deref()).collect(),
+            above: results().filter_map(|result| result.html_section.as_deref()).collect(),
             below: String::new(),
         },
         None,
@@ -68,7 +68,7 @@ fn render_html_page(judged: &[(PathBuf, Vec<Finding>)]) -> String {
 }
 
 /// The result of one check on one file.
-struct Finding {
+struct CheckResult {
     model: Option<Model>,
     /// How the model was inferred, if the history does not declare one.
     guess: Option<Guess>,
@@ -112,7 +112,7 @@ impl From<LoadError> for CheckOutcome {
 }
 
 /// Runs the requested checks on a file, or the model's default check if none is requested.
-fn judge_file(flags: &HistoryFlags, path: &Path) -> Vec<Finding> {
+fn check_file(flags: &HistoryFlags, path: &Path) -> Vec<CheckResult> {
     let started = Instant::now();
     let time_limit = flags.budget.map(Duration::from_nanos);
     let is_past_deadline = || time_limit.is_some_and(|allowed| started.elapsed() >= allowed);
@@ -121,7 +121,7 @@ fn judge_file(flags: &HistoryFlags, path: &Path) -> Vec<Finding> {
         Ok(history) => history,
         Err(error) => {
             let check = flags.checks.first().and_then(|name| checks::find_check(name)).map(|check| check.name);
-            return vec![Finding {
+            return vec![CheckResult {
                 model: flags.model,
                 guess: None,
                 check,
@@ -137,7 +137,7 @@ fn judge_file(flags: &HistoryFlags, path: &Path) -> Vec<Finding> {
     };
     // The history itself counts towards the memory limit.
     let history_bytes = history.names.bytes() + history.operations.iter().map(|operation| operation.bytes()).sum::<u64>();
-    let findings = check_names.into_iter().filter_map(checks::find_check).map(|check| {
+    let results = check_names.into_iter().filter_map(checks::find_check).map(|check| {
         let outcome = if is_past_deadline() && check.models.contains(&history.model) {
             LoadError::Limit(Exhausted::Time { steps: 0 }.to_string()).into()
         } else if check.models.contains(&history.model) {
@@ -158,15 +158,15 @@ fn judge_file(flags: &HistoryFlags, path: &Path) -> Vec<Finding> {
             _ => None,
         };
         let (model, operations) = (Some(history.model), history.operations.len());
-        Finding { model, guess: guess.clone(), check: Some(check.name), operations, outcome, html_section }
+        CheckResult { model, guess: guess.clone(), check: Some(check.name), operations, outcome, html_section }
     });
-    findings.collect()
+    results.collect()
 }
 
 fn unsuitable_check_message(check: &Check, model: Model) -> String {
     let suitable: Vec<&str> =
         checks::CHECKS.iter().filter(|check| check.models.contains(&model)).map(|check| check.name).collect();
-    format!("{} does not support {} histories; their checks are: {}", check.name, model.name(), suitable.join(", "))
+    format!("{} does not support {} histories; the checks for this model are: {}", check.name, model.name(), suitable.join(", "))
 }
 
 /// Accumulates results for the summary line, the JSON output and the exit status.
@@ -179,24 +179,24 @@ struct Summary {
 }
 
 impl Summary {
-    /// Prints the results of a file and counts them. For JSON, only errors are printed at once.
-    fn add(&mut self, format: Format, path: &Path, findings: Vec<Finding>) -> Result<(), CliError> {
-        for finding in findings {
-            let status = finding.outcome.status();
+    /// Prints the results of a file and counts them. For JSON, only errors are printed immediately.
+    fn add(&mut self, format: Format, path: &Path, results: Vec<CheckResult>) -> Result<(), CliError> {
+        for result in results {
+            let status = result.outcome.status();
             self.counts[status as usize] += 1;
             self.worst = self.worst.max(Some(status));
-            match &finding.outcome {
+            match &result.outcome {
                 CheckOutcome::Malformed(malformed) => {
                     let Malformed { line, column, message } = malformed;
                     print_to_stderr(&format!("error: {}:{line}:{column}: {}\n", path.display(), one_line(message)));
                 }
                 CheckOutcome::UnsuitableCheck(reason) => print_to_stderr(&format!("error: {}: {reason}\n", path.display())),
                 CheckOutcome::Unreadable(error) => print_to_stderr(&error.text()),
-                CheckOutcome::Judged(judgement) if format == Format::Text => print(&finding_text(path, &finding, judgement))?,
+                CheckOutcome::Judged(judgement) if format == Format::Text => print(&result_text(path, &result, judgement))?,
                 CheckOutcome::Judged(_) => {}
             }
             if format == Format::Json {
-                self.documents.push(finding_json(path, finding));
+                self.documents.push(result_json(path, result));
             }
         }
         Ok(())
@@ -205,11 +205,11 @@ impl Summary {
     /// Prints the JSON output or the summary line, and returns the worst status.
     fn finish(self, format: Format, is_single_result: bool) -> Result<Status, CliError> {
         match format {
-            Format::Json if is_single_result && self.documents.len() == 1 => print(&json_text(&self.documents[0].clone()))?,
-            Format::Json => print(&json_text(&self.documents.clone().into()))?,
+            Format::Json if is_single_result && self.documents.len() == 1 => print(&json_text(&self.documents[0]))?,
+            Format::Json => print(&json_text(&self.documents.into()))?,
             Format::Text if self.counts.iter().sum::<usize>() > 1 => {
                 // In the order of `Status`.
-                let status_names = ["ok", "unknown", "violated", "not checked", "unread"];
+                let status_names = ["ok", "unknown", "violated", "not checked", "unreadable"];
                 let parts = status_names.iter().zip(self.counts).filter(|(_, count)| *count > 0);
                 let parts: Vec<String> = parts.map(|(word, count)| format!("{count} {word}")).collect();
                 print(&format!("{}\n", parts.join(", ")))?;
@@ -220,17 +220,17 @@ impl Summary {
     }
 }
 
-/// The result of a check as text: `ok  linearizable  FILE (77 operations, cas-register)`, followed by the evidence.
-fn finding_text(path: &Path, finding: &Finding, judgement: &Judgement) -> String {
-    let size_text = match (finding.model, finding.operations) {
-        (Some(model), 1..) => format!(" ({} operations, {})", finding.operations, model.name()),
+/// Formats a result as `ok  linearizable  FILE (77 operations, cas-register)`, followed by the evidence.
+fn result_text(path: &Path, result: &CheckResult, judgement: &Judgement) -> String {
+    let size_text = match (result.model, result.operations) {
+        (Some(model), 1..) => format!(" ({} operations, {})", result.operations, model.name()),
         _ => String::new(),
     };
-    let check = finding.check.unwrap_or("-");
+    let check = result.check.unwrap_or("-");
     let mut text = format!("{:9}  {check}  {}{size_text}\n", judgement.verdict.name(), path.display());
-    if let (Some(model), Some(guess)) = (finding.model, &finding.guess) {
+    if let (Some(model), Some(guess)) = (result.model, &result.guess) {
         let key_note = if guess.has_keys { " for each key" } else { "" };
-        let guess = format!("guessed from {}: {}{key_note}; --model chooses another", guess.operations.join(", "), model.name());
+        let guess = format!("guessed from {}: {}{key_note}; use --model to override", guess.operations.join(", "), model.name());
         append_wrapped(&mut text, "  ", &guess);
     }
     for line in judgement.verdict.evidence().lines() {
@@ -244,24 +244,23 @@ fn finding_text(path: &Path, finding: &Finding, judgement: &Judgement) -> String
     }
     if let Some(Value::Array(rules)) = judgement.facts.get("inference") {
         let rules: Vec<&str> = rules.iter().filter_map(Value::as_str).collect();
-        append_wrapped(&mut text, "  taken as known: ", &rules.join("; "));
+        append_wrapped(&mut text, "  assumptions: ", &rules.join("; "));
     }
     text
 }
 
-/// The result of a check as JSON.
-fn finding_json(path: &Path, finding: Finding) -> Value {
+fn result_json(path: &Path, result: CheckResult) -> Value {
     let mut document = json!({
         "file": path.display().to_string(),
-        "model": finding.model.map(Model::name),
-        "check": finding.check,
+        "model": result.model.map(Model::name),
+        "check": result.check,
         "verdict": null,
         "evidence": null,
     });
-    if let Some(guess) = finding.guess {
+    if let Some(guess) = result.guess {
         document["guessed_from"] = guess.operations.into();
     }
-    match finding.outcome {
+    match result.outcome {
         CheckOutcome::Judged(judgement) => {
             document["verdict"] = judgement.verdict.name().into();
             let mut evidence = Map::new();

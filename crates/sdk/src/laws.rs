@@ -10,7 +10,8 @@ use quorate_harness::registry::{Law, Laws, Protocol, Registry, Variant, Way};
 use quorate_lab::describe::find;
 use serde_json::{Value, json};
 
-/// Tests the laws of the data type that a protocol replicates, with a planted mistake if `variant` names one.
+/// Tests the laws of the data type that a protocol replicates. `variant` selects a planted mistake (a deliberate bug), or "right"
+/// for the correct data type.
 pub(crate) fn print_laws(registry: &Registry, name: &str, variant: Option<&str>, format: Format) -> Result<Status, CliError> {
     let (protocol, test_laws) = find_law_test(registry, name)?;
     let planted = variant.filter(|variant| *variant != "right").map(|variant| find_variant(protocol, variant)).transpose()?;
@@ -33,27 +34,25 @@ fn find_law_test(registry: &Registry, name: &str) -> Result<(&'static Protocol, 
     let names: Vec<&str> = registry.iter().filter(|protocol| protocol.laws.is_some()).map(|protocol| protocol.name).collect();
     let mut text = String::new();
     append_wrapped(&mut text, "", &format!("protocols with laws: {}", names.join(", ")));
-    Err(CliError::Input(format!("{name} has no replicated data type, and so no laws\n{}", text.trim_end())))
+    Err(CliError::Input(format!("{name} has no laws, because it is not a replicated data type\n{}", text.trim_end())))
 }
 
 fn find_variant(protocol: &'static Protocol, name: &str) -> Result<&'static Variant, CliError> {
     let names: Vec<&str> = protocol.variants.iter().map(|variant| variant.name).collect();
-    protocol
-        .variants
-        .iter()
-        .find(|variant| variant.name == name)
-        .ok_or_else(|| CliError::Input(format!("{} has no variant {name:?}; it has: right, {}", protocol.name, names.join(", "))))
+    protocol.variants.iter().find(|variant| variant.name == name).ok_or_else(|| {
+        CliError::Input(format!("{} has no variant {name:?}; choose from: right, {}", protocol.name, names.join(", ")))
+    })
 }
 
 /// Formats the results: each law with its counterexample, if any, and the network that each replication method requires.
 fn page(protocol: &Protocol, planted: Option<&Variant>, laws: &Laws) -> String {
     let mut text = String::new();
     let variant_text = planted.map_or(String::new(), |planted| format!(", variant {}", planted.name));
-    append_wrapped(&mut text, "", &format!("{}{variant_text}: the laws of its data type", protocol.name));
+    append_wrapped(&mut text, "", &format!("{}{variant_text}: algebraic laws of the data type", protocol.name));
     if let Some(planted) = planted {
         append_wrapped(&mut text, "  ", &format!("{} (caught by {})", sentence(planted.summary), planted.caught_by));
     }
-    append_wrapped(&mut text, "  ", &format!("Tried on {}.", laws.tried));
+    append_wrapped(&mut text, "  ", &format!("Tested on {}.", laws.tried));
     let width = laws.laws.iter().map(|law| law.name.len()).max().unwrap_or(0);
     append_lines(&mut text, 0, &format!("\n  {:width$}  {:5}  histories", "law", "holds"));
     for law in &laws.laws {
@@ -67,13 +66,13 @@ fn page(protocol: &Protocol, planted: Option<&Variant>, laws: &Laws) -> String {
     if laws.laws.iter().any(|law| !law.required && !law.holds) {
         append_wrapped(&mut text, "  ", "(no): the data type need not satisfy this law; the network must provide it instead.");
     }
-    text.push_str("\nWhat replicas may send each other without coordination, and over which network\n");
+    text.push_str("\nReplication methods that work without coordination, and the network they need\n");
     let way = |way: &Way| (way.sends, format!("{}: {}", if way.works { "yes" } else { "no" }, way.network));
     append_rows(&mut text, 2, &laws.ways.iter().map(way).collect::<Vec<_>>());
     text.push_str("\nCoordination (CALM)\n");
     append_wrapped(&mut text, "  ", &sentence(&laws.meaning));
-    if let Some(words) = explain_unbroken_laws(planted, laws) {
-        append_wrapped(&mut text, "  ", &words);
+    if let Some(explanation) = explain_unbroken_laws(planted, laws) {
+        append_wrapped(&mut text, "  ", &explanation);
     }
     text
 }
@@ -90,7 +89,7 @@ fn holds_label(law: &Law) -> &'static str {
 fn explain_unbroken_laws(planted: Option<&Variant>, laws: &Laws) -> Option<String> {
     let planted = planted.filter(|_| laws.coordination_free)?;
     Some(format!(
-        "{} breaks no law: its mistake is in how replicas communicate or what they show, which {} detects in a run.",
+        "{} breaks no law: its mistake is in replication or in reads. The check {} detects it in a run.",
         planted.name, planted.caught_by
     ))
 }

@@ -5,14 +5,14 @@ use quorate_lab::report::escape::{escape_hidden, one_line};
 /// Maximum line length. Only a single long word may exceed it.
 const WIDTH: usize = 80;
 
-/// Appends `prefix` followed by `words`, wrapped with a hanging indent as wide as the prefix.
-pub(crate) fn append_wrapped(text: &mut String, prefix: &str, words: &str) {
+/// Appends `prefix` followed by `content`, wrapped with a hanging indent as wide as the prefix.
+pub(crate) fn append_wrapped(output: &mut String, prefix: &str, content: &str) {
     let mut line = one_line(prefix).into_owned();
     let indent = line.chars().count();
     let mut is_line_start = true;
-    for word in split_words(words) {
+    for word in split_words(content) {
         if !is_line_start && line.chars().count() + 1 + word.chars().count() > WIDTH {
-            append_line(text, &line);
+            append_line(output, &line);
             line = " ".repeat(indent);
             is_line_start = true;
         }
@@ -22,15 +22,15 @@ pub(crate) fn append_wrapped(text: &mut String, prefix: &str, words: &str) {
         line.push_str(&word);
         is_line_start = false;
     }
-    append_line(text, &line);
+    append_line(output, &line);
 }
 
-/// Splits text into words. Short examples of values, such as `{ uniform = ["1ms", "10ms"] }`, are kept whole.
-fn split_words(words: &str) -> Vec<String> {
+/// Splits text into words. Short bracketed values, such as `{ uniform = ["1ms", "10ms"] }`, are kept whole.
+fn split_words(content: &str) -> Vec<String> {
     const EXAMPLE_CHARS_MAX: usize = 50;
     let mut pieces: Vec<String> = Vec::new();
     let mut bracket_depth = 0i32;
-    for word in words.split_whitespace().map(escape_hidden) {
+    for word in content.split_whitespace().map(escape_hidden) {
         match pieces.last_mut() {
             Some(piece) if bracket_depth > 0 && piece.chars().count() + 1 + word.chars().count() <= EXAMPLE_CHARS_MAX => {
                 piece.push(' ');
@@ -44,32 +44,32 @@ fn split_words(words: &str) -> Vec<String> {
 }
 
 /// Appends names with descriptions in a second column. The description of a very long name begins on the next line.
-pub(crate) fn append_rows<N: AsRef<str>, W: AsRef<str>>(text: &mut String, indent: usize, rows: &[(N, W)]) {
+pub(crate) fn append_rows<N: AsRef<str>, W: AsRef<str>>(output: &mut String, indent: usize, rows: &[(N, W)]) {
     const NAME_WIDTH_MAX: usize = 28;
     let widths = rows.iter().map(|(name, _)| name.as_ref().chars().count());
     let width = widths.filter(|width| *width <= NAME_WIDTH_MAX).max().unwrap_or(0).max(8);
-    for (name, words) in rows {
-        let (name, words) = (one_line(name.as_ref()), words.as_ref());
-        let mut head = format!("{:indent$}{name:width$}  ", "");
-        if name.chars().count() > width && !words.is_empty() {
-            append_wrapped(text, &" ".repeat(indent), &name);
-            head = " ".repeat(indent + width + 2);
+    for (name, description) in rows {
+        let (name, description) = (one_line(name.as_ref()), description.as_ref());
+        let mut prefix = format!("{:indent$}{name:width$}  ", "");
+        if name.chars().count() > width && !description.is_empty() {
+            append_wrapped(output, &" ".repeat(indent), &name);
+            prefix = " ".repeat(indent + width + 2);
         }
-        append_wrapped(text, &head, words);
+        append_wrapped(output, &prefix, description);
     }
 }
 
 /// Appends lines with an indent, without wrapping them.
-pub(crate) fn append_lines(text: &mut String, indent: usize, lines: &str) {
+pub(crate) fn append_lines(output: &mut String, indent: usize, lines: &str) {
     for line in lines.lines() {
-        append_line(text, &format!("{:indent$}{line}", ""));
+        append_line(output, &format!("{:indent$}{line}", ""));
     }
 }
 
 /// Appends a line without trailing spaces.
-fn append_line(text: &mut String, line: &str) {
-    text.push_str(line.trim_end());
-    text.push('\n');
+fn append_line(output: &mut String, line: &str) {
+    output.push_str(line.trim_end());
+    output.push('\n');
 }
 
 #[cfg(test)]
@@ -78,14 +78,18 @@ mod tests {
 
     #[test]
     fn words_wrap_in_their_column() {
-        let mut text = String::new();
-        append_rows(&mut text, 2, &[("loss", "word ".repeat(30)), ("a-name-that-is-longer-than-all-others", "told".to_string())]);
-        let lines: Vec<&str> = text.lines().collect();
-        assert!(lines.iter().all(|line| line.chars().count() <= WIDTH), "{text}");
-        assert!(lines[0].starts_with("  loss      word") && lines[1].starts_with("            word"), "{text}");
+        let mut output = String::new();
+        append_rows(
+            &mut output,
+            2,
+            &[("loss", "word ".repeat(30)), ("a-name-that-is-longer-than-all-others", "told".to_string())],
+        );
+        let lines: Vec<&str> = output.lines().collect();
+        assert!(lines.iter().all(|line| line.chars().count() <= WIDTH), "{output}");
+        assert!(lines[0].starts_with("  loss      word") && lines[1].starts_with("            word"), "{output}");
         assert_eq!(lines[lines.len() - 2..], ["  a-name-that-is-longer-than-all-others", "            told"]);
-        let mut text = String::new();
-        append_wrapped(&mut text, "", &format!("{}{{ uniform = [\"1ms\", \"10ms\"] }} or what", "word ".repeat(13)));
-        assert_eq!(text.lines().nth(1), Some("{ uniform = [\"1ms\", \"10ms\"] } or what"));
+        let mut output = String::new();
+        append_wrapped(&mut output, "", &format!("{}{{ uniform = [\"1ms\", \"10ms\"] }} or what", "word ".repeat(13)));
+        assert_eq!(output.lines().nth(1), Some("{ uniform = [\"1ms\", \"10ms\"] } or what"));
     }
 }

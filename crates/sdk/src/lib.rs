@@ -65,7 +65,7 @@ pub use quorate_harness::{derived, objects, prelude, registry::Registry};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
-/// The built-in protocols. Without the feature `protocols` there are none.
+/// Returns a registry of the built-in protocols. It is empty without the feature `protocols`.
 pub fn builtin() -> Registry {
     #[cfg(feature = "protocols")]
     return quorate_protocols::registry::builtin();
@@ -73,7 +73,7 @@ pub fn builtin() -> Registry {
     Registry::new()
 }
 
-/// Runs the command line of this process with these protocols, and returns the exit status.
+/// Runs the command line of this process with the protocols in `registry`, and returns the exit status.
 pub fn command(registry: Registry) -> ExitCode {
     // A panic is a bug in quorate or in a protocol, not a verdict on the scenario. Its message is already on standard error.
     catch_unwind(AssertUnwindSafe(|| run_command(&registry))).unwrap_or_else(|_| {
@@ -116,7 +116,7 @@ fn run_command(registry: &Registry) -> ExitCode {
         Command::Bench(flags) => bench::run_benchmarks(flags),
         #[cfg(not(feature = "protocols"))]
         Command::Bench(_) => {
-            Err(CliError::Input("benchmarks need quorate's feature protocols; build this program with it".to_string()))
+            Err(CliError::Input("bench needs the built-in protocols; build with the feature \"protocols\"".to_string()))
         }
         Command::Schema(flags) => reference::print_schema(registry, flags),
         Command::Completions { shell } => manual::print_completions(registry, *shell),

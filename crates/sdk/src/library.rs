@@ -24,15 +24,15 @@ pub(crate) fn resolve(argument: PathBuf) -> PathBuf {
 /// Reads a built-in file. Returns `None` if the path lacks the `built-in:` prefix, and an error if there is no such file.
 pub(crate) fn read(path: &Path) -> Option<Result<&'static [u8], String>> {
     let name = built_in_name(path)?;
-    Some(contents(&name).ok_or_else(|| format!("there is no built-in file {name}")))
+    Some(contents(&name).ok_or_else(|| format!("no built-in file is named {name}")))
 }
 
-/// Resolves a path that a file in `folder` names. A built-in path needs no folder.
+/// Resolves `path` relative to `folder`, unless it is a built-in path.
 pub(crate) fn join(folder: &Path, path: &str) -> PathBuf {
     if path.starts_with(BUILT_IN_PREFIX) { PathBuf::from(path) } else { folder.join(path) }
 }
 
-/// The text of a built-in file. `None` if there is none of that name.
+/// Returns the text of a built-in file, or `None` if it does not exist.
 pub(crate) fn text(name: &str) -> Option<&'static str> {
     contents(name).map(|bytes| std::str::from_utf8(bytes).expect("built-in files are UTF-8"))
 }
@@ -45,17 +45,14 @@ pub(crate) fn display_name(path: &Path) -> String {
     }
 }
 
-/// Whether the path names a built-in file.
 pub(crate) fn is_built_in(path: &Path) -> bool {
     built_in_name(path).is_some()
 }
 
-/// The paths of all built-in scenarios.
 pub(crate) fn scenarios() -> impl Iterator<Item = PathBuf> {
     paths(|name| !name.starts_with(TABLES_FOLDER))
 }
 
-/// The paths of all built-in tables.
 pub(crate) fn tables() -> impl Iterator<Item = PathBuf> {
     paths(|name| name.starts_with(TABLES_FOLDER))
 }
@@ -65,7 +62,7 @@ fn paths(is_selected: fn(&str) -> bool) -> impl Iterator<Item = PathBuf> {
     names.map(|name| PathBuf::from(format!("{BUILT_IN_PREFIX}{name}")))
 }
 
-/// The name of a built-in file, with `..` resolved.
+/// Strips the `built-in:` prefix and resolves `..`. Returns `None` if the path is not built in.
 fn built_in_name(path: &Path) -> Option<String> {
     let rest = path.to_str()?.strip_prefix(BUILT_IN_PREFIX)?;
     let mut parts: Vec<&str> = Vec::new();
@@ -79,7 +76,6 @@ fn built_in_name(path: &Path) -> Option<String> {
     Some(parts.join("/"))
 }
 
-/// The contents of the built-in file of this name.
 fn contents(name: &str) -> Option<&'static [u8]> {
     FILES.binary_search_by(|(other, _)| other.cmp(&name)).ok().map(|index| FILES[index].1)
 }

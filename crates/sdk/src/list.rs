@@ -15,7 +15,7 @@ use std::path::PathBuf;
 
 /// Lists the entries of one kind, each with a summary.
 pub(crate) fn print_list(registry: &Registry, flags: &ListFlags) -> Result<Status, CliError> {
-    let kind = match flags.what {
+    let kind = match flags.topic {
         ListTopic::Tables => return tables::list(flags.format),
         ListTopic::Scenarios => return list_scenarios(registry, flags.format),
         ListTopic::Protocols => TopicKind::Protocol,
@@ -52,21 +52,21 @@ fn list_scenarios(registry: &Registry, format: Format) -> Result<Status, CliErro
 
 /// Formats one row per entry, followed by a pointer to `describe`.
 fn text(topics: &[Topic]) -> String {
-    let summary: Vec<(&str, String)> = topics.iter().map(|topic| (topic.name(), describe_topic(topic))).collect();
+    let rows: Vec<(&str, String)> = topics.iter().map(|topic| (topic.name(), describe_topic(topic))).collect();
     let mut text = String::new();
-    append_rows(&mut text, 0, &summary);
+    append_rows(&mut text, 0, &rows);
     if let Some(first) = topics.first() {
         text.push('\n');
         append_wrapped(
             &mut text,
             "",
-            &format!("More on each: {0} describe NAME, such as {0} describe {1}", program(), first.name()),
+            &format!("For details: {0} describe NAME, such as {0} describe {1}", program(), first.name()),
         );
     }
     text
 }
 
-/// The summary of an entry, with its unit and protocols.
+/// Returns the summary of an entry, with its unit, protocols or default where they apply.
 fn describe_topic(topic: &Topic) -> String {
     let summary = sentence(&topic.summary());
     match topic {
@@ -99,9 +99,9 @@ pub(crate) fn unit_in_words(unit: &str) -> &str {
 }
 
 /// Turns a summary into a sentence by capitalising it and adding a full stop.
-pub(crate) fn sentence(words: &str) -> String {
-    let mut letters = words.chars();
+pub(crate) fn sentence(summary: &str) -> String {
+    let mut letters = summary.chars();
     let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
-    let full_stop = if words.ends_with(['.', '?', '!']) { "" } else { "." };
+    let full_stop = if summary.ends_with(['.', '?', '!']) { "" } else { "." };
     format!("{first}{}{full_stop}", letters.as_str())
 }

@@ -1,7 +1,7 @@
-//! `quorate completions` and `quorate man`, both generated from the table of flags.
+//! `quorate completions` and `quorate man`, both generated from the clap definitions in `flags`.
 
 use crate::flags::command;
-use crate::output::{CliError, Status, print_exactly};
+use crate::output::{CliError, Status, print_raw};
 use clap::Command;
 use clap_complete::Shell;
 use clap_mangen::Man;
@@ -11,12 +11,12 @@ use std::io;
 pub(crate) fn print_completions(registry: &Registry, shell: Shell) -> Result<Status, CliError> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command(registry), "quorate", &mut script);
-    print_exactly(&String::from_utf8_lossy(&script)).map(|()| Status::Held)
+    print_raw(&String::from_utf8_lossy(&script)).map(|()| Status::Held)
 }
 
 pub(crate) fn print_manual(registry: &Registry) -> Result<Status, CliError> {
-    let page = page(registry).map_err(|error| CliError::System(format!("cannot make the manual page: {error}")))?;
-    print_exactly(&page).map(|()| Status::Held)
+    let page = page(registry).map_err(|error| CliError::System(format!("cannot generate the manual page: {error}")))?;
+    print_raw(&page).map(|()| Status::Held)
 }
 
 /// Renders a single manual page for all subcommands, so that users need to install only one file.
@@ -37,7 +37,6 @@ fn page(registry: &Registry) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&roff).replace(".SH EXTRA\nExit status: ", ".SH \"EXIT STATUS\"\n"))
 }
 
-/// Appends the section of one command.
 fn append_command(roff: &mut Vec<u8>, command: &Command) -> io::Result<()> {
     let man = Man::new(command.clone());
     let mut sections = Vec::new();
@@ -45,7 +44,7 @@ fn append_command(roff: &mut Vec<u8>, command: &Command) -> io::Result<()> {
     man.render_description_section(&mut sections)?;
     man.render_options_section(&mut sections)?;
     man.render_extra_section(&mut sections)?;
-    // Sections of the command's own page become subsections.
+    // Demote the sections of the subcommand to subsections.
     let sections = String::from_utf8_lossy(&sections).replace(".SH EXTRA\nExample: ", ".SH EXAMPLE\n").replace(".SH ", ".SS ");
     roff.extend(format!(".SH {:?}\n", command.get_name().to_uppercase()).bytes().chain(sections.bytes()));
     Ok(())

@@ -1,4 +1,4 @@
-//! `quorate new`: writes a commented scenario, or a program with a protocol.
+//! `quorate new`: writes a commented scenario, or a crate with an example protocol.
 
 use crate::command_line::program;
 use crate::files::write_new_file;
@@ -9,13 +9,12 @@ use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Template, template};
 use std::path::{Path, absolute};
 
-/// Writes a scenario template with the protocol's options commented out or, with `--crate`, a new program.
+/// Writes a scenario template with the protocol's options commented out or, with `--crate`, a new crate.
 pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<Status, CliError> {
     if flags.is_crate {
         return new_crate(registry, &flags.name).map(|()| Status::Held);
     }
-    let protocol =
-        flags.protocol.as_ref().and_then(|name| registry.find(name)).expect("a protocol, because the flag accepts no other name");
+    let protocol = flags.protocol.as_ref().and_then(|name| registry.find(name)).expect("clap accepts only registered protocols");
     let schema = flags.out.as_deref().and_then(schema_path);
     let text = template(&Template { registry, name: &flags.name, protocol, schema: schema.as_deref() })
         .map_err(|errors| CliError::Input(errors.problems.first().map_or_else(String::new, ToString::to_string)))?;

@@ -16,22 +16,20 @@ const FILES: [(&str, &str); 3] = [
 /// The name of the example protocol, which is replaced by the user's name in all files.
 const EXAMPLE_NAME: &str = "flooding";
 
-/// Writes the program into a new folder.
+/// Creates the crate in a new folder called `name`.
 pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError> {
     let is_valid = name.starts_with(|first: char| first.is_ascii_lowercase())
         && name.chars().all(|letter| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '-');
     if !is_valid {
-        return Err(CliError::Input(format!(
-            "{name:?} is not a valid name for a program; use a-z, 0-9 and -, such as my-protocol"
-        )));
+        return Err(CliError::Input(format!("{name:?} is not a valid crate name; use a-z, 0-9 and -, such as my-protocol")));
     }
     if registry.find(name).is_some() {
-        return Err(CliError::Input(format!("there is a protocol called {name} already; choose another name")));
+        return Err(CliError::Input(format!("a protocol named {name} already exists; choose another name")));
     }
     let folder = Path::new(name);
     fs::create_dir(folder)
         .and_then(|()| fs::create_dir(folder.join("src")))
-        .map_err(|error| CliError::io("make", folder, &error))?;
+        .map_err(|error| CliError::io("create", folder, &error))?;
     write_new_file(&folder.join("Cargo.toml"), &cargo_manifest(name))?;
     for (path, text) in FILES {
         write_new_file(&folder.join(path), &text.replace(EXAMPLE_NAME, name))?;
@@ -55,11 +53,11 @@ name = \"{name}\"
 version = \"0.1.0\"
 edition = \"2024\"
 
-# More takes longer to compile: add features = [\"parquet\"] for sweeps, and \"protocols\" for the built-in protocols.
+# Optional features, which compile slowly: add features = [\"parquet\"] for sweeps, or \"protocols\" for the built-in protocols.
 [dependencies]
 quorate = {{ package = \"quorate-sdk\", {dependency} }}
 
-# Tests simulate hundreds of runs, so their code is optimised. All else compiles faster without.
+# Tests simulate hundreds of runs, so the simulator is optimised. Other dependencies are not, so that they compile faster.
 [profile.dev]
 opt-level = 1
 debug = false

@@ -17,6 +17,7 @@ use std::sync::OnceLock;
 /// maximum, so input problems take precedence over verdicts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Status {
+    /// Success: every expectation and check held, or the command has no verdict.
     Held,
     Undecided,
     Failed,
@@ -55,7 +56,7 @@ pub(crate) enum CliError {
     Input(String),
     /// Invalid input. The message is fully formatted.
     Rendered(String),
-    /// A scenario or table is invalid. Holds the errors and the source texts that they point into.
+    /// A scenario or table file is invalid. Holds the errors and the source texts that they refer to.
     InvalidFile(Errors, Box<SourceTexts>),
     /// An I/O operation failed, or an internal error occurred.
     System(String),
@@ -68,7 +69,7 @@ impl CliError {
         ExitCode::from(if matches!(self, CliError::System(_)) { 4 } else { 2 })
     }
 
-    /// The complete message.
+    /// Returns the complete message, as printed to standard error.
     pub(crate) fn text(&self) -> String {
         match self {
             CliError::Input(text) | CliError::System(text) => format!("error: {}\n", escape::escape_hidden(text)),
@@ -99,13 +100,13 @@ pub(crate) fn print_usage(error: &clap::Error) -> ExitCode {
     print(&text).map_or_else(CliError::report, |()| ExitCode::SUCCESS)
 }
 
-/// Prints a result. Text that GitHub Actions would take for a workflow command is escaped.
+/// Prints a result. Text that GitHub Actions would interpret as a workflow command is escaped.
 pub(crate) fn print(text: &str) -> Result<(), CliError> {
-    print_exactly(&escape::log(text))
+    print_raw(&escape::log(text))
 }
 
-/// Prints a script or manual page without escaping. It contains no text from users' files.
-pub(crate) fn print_exactly(text: &str) -> Result<(), CliError> {
+/// Prints text without escaping, for output that must stay byte for byte, such as a script.
+pub(crate) fn print_raw(text: &str) -> Result<(), CliError> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
@@ -116,12 +117,10 @@ pub(crate) fn print_exactly(text: &str) -> Result<(), CliError> {
     }
 }
 
-/// Prints a JSON document as a result.
 pub(crate) fn print_json(document: &Value) -> Result<(), CliError> {
     print(&json_text(document))
 }
 
-/// Prints a result in the requested format.
 pub(crate) fn print_as(
     format: Format,
     text: impl FnOnce() -> String,
@@ -152,8 +151,8 @@ pub(crate) fn print_workflow_commands(commands: &str) {
 /// The value of `--color`. It stays unset if no command line was parsed, as in the tests of other crates.
 static COLOUR: OnceLock<Colour> = OnceLock::new();
 
-/// Sets when to use colors. Only the first call has an effect.
-pub(crate) fn choose_colour(colour: Colour) {
+/// Sets when to use colours. Only the first call has an effect.
+pub(crate) fn set_colour_mode(colour: Colour) {
     let _ = COLOUR.set(colour);
 }
 

@@ -51,7 +51,7 @@ fn run_in_blocks<T: Send>(
     let (mut start, mut outcome) = (0, Ok(()));
     while start < count && outcome.is_ok() {
         let end = count.min(start + jobs_per_block);
-        let results = pool.install(|| run_up_to_error(start..end, run_job));
+        let results = pool.install(|| run_until_error(start..end, run_job));
         outcome = results.into_iter().try_for_each(|result| result.map(&mut consume));
         start = end;
     }
@@ -60,7 +60,7 @@ fn run_in_blocks<T: Send>(
 }
 
 /// Runs the jobs on the current thread pool and returns their results in order. Results after the first error may be missing.
-pub(crate) fn run_up_to_error<T: Send, E: Send>(jobs: Range<u64>, run: impl Fn(u64) -> Result<T, E> + Sync) -> Vec<Result<T, E>> {
+pub(crate) fn run_until_error<T: Send, E: Send>(jobs: Range<u64>, run: impl Fn(u64) -> Result<T, E> + Sync) -> Vec<Result<T, E>> {
     let first_failed_job = AtomicU64::new(u64::MAX);
     let run_job = |job: u64| {
         if job > first_failed_job.load(Ordering::Relaxed) {
@@ -82,10 +82,10 @@ pub(crate) fn thread_pool(threads: Option<u16>) -> Result<rayon::ThreadPool, Cli
     builder.build().map_err(|error| CliError::System(format!("cannot start the worker threads: {error}")))
 }
 
-/// A progress bar, if standard error is a terminal.
+/// Creates a progress bar, which is hidden unless standard error is a terminal.
 pub(crate) fn progress_bar(count: u64, unit: &str) -> ProgressBar {
     let target = if std::io::stderr().is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-    // The bar gives way to a long label, so that the line fits 80 columns.
+    // Shorten the bar for a long label, so that the line fits 80 columns.
     let bar_width = 44_usize.saturating_sub(unit.len()).clamp(8, 40);
     let style = ProgressStyle::with_template(&format!("{{bar:{bar_width}}} {{pos}}/{{len}} {unit}, {{per_sec}}, {{eta}} left"));
     ProgressBar::with_draw_target(Some(count), target).with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))

@@ -1,5 +1,5 @@
-//! Example runs that reveal each planted mistake. `scenarios/planted.tsv` lists a built-in scenario and a seed for each, and a
-//! test runs them all.
+//! Example runs that expose each planted mistake (a protocol variant with a deliberate bug). `scenarios/planted.tsv` lists a
+//! built-in scenario and a seed for each mistake, and a test runs them all.
 
 use crate::library;
 
@@ -11,7 +11,7 @@ pub(crate) struct ExampleRun {
 }
 
 impl ExampleRun {
-    /// The indented command line, on two lines if it exceeds 80 columns.
+    /// Formats the command line, indented, and split over two lines if it exceeds 80 columns.
     pub(crate) fn command(&self) -> String {
         let (run, flags) = (format!("  quorate run {}", self.scenario), &self.flags);
         let separator = if run.len() + 1 + flags.len() <= 80 { " " } else { " \\\n      " };
@@ -19,7 +19,7 @@ impl ExampleRun {
     }
 }
 
-/// The run that reveals this variant of the protocol.
+/// Looks up the run that exposes this variant of the protocol.
 pub(crate) fn example(protocol: &str, variant: &str) -> Option<ExampleRun> {
     // Columns: protocol, variant, scenario, seed, and whether the scenario runs this protocol by default.
     library::text("planted.tsv")?.lines().skip(1).find_map(|line| {

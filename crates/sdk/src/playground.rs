@@ -1,4 +1,5 @@
-//! Builds the link that opens a run in the playground. `docs/playground.md` describes its fields, and `web/address.js` reads them.
+//! Builds the link that opens a run in the playground, the web page that runs scenarios. `docs/playground.md` describes the
+//! fields of the link, and `web/address.js` parses them.
 
 use crate::flags::RunFlags;
 use crate::library;
@@ -12,24 +13,24 @@ use quorate_lab::text::required_files;
 use std::io::Write;
 use std::path::Path;
 
-/// The number of hexadecimal digits of the digest in a link, with which the page notices a different run.
+/// A link contains this many hex digits of the run's digest, so that the page can detect that its own run differs.
 const DIGEST_DIGITS: usize = 8;
 
-/// The report's line with the link. Empty unless `--playground` or `QUORATE_PLAYGROUND` names a page.
+/// Formats the line of the report that shows the link. Empty unless `--playground` or `QUORATE_PLAYGROUND` gives a URL.
 pub(crate) fn link_line(flags: &RunFlags, plan: &Plan, seed: u64, digest: Digest) -> String {
-    let page = flags.playground.clone().or_else(|| std::env::var("QUORATE_PLAYGROUND").ok());
-    let Some(page) = page.filter(|page| !page.is_empty()) else { return String::new() };
+    let base_url = flags.playground.clone().or_else(|| std::env::var("QUORATE_PLAYGROUND").ok());
+    let Some(base_url) = base_url.filter(|base_url| !base_url.is_empty()) else { return String::new() };
     let overrides = flags.set.iter().map(|set| ("set", set.clone()));
     let mut fields = Vec::new();
     if library::is_built_in(&flags.file) {
         fields.push(("scenario", library::display_name(&flags.file)));
         fields.extend(overrides);
     } else if let Some(texts) = self_contained_source(flags) {
-        fields.push(("text", pack(texts.source().bytes)));
+        fields.push(("text", compress_for_url(texts.source().bytes)));
         fields.extend(overrides);
     } else {
-        // The resolved scenario includes the overrides and the contents of the files that it named.
-        fields.push(("text", pack(plan_to_toml(plan).as_bytes())));
+        // The resolved scenario includes the overrides and the contents of the referenced files.
+        fields.push(("text", compress_for_url(plan_to_toml(plan).as_bytes())));
     }
     fields.push(("seed", seed.to_string()));
     if let Some(count) = flags.seeds {
@@ -37,11 +38,11 @@ pub(crate) fn link_line(flags: &RunFlags, plan: &Plan, seed: u64, digest: Digest
     }
     fields.push(("digest", digest.to_string()[..DIGEST_DIGITS].to_string()));
     let fields: Vec<String> = fields.iter().map(|(name, value)| format!("{name}={}", percent_encode(value))).collect();
-    let page = page.split_once('#').map_or(&*page, |(page, _)| page);
-    format!("  Playground   {page}#{}\n", fields.join("&"))
+    let base_url = base_url.split_once('#').map_or(&*base_url, |(base_url, _)| base_url);
+    format!("  Playground   {base_url}#{}\n", fields.join("&"))
 }
 
-/// The scenario as written, with its comments. `None` if it names other files, or if it came from a pipe and is gone.
+/// Returns the original scenario with its comments, or `None` if it references other files or came from a pipe.
 fn self_contained_source(flags: &RunFlags) -> Option<SourceTexts> {
     if flags.file == Path::new("-") || !flags.file.is_file() {
         return None;
@@ -52,7 +53,7 @@ fn self_contained_source(flags: &RunFlags) -> Option<SourceTexts> {
 }
 
 /// Compresses with DEFLATE (RFC 1951) and encodes as base64url (RFC 4648).
-fn pack(bytes: &[u8]) -> String {
+fn compress_for_url(bytes: &[u8]) -> String {
     let mut encoder = DeflateEncoder::new(Vec::new(), Compression::best());
     let compressed = encoder.write_all(bytes).and_then(|()| encoder.finish());
     base64url(&compressed.expect("writing to a vector cannot fail"))
@@ -68,7 +69,7 @@ fn base64url(bytes: &[u8]) -> String {
     bytes.chunks(3).flat_map(encode_group).collect()
 }
 
-/// Leaves `/` and `=` as they are, which keeps `set=network.loss=0.1` readable.
+/// Percent-encodes a value, but keeps `/` and `=`, so that `set=network.loss=0.1` stays readable.
 fn percent_encode(text: &str) -> String {
     let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-_./=".contains(&byte) {
         true => char::from(byte).to_string(),

@@ -1,4 +1,4 @@
-//! `quorate replay`: runs a recorded schedule again, and compares the digests.
+//! `quorate replay`: reruns a schedule (a scenario with all random choices recorded), and verifies that the digest is unchanged.
 
 use crate::flags::{ReplayFlags, RunFlags};
 use crate::output::{CliError, Status};
@@ -11,13 +11,13 @@ pub(crate) fn replay_schedule(registry: &Registry, flags: &ReplayFlags) -> Resul
     let plan = scenario_file::load(registry, &flags.file, &[])?;
     let file = flags.file.display();
     let Some(recorded) = plan.schedule.digest else {
-        let hint = "quorate run FILE --seed N --record OUT writes a schedule";
+        let hint = "record one with quorate run FILE --seed N --record OUT";
         return Err(CliError::Input(format!("{file}: this scenario has no recorded digest; {hint}")));
     };
     let digest = simulate(&plan, plan.seed).map_err(|failure| run_error(&flags.file, &[], plan.seed, &failure))?.digest;
     if digest != recorded {
         return Err(CliError::Input(format!(
-            "{file}: the run has the digest {digest}, but {recorded} was recorded: the file has changed, or another version of quorate wrote it; see the run with quorate run {file}"
+            "{file}: the run has digest {digest}, but {recorded} was recorded: the file has changed, or another version of quorate wrote it; inspect the run with quorate run {file}"
         )));
     }
     run_scenario(registry, &RunFlags::of_file(flags.file.clone(), flags.full, flags.format))

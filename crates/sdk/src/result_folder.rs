@@ -9,11 +9,11 @@ pub(crate) const HISTORIES_FOLDER: &str = "histories";
 
 /// Creates the folder if necessary and removes the previous result from it. Unrelated files are kept.
 pub(crate) fn prepare(folder: &Path) -> Result<(), CliError> {
-    fs::create_dir_all(folder).map_err(|error| CliError::io("make the folder", folder, &error))?;
+    fs::create_dir_all(folder).map_err(|error| CliError::io("create the folder", folder, &error))?;
     let removed_count =
         remove_previous_result(folder).map_err(|error| CliError::io("remove the previous result from", folder, &error))?;
     if removed_count > 0 {
-        print_to_stderr(&format!("the earlier result in {} is replaced\n", folder.display()));
+        print_to_stderr(&format!("replacing the earlier result in {}\n", folder.display()));
     }
     Ok(())
 }

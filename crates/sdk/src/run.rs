@@ -31,7 +31,7 @@ pub(crate) fn run_scenario(registry: &Registry, flags: &RunFlags) -> Result<Stat
     let plan = scenario_file::load(registry, &flags.file, &flags.set)?;
     let first_seed = flags.seed.unwrap_or(plan.seed);
     if let Some(out) = &flags.out {
-        // Validate first: `prepare` deletes the previous result, which an invalid scenario must not do.
+        // Validate first: `prepare` deletes the previous result, which must not happen for an invalid scenario.
         check_with_protocol(&plan).map_err(|failure| run_error(&flags.file, &flags.set, first_seed, &failure))?;
         result_folder::prepare(out)?;
     }
@@ -61,7 +61,7 @@ fn run_one(flags: &RunFlags, plan: &Plan, seed: u64, style: Style) -> Result<Sta
     print_report(flags, plan, &document, text, report.verdict)
 }
 
-/// Writes the run as a schedule, after checking that the schedule reproduces the run's digest.
+/// Writes the run as a schedule (a scenario with all random choices recorded), after verifying that it reproduces the digest.
 fn write_schedule(flags: &RunFlags, plan: &Plan, report: &RunReport<'_>, path: &Path) -> Result<(), CliError> {
     let to_cli_error = |failure| run_error(&flags.file, &flags.set, report.seed, &failure);
     let schedule = write_out(plan, report.seed, WrittenPart::Run).map_err(to_cli_error)?;
@@ -85,13 +85,13 @@ fn write_schedule(flags: &RunFlags, plan: &Plan, report: &RunReport<'_>, path: &
 fn run_many(flags: &RunFlags, plan: &Plan, first_seed: u64, seed_count: u32, style: Style) -> Result<Status, CliError> {
     if first_seed.checked_add(u64::from(seed_count) - 1).is_none() {
         return Err(CliError::Input(format!(
-            "--seeds {seed_count} with first seed {first_seed} goes beyond the last seed, {}",
+            "--seeds {seed_count} with first seed {first_seed} exceeds the largest possible seed, {}",
             u64::MAX
         )));
     }
     let histories = flags.out.as_ref().map(|out| out.join(result_folder::HISTORIES_FOLDER));
     if let Some(folder) = &histories {
-        std::fs::create_dir_all(folder).map_err(|error| CliError::io("make the folder", folder, &error))?;
+        std::fs::create_dir_all(folder).map_err(|error| CliError::io("create the folder", folder, &error))?;
     }
     let run = |index: u64| {
         let seed = first_seed + index;
@@ -163,10 +163,10 @@ fn next_steps(flags: &RunFlags, verdict: VerdictStatus, seed: u64, seed_count: u
     format!("\n{}", steps.into_iter().map(line).collect::<String>())
 }
 
-/// If the run missed a planted mistake, returns a hint with a command that exposes it.
+/// If a planted mistake (a deliberate bug) is enabled but the run passed, returns a hint with a command that exposes the mistake.
 fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
     let example = planted::example(plan.protocol.name, plan.variant).filter(|_| verdict == VerdictStatus::Held);
-    example.map_or_else(String::new, |example| format!("\nA run that shows {}:\n{}", plan.variant, example.command()))
+    example.map_or_else(String::new, |example| format!("\nA run that exposes {}:\n{}", plan.variant, example.command()))
 }
 
 /// Writes the history of client operations, if there were any.
@@ -189,12 +189,12 @@ fn run_seed<'p>(flags: &RunFlags, plan: &'p Plan, seed: u64, detail: ReportDetai
         || run_seed_with_detail(plan, seed, verify, detail).map_err(|failure| run_error(&flags.file, &flags.set, seed, &failure));
     let report = run()?;
     if flags.twice {
-        let again = run()?;
-        if report.to_json() != again.to_json() {
+        let second_report = run()?;
+        if report.to_json() != second_report.to_json() {
             return Err(CliError::System(format!(
-                "seed {seed} gave two different results, with the digests {} and {}{}",
+                "seed {seed} gave two different results, with digests {} and {}{}",
                 report.outcome.digest,
-                again.outcome.digest,
+                second_report.outcome.digest,
                 describe_divergence(plan, seed)
             )));
         }
@@ -211,7 +211,7 @@ fn describe_divergence(plan: &Plan, seed: u64) -> String {
         let [Ok(first), Ok(second)] = traces else { return String::new() };
         if let Some((at, difference)) = first_difference(&first, &second) {
             return format!(
-                ". The first difference is at {at}: {difference}. An actor must take time and random choices only from its context, and not depend on the order of hash maps"
+                ". The first difference is at {at}: {difference}. An actor must take time and random choices only from its context, and must not depend on the iteration order of hash maps"
             );
         }
         // The trace was truncated at its size limit. Continue from its last event.

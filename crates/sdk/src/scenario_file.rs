@@ -14,7 +14,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-/// The text of a scenario or table, and of the files that it names.
+/// The source of a scenario or table file and of the files that it references. Kept so that errors can quote them.
 #[derive(Clone, Debug)]
 pub(crate) struct SourceTexts {
     name: String,
@@ -28,7 +28,7 @@ impl SourceTexts {
         Ok(SourceTexts { name: path.display().to_string(), bytes: read(path)?, files: Files::default() })
     }
 
-    /// A text that the program wrote itself.
+    /// Wraps a text that this program generated.
     pub(crate) fn generated(name: &str, text: String) -> SourceTexts {
         SourceTexts { name: name.to_string(), bytes: text.into_bytes(), files: Files::default() }
     }
@@ -37,19 +37,20 @@ impl SourceTexts {
         Source { name: self.name.clone(), bytes: &self.bytes }
     }
 
-    /// The name and contents of the file that a problem points into.
+    /// Returns the name and contents of the file in which a problem occurs.
     pub(crate) fn source_of_problem(&self, problem: &Problem) -> (String, &[u8]) {
         self.files.source_of(&problem.origin, &self.source())
     }
 
-    /// Points a protocol's validation error at its key in the source. Returns `None` if no single key is at fault.
+    /// Attaches the source location of the offending key to a protocol's validation error. Returns `None` if no single key is at
+    /// fault.
     fn locate(self, overrides: &[Override], failure: &RunFailure) -> Option<CliError> {
         let errors = text::locate_error(&self.source(), overrides, &failure.path, &failure.message)?;
         Some(CliError::InvalidFile(errors, Box::new(self)))
     }
 }
 
-/// Reads a scenario, applies `--set`, and then reads the files that the scenario names.
+/// Reads a scenario, applies `--set`, and then reads the files that the scenario references.
 pub(crate) fn load(registry: &Registry, path: &Path, sets: &[String]) -> Result<Plan, CliError> {
     let overrides = overrides(sets)?;
     let texts = SourceTexts::read(path)?;
@@ -62,7 +63,7 @@ pub(crate) fn load(registry: &Registry, path: &Path, sets: &[String]) -> Result<
 pub(crate) fn overrides(sets: &[String]) -> Result<Vec<Override>, CliError> {
     let parse_override = |set: &String| {
         Override::parse(set)
-            .ok_or_else(|| CliError::Input(format!("--set {set}: write --set KEY=VALUE, as in --set network.loss=0.05")))
+            .ok_or_else(|| CliError::Input(format!("--set {set}: write --set KEY=VALUE, such as --set network.loss=0.05")))
     };
     sets.iter().map(parse_override).collect()
 }
@@ -108,7 +109,7 @@ pub(crate) fn parse_and_check<'p>(
     }
 }
 
-/// Re-reads the scenario to point a protocol's validation error at its key. Returns `None` if no single key is at fault, or if
+/// Re-reads the scenario to find the key behind a protocol's validation error. Returns `None` if no single key is at fault, or if
 /// the file cannot be read again.
 pub(crate) fn locate_failure(path: &Path, sets: &[String], failure: &RunFailure) -> Option<CliError> {
     if failure.path.is_empty() || path == Path::new("-") {
@@ -135,7 +136,7 @@ fn read_included_file(files: &mut Files, file: RequiredFile, folder: &Path) {
     let path = folder.join(&file.path);
     let bytes = match read_up_to(&path, INCLUDED_BYTES_MAX) {
         Ok(bytes) if bytes.len() > INCLUDED_BYTES_MAX => {
-            Err(format!("it is longer than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))
+            Err(format!("the file is larger than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))
         }
         Ok(bytes) if bytes.starts_with(&GZIP_MAGIC) => decompress(&bytes),
         Ok(bytes) => Ok(bytes),
@@ -153,10 +154,10 @@ fn decompress(bytes: &[u8]) -> Result<Vec<u8>, String> {
     let read = MultiGzDecoder::new(bytes).take(INCLUDED_BYTES_MAX as u64 + 1).read_to_end(&mut contents);
     match read {
         Ok(_) if contents.len() > INCLUDED_BYTES_MAX => {
-            Err(format!("unpacked it is longer than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))
+            Err(format!("the decompressed file is larger than {} MiB, the limit for included files", INCLUDED_BYTES_MAX >> 20))
         }
         Ok(_) => Ok(contents),
-        Err(error) => Err(format!("it looks like a gzip file, but cannot be decompressed: {error}")),
+        Err(error) => Err(format!("the file looks like gzip, but cannot be decompressed: {error}")),
     }
 }
 
@@ -167,7 +168,7 @@ fn read_up_to(path: &Path, bytes_max: usize) -> io::Result<Vec<u8>> {
     }
     let file = File::open(path)?;
     if file.metadata()?.is_dir() {
-        return Err(io::Error::other("it is a directory; name a file in it"));
+        return Err(io::Error::other("it is a directory; name a file instead"));
     }
     let mut bytes = Vec::new();
     file.take(bytes_max as u64 + 1).read_to_end(&mut bytes)?;

@@ -1,4 +1,4 @@
-//! `quorate show`: prints a scenario with all defaults. The output does not depend on other files.
+//! `quorate show`: prints a scenario with all defaults filled in and all referenced files inlined.
 
 use crate::flags::{ScenarioFormat, ShowFlags};
 use crate::library;
@@ -10,8 +10,8 @@ use quorate_lab::plan::Plan;
 use quorate_lab::text::SOURCE_BYTES_MAX;
 use std::path::Path;
 
-/// Prints the scenario. If an inlined editing session would exceed the size limit of scenarios, prints the session's path
-/// instead.
+/// Prints the scenario. If inlining a recorded text-editing session would exceed the size limit for scenarios, prints the path
+/// of the session instead.
 pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<Status, CliError> {
     let mut plan = scenario_file::load(registry, &flags.file, &flags.set)?;
     plan.seed = flags.seed.unwrap_or(plan.seed);
@@ -33,7 +33,7 @@ pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<S
     Ok(Status::Held)
 }
 
-/// Replaces the contents of a recorded session by the path of its file. Returns whether there was one.
+/// Replaces the inlined editing session with the path of its file. Returns whether anything was replaced.
 fn replace_session_by_path(plan: &mut Plan) -> Result<bool, CliError> {
     let Some(session) = &mut plan.editing_session else { return Ok(false) };
     let Some(file) = &session.file else { return Ok(false) };

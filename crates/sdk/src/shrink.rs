@@ -1,4 +1,5 @@
-//! `quorate shrink`: reduces a failing run to a small scenario, and writes it with its diagram and its story.
+//! `quorate shrink`: reduces a failing run to a small scenario. Also writes a diagram of the reduced run, and its story: a few
+//! sentences that describe the events that led to the failure.
 
 use crate::command_line::{program, shell_quoted};
 use crate::files::write_file;
@@ -16,7 +17,7 @@ use quorate_harness::registry::Registry;
 use quorate_lab::run::trace_seed;
 use quorate_lab::shrink::{Shrunk, shrink_with};
 use quorate_trace::diagram;
-use quorate_trace::story::{Sentence, tell};
+use quorate_trace::story::{Sentence, narrate};
 use rayon::prelude::*;
 use serde_json::{Value, json};
 
@@ -34,7 +35,7 @@ pub(crate) fn shrink_run(registry: &Registry, flags: &ShrinkFlags) -> Result<Sta
     let (report, trace) = trace_seed(&shrunk.plan, shrunk.plan.seed, TraceSelection::default()).map_err(to_cli_error)?;
     let mut run_info = describe_run(&shrunk.plan, &report);
     run_info.failures.retain(|(property, _)| *property == shrunk.property);
-    let story = tell(&trace, &run_info);
+    let story = narrate(&trace, &run_info);
     let text =
         format!("{}{}", header_comment(&headline(&shrunk), &story, &library::display_name(&flags.file), seed), shrunk.scenario());
     if let Some(out) = &flags.out {

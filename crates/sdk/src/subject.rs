@@ -7,7 +7,7 @@ use crate::tables;
 use quorate_lab::text::is_table;
 use std::path::{Path, PathBuf};
 
-/// What the figure or page is about.
+/// The input of `quorate plot` or `quorate report`.
 pub(crate) enum Subject {
     /// The folder of a sweep.
     #[cfg(feature = "parquet")]
@@ -32,11 +32,8 @@ impl Subject {
             if report.exists() {
                 return Ok(Subject::Result(report));
             }
-            let hint = "quorate run FILE --out DIR makes a result, and so does quorate sweep";
-            return Err(CliError::Input(format!(
-                "{}: there is no result in it (report.json, sweep.json); {hint}",
-                argument.display()
-            )));
+            let hint = "create one with quorate run FILE --out DIR or quorate sweep";
+            return Err(CliError::Input(format!("{}: no result found (report.json or sweep.json); {hint}", argument.display())));
         }
         if argument.file_name().is_some_and(|name| name == "report.json") && argument.exists() {
             return Ok(Subject::Result(argument.to_path_buf()));
@@ -63,5 +60,5 @@ pub(crate) fn reject_flags(argument: &Path, reason: &str, flags: &[(&str, bool)]
 /// The error for sweeps if quorate was built without the feature `parquet`.
 #[cfg(not(feature = "parquet"))]
 pub(crate) fn sweeps_unavailable() -> CliError {
-    CliError::Input("sweeps need quorate's feature parquet; build this program with it".to_string())
+    CliError::Input("sweeps need Parquet support; build with the feature \"parquet\"".to_string())
 }

@@ -38,7 +38,7 @@ pub(crate) fn run_table(registry: &Registry, flags: &TableFlags) -> Result<Statu
 
 /// Runs every table. Text, Markdown and CSV are printed as each table ends, so that a log shows the progress.
 fn run_all(registry: &Registry, flags: &TableFlags) -> Result<Status, CliError> {
-    // Load all tables first, so that a mistake in the last one does not come after minutes of runs.
+    // Load all tables first, so that an error in the last one is reported at once, not after minutes of runs.
     let load = |path: &PathBuf| load_plan_for_flags(registry, path, flags);
     let plans = tables::files_by_name()?.values().map(load).collect::<Result<Vec<_>, _>>()?;
     let mut documents = Vec::new();
@@ -74,7 +74,7 @@ pub(crate) fn load_plan(registry: &Registry, path: &Path, sets: &[String], seeds
     plan_table(registry, path, table, &texts, sets, seeds)
 }
 
-/// Reads the scenarios of a table that was parsed from `texts`, the file at `path`.
+/// Loads the scenarios of a table. `texts` is the source of the table, and `path` is its file.
 pub(crate) fn plan_table(
     registry: &Registry,
     path: &Path,
@@ -117,7 +117,7 @@ fn load_scenario(
     })
 }
 
-/// A table of known bugs (a museum) shrinks its failing runs only if it has at least this many runs. Shrinking takes minutes, so
+/// A table of known bugs shrinks its failing runs only if it has at least this many runs. Shrinking takes minutes, so
 /// quick runs with few seeds skip it.
 const SHRINKING_RUNS_MIN: u64 = 20_000;
 
@@ -135,15 +135,15 @@ fn run_plan_with_label(plan: &TablePlan, threads: Option<u16>, label: &str) -> R
     })?;
     let mut report = plan.report(&results);
     let should_shrink = results.len() as u64 >= SHRINKING_RUNS_MIN;
-    let found = if should_shrink { plan.bugs_found(&results) } else { Vec::new() };
-    let shrunk_faults = run_jobs(threads, found.len() as u64, "bugs", |index| {
-        plan.shrink(found[index as usize]).map_err(|failure| CliError::Input(format!("{}: {failure}", plan.name())))
+    let bugs = if should_shrink { plan.bugs_found(&results) } else { Vec::new() };
+    let shrunk_faults = run_jobs(threads, bugs.len() as u64, "bugs", |index| {
+        plan.shrink(bugs[index as usize]).map_err(|failure| CliError::Input(format!("{}: {failure}", plan.name())))
     })?;
-    found.into_iter().zip(shrunk_faults).for_each(|(found, shrunk_faults)| report.add_shrunk_faults(found, shrunk_faults));
+    bugs.into_iter().zip(shrunk_faults).for_each(|(bug, faults)| report.add_shrunk_faults(bug, faults));
     Ok(report)
 }
 
-/// The error for a run that cannot start.
+/// Builds the error for a job that produced no result.
 fn run_error(plan: &TablePlan, job: Job, failure: &RunFailure) -> CliError {
     let path = plan.scenarios().nth(job.scenario).map_or("", |(scenario, _)| &scenario.path);
     classify_failure(failure, format!("{}: {path}, seed {}: {failure}", plan.name(), job.seed))

@@ -12,13 +12,12 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// A table with the path of its file.
 pub(crate) struct TableFile {
     pub(crate) path: PathBuf,
     pub(crate) table: Table,
 }
 
-/// The nearest `scenarios/tables`, in the working directory or a parent.
+/// Finds the nearest `scenarios/tables` folder, in the working directory or one of its ancestors.
 fn find_folder() -> Option<PathBuf> {
     let working_folder = std::env::current_dir().ok()?;
     let found = working_folder.ancestors().map(|parent| parent.join("scenarios/tables")).find(|folder| folder.is_dir())?;
@@ -62,10 +61,9 @@ pub(crate) fn resolve(table: &Path) -> Result<PathBuf, CliError> {
 
 fn unknown_table<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> CliError {
     let suggestion = did_you_mean(known.map(|known| (strsim::jaro_winkler(name, known), known.clone())), 0.7);
-    CliError::Input(format!("there is no table {name:?}{suggestion}\n{} table lists them", program()))
+    CliError::Input(format!("unknown table {name:?}{suggestion}\n{} table lists all tables", program()))
 }
 
-/// Reads and parses a table file.
 pub(crate) fn load(path: &Path) -> Result<(Table, SourceTexts), CliError> {
     let texts = SourceTexts::read(path)?;
     match parse(&texts.source()) {
@@ -110,16 +108,16 @@ pub(crate) fn list(format: Format) -> Result<Status, CliError> {
     print_as(format, text, || tables.iter().map(TableFile::to_json).collect::<Vec<Value>>().into())
 }
 
-/// The description of a table, with its rows and columns.
+/// Formats the description of a table for `quorate describe`.
 pub(crate) fn page(entry: &TableFile) -> String {
     let table = &entry.table;
     let mut text = format!("{}: a table\n", table.name);
     append_wrapped(&mut text, "  ", &table.summary);
     let file = entry.path.display().to_string();
-    let mut facts = vec![("source", table.source.as_str()), ("file", &file)];
-    facts.extend(table.question.as_deref().map(|question| ("question", question)));
-    facts.extend(table.note.as_deref().map(|note| ("note", note)));
-    append_rows(&mut text, 2, &facts);
+    let mut details = vec![("source", table.source.as_str()), ("file", &file)];
+    details.extend(table.question.as_deref().map(|question| ("question", question)));
+    details.extend(table.note.as_deref().map(|note| ("note", note)));
+    append_rows(&mut text, 2, &details);
     if let Some(comparison) = &table.comparison {
         text.push_str("\nMechanisms\n");
         append_wrapped(&mut text, "  ", &comparison.row_names().collect::<Vec<_>>().join("; "));

@@ -2,7 +2,7 @@
 
 use crate::files::write_file;
 use crate::flags::{TraceFlags, TraceFormat};
-use crate::output::{CliError, Status, print_exactly};
+use crate::output::{CliError, Status, print_raw};
 use crate::run::run_error;
 use crate::scenario_file;
 use quorate_engine::trace::TraceSelection;
@@ -24,7 +24,7 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
     let last_node = NodeId(plan.nodes - 1);
     if let Some(highest_node) = flags.nodes.as_ref().and_then(NodeSet::last).filter(|highest_node| *highest_node > last_node) {
         return Err(CliError::Input(format!(
-            "--nodes names {}, and the last node of the scenario is {}",
+            "--nodes includes {}, but the last node of the scenario is {}",
             highest_node.0, last_node.0
         )));
     }
@@ -38,7 +38,7 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
     let (report, mut trace) = trace_seed(&plan, seed, selection).map_err(run_error)?;
     if flags.past {
         let Some(violation) = trace.first_violation() else {
-            return Err(CliError::Input(format!("--past: seed {seed} violates no check at a recorded event")));
+            return Err(CliError::Input(format!("--past: seed {seed} has no violation among the recorded events")));
         };
         trace.retain_causal_past(violation);
     }
@@ -52,7 +52,7 @@ pub(crate) fn write_trace(registry: &Registry, flags: &TraceFlags) -> Result<Sta
     };
     match &flags.out {
         Some(path) => write_file(path, &text)?,
-        None => print_exactly(&text)?,
+        None => print_raw(&text)?,
     }
     Ok(Status::Held)
 }

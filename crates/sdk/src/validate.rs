@@ -13,30 +13,30 @@ use std::path::{Path, PathBuf};
 
 /// Checks all files, and prints the name of each valid one and the errors of the others.
 pub(crate) fn validate_files(registry: &Registry, flags: &ValidateFlags) -> Result<Status, CliError> {
-    let mut findings = Vec::new();
+    let mut results = Vec::new();
     for path in &flags.paths {
         match scenario_files(path) {
             Ok(files) => {
                 for path in files {
                     let validity = validate(registry, &path, &flags.set)?;
-                    findings.push(Finding { path, validity });
+                    results.push(FileResult { path, validity });
                 }
             }
             Err(error) => {
                 let validity = Validity::Unreadable(CliError::io("read", path, &error));
-                findings.push(Finding { path: path.clone(), validity });
+                results.push(FileResult { path: path.clone(), validity });
             }
         }
     }
-    let status = findings.iter().map(|finding| finding.validity.status()).max().unwrap_or(Status::Held);
+    let status = results.iter().map(|result| result.validity.status()).max().unwrap_or(Status::Held);
     match flags.format {
-        Format::Json => print_json(&findings.iter().map(Finding::to_json).collect::<Vec<Value>>().into())?,
-        Format::Text => print_text(findings)?,
+        Format::Json => print_json(&results.iter().map(FileResult::to_json).collect::<Vec<Value>>().into())?,
+        Format::Text => print_text(results)?,
     }
     Ok(status)
 }
 
-struct Finding {
+struct FileResult {
     path: PathBuf,
     validity: Validity,
 }
@@ -48,7 +48,6 @@ enum Validity {
     Invalid(Errors, Box<SourceTexts>),
     /// Each value is valid, but the protocol rejects their combination.
     RejectedByProtocol(RunFailure),
-    /// The file could not be read.
     Unreadable(CliError),
 }
 
@@ -88,21 +87,21 @@ pub(crate) fn scenario_files(path: &Path) -> io::Result<Vec<PathBuf>> {
         is_scenario && !name.ends_with(".schema.json") && !path.ends_with("Cargo.toml")
     })?;
     if files.is_empty() {
-        return Err(io::Error::new(ErrorKind::NotFound, "there is no .toml or .json file below it"));
+        return Err(io::Error::new(ErrorKind::NotFound, "the folder has no .toml or .json file"));
     }
     Ok(files)
 }
 
 /// Prints valid files to standard output and errors to standard error.
-fn print_text(findings: Vec<Finding>) -> Result<(), CliError> {
-    let file_count = findings.len();
-    let name_lengths = findings.iter().filter_map(|finding| match &finding.validity {
+fn print_text(results: Vec<FileResult>) -> Result<(), CliError> {
+    let file_count = results.len();
+    let name_lengths = results.iter().filter_map(|result| match &result.validity {
         Validity::Valid(name) => Some(name.len()),
         _ => None,
     });
     let width = name_lengths.max().unwrap_or(0);
     let mut invalid_count = 0;
-    for Finding { path, validity } in findings {
+    for FileResult { path, validity } in results {
         invalid_count += usize::from(!matches!(validity, Validity::Valid(_)));
         match validity {
             Validity::Valid(name) => print(&format!("ok  {name:width$}  {}\n", path.display()))?,
@@ -127,7 +126,7 @@ impl Validity {
     }
 }
 
-impl Finding {
+impl FileResult {
     fn to_json(&self) -> Value {
         let (name, problems) = match &self.validity {
             Validity::Valid(name) => (Some(name), Vec::new()),
@@ -140,7 +139,7 @@ impl Finding {
         json!({ "path": self.path.display().to_string(), "name": name, "ok": name.is_some(), "problems": problems })
     }
 
-    /// A problem without a position in the file.
+    /// Formats a problem that has no line or column. `path` is the path of the key at fault, or empty.
     fn problem_without_position(&self, path: &str, message: &str) -> Value {
         json!({ "file": self.path.display().to_string(), "line": null, "column": null, "path": path, "message": message, "help": null })
     }

@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-/// The commit from the build script: empty if unknown, and with the suffix `-modified` if files had changed.
+/// The commit from the build script: empty if unknown, and with the suffix `-modified` if there were uncommitted changes.
 const COMMIT: &str = env!("QUORATE_COMMIT");
 
 /// Output of `--version`, after the name.
-pub(crate) const LONG: &str = env!("QUORATE_VERSION");
+pub(crate) const VERSION_TEXT: &str = env!("QUORATE_VERSION");
 
 /// The abbreviated commit, or the package version if the commit is unknown.
 pub(crate) fn short_commit() -> String {
@@ -15,7 +15,7 @@ pub(crate) fn short_commit() -> String {
     if digits.is_empty() { env!("CARGO_PKG_VERSION").to_string() } else { format!("{digits}{modified}") }
 }
 
-/// Inserts the commit into a JSON document, after the version; null if unknown.
+/// Inserts the commit into a JSON document, after the `quorate` version field. An unknown commit is null.
 pub(crate) fn with_commit(mut document: Value) -> Value {
     // Documents keep the order of their keys, so the commit can follow the version.
     if let Some(keys) = document.as_object_mut()

@@ -23,7 +23,7 @@ pub(crate) fn explain_failure(registry: &Registry, flags: &WhyFlags) -> Result<S
 fn to_text(influences: &Influences) -> String {
     let Influences { property, seed, seeds, failures, faults } = influences;
     let mut text = String::new();
-    let heading = format!("{property} fails with seed {seed}. The table says whether it still fails without one of the faults.");
+    let heading = format!("{property} fails with seed {seed}. Each row shows whether it still fails when that fault is removed.");
     append_wrapped(&mut text, "", &heading);
     text += &format!("\n  {:<9}  {:<14}  fault\n", "seed", format!("{seeds} others"));
     let row = |failures: &Failures| {

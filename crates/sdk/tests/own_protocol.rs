@@ -13,7 +13,7 @@ struct Unlucky;
 
 #[derive(Clone, Debug, Options)]
 struct Settings {
-    /// One request in so many panics.
+    /// On average, one in this many requests panics.
     #[option(default = 2_000, range = 1..=10_000)]
     luck: u64,
 }

@@ -19,9 +19,9 @@ pub(crate) struct Arrow {
     pub(crate) kind: usize,
     /// Why the message was lost, if it was.
     pub(crate) loss: Option<DropCause>,
-    pub(crate) is_copy: bool,
-    /// Whether handling the message caused a violation, or a change of the receiver's role or replicated state. If the
-    /// protocol publishes no replicated state, facts count as changes.
+    pub(crate) is_duplicate: bool,
+    /// Whether handling the message caused a violation, or changed the receiver's role or replicated state. If the protocol does
+    /// not report its replicated state, any fact (a node's statement about itself) counts as a change.
     pub(crate) had_effect: bool,
 }
 
@@ -29,7 +29,6 @@ pub(crate) struct Arrow {
 pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
     let mut arrows: Vec<Arrow> = Vec::new();
     let mut arrow_index_by_message: BTreeMap<u32, usize> = BTreeMap::new();
-    // If the protocol publishes no replicated state, facts indicate changes.
     let publishes_states = trace.events.iter().any(|event| matches!(event.kind, TraceEventKind::Publish(_)));
     let mut roles: Vec<&str> = trace.initial_states.iter().map(|initial_state| initial_state.summary.role).collect();
     let mut digests: BTreeMap<NodeId, u64> = BTreeMap::new();
@@ -45,7 +44,7 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
                     ended_at: fate.as_ref().map_or(event.at, |at| *at),
                     kind: usize::from(*kind),
                     loss: fate.as_ref().err().copied(),
-                    is_copy: false,
+                    is_duplicate: false,
                     had_effect: false,
                 });
             }
@@ -54,7 +53,7 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
                     arrow_index_by_message.get(original_message).map(|arrow_index| arrows[*arrow_index].clone())
                 {
                     arrow_index_by_message.insert(*message, arrows.len());
-                    arrows.push(Arrow { event: index, ended_at: *arrives, loss: None, is_copy: true, ..original });
+                    arrows.push(Arrow { event: index, ended_at: *arrives, loss: None, is_duplicate: true, ..original });
                 }
             }
             TraceEventKind::Receive { message, .. } => {
@@ -89,8 +88,8 @@ pub(crate) fn collect_arrows(trace: &Trace) -> Vec<Arrow> {
     arrows
 }
 
-/// The message whose handler caused the event, either at once or through a forced write. Many protocols change their replicated
-/// state only when the write is complete.
+/// The message whose handler caused the event, either directly or through a forced write (fsync). Many protocols change their
+/// replicated state only when the write is complete.
 fn causing_message(trace: &Trace, event: &TraceEvent) -> Option<u32> {
     let mut cause = &trace.events[event.cause? as usize];
     while matches!(cause.kind, TraceEventKind::Sync(_) | TraceEventKind::Synced(_)) {

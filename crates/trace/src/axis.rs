@@ -10,15 +10,15 @@ pub(crate) struct Axis {
     /// The breakpoints of the mapping as (time, x), in ascending order.
     breakpoints: Vec<(Time, f64)>,
     /// The compressed idle periods as (left x, right x, real duration).
-    pub(crate) shortened_periods: Vec<(f64, f64, Nanos)>,
+    pub(crate) compressed_periods: Vec<(f64, f64, Nanos)>,
 }
 
-/// The maximum fraction of the axis that all shortened periods may occupy together.
-const SHORTENED_SHARE_MAX: f64 = 0.35;
-/// The maximum width of a shortened period.
-const SHORTENED_WIDTH_MAX: f64 = 64.0;
+/// The maximum fraction of the axis that all compressed periods may occupy together.
+const COMPRESSED_FRACTION_MAX: f64 = 0.35;
+/// The maximum width of a compressed period, in pixels.
+const COMPRESSED_WIDTH_MAX: f64 = 64.0;
 
-/// A lone instant between two shortened periods has no span from which to derive its label's precision, so it uses this span.
+/// Sets the label precision for a single instant between two compressed periods, which has no duration of its own.
 const SINGLE_TIME_SPAN_NS: Nanos = 100_000_000;
 
 impl Axis {
@@ -28,28 +28,28 @@ impl Axis {
         times.dedup();
         if times.len() < 2 {
             let at = times.first().copied().unwrap_or(Time::ZERO);
-            return Axis { breakpoints: vec![(at, left), (Time(at.0.saturating_add(1)), right)], shortened_periods: Vec::new() };
+            return Axis { breakpoints: vec![(at, left), (Time(at.0.saturating_add(1)), right)], compressed_periods: Vec::new() };
         }
         let gaps: Vec<f64> = times.windows(2).map(|pair| pair[1].since(pair[0]) as f64).collect();
         let scaled_gap_max = longest_scaled_gap(&gaps);
-        let is_shortened = |gap: &f64| *gap > scaled_gap_max;
-        let shortened_width = (SHORTENED_SHARE_MAX * (right - left)
-            / gaps.iter().filter(|gap| is_shortened(gap)).count().max(1) as f64)
-            .min(SHORTENED_WIDTH_MAX);
-        let scaled_width = right - left - shortened_width * gaps.iter().filter(|gap| is_shortened(gap)).count() as f64;
-        let scaled_duration: f64 = gaps.iter().filter(|gap| !is_shortened(gap)).sum();
-        let (mut breakpoints, mut shortened_periods) = (vec![(times[0], left)], Vec::new());
+        let is_compressed = |gap: &f64| *gap > scaled_gap_max;
+        let compressed_width = (COMPRESSED_FRACTION_MAX * (right - left)
+            / gaps.iter().filter(|gap| is_compressed(gap)).count().max(1) as f64)
+            .min(COMPRESSED_WIDTH_MAX);
+        let scaled_width = right - left - compressed_width * gaps.iter().filter(|gap| is_compressed(gap)).count() as f64;
+        let scaled_duration: f64 = gaps.iter().filter(|gap| !is_compressed(gap)).sum();
+        let (mut breakpoints, mut compressed_periods) = (vec![(times[0], left)], Vec::new());
         let mut position = left;
         for (pair, gap) in times.windows(2).zip(&gaps) {
             let next_position =
-                if is_shortened(gap) { position + shortened_width } else { position + gap / scaled_duration * scaled_width };
-            if is_shortened(gap) {
-                shortened_periods.push((position, next_position, pair[1].since(pair[0])));
+                if is_compressed(gap) { position + compressed_width } else { position + gap / scaled_duration * scaled_width };
+            if is_compressed(gap) {
+                compressed_periods.push((position, next_position, pair[1].since(pair[0])));
             }
             breakpoints.push((pair[1], next_position));
             position = next_position;
         }
-        Axis { breakpoints, shortened_periods }
+        Axis { breakpoints, compressed_periods }
     }
 
     /// Returns the x coordinate of a time, clamped to the ends of the axis.
@@ -67,13 +67,13 @@ impl Axis {
     pub(crate) fn ticks(&self) -> Vec<(f64, String)> {
         const TICK_DISTANCE: f64 = 110.0;
         let mut ticks: Vec<(f64, String)> = Vec::new();
-        // A to-scale segment begins at the first breakpoint and after each shortened period.
-        let ends_shortened_period =
-            |index: &usize| self.shortened_periods.iter().any(|period| period.1 == self.breakpoints[*index].1);
-        let period_starts: Vec<usize> =
-            [0].into_iter().chain((0..self.breakpoints.len()).filter(ends_shortened_period)).collect();
-        for (index, start) in period_starts.iter().enumerate() {
-            let end = period_starts.get(index + 1).map_or(self.breakpoints.len() - 1, |next| next - 1);
+        // A to-scale segment begins at the first breakpoint and after each compressed period.
+        let ends_compressed_period =
+            |index: &usize| self.compressed_periods.iter().any(|period| period.1 == self.breakpoints[*index].1);
+        let segment_starts: Vec<usize> =
+            [0].into_iter().chain((0..self.breakpoints.len()).filter(ends_compressed_period)).collect();
+        for (index, start) in segment_starts.iter().enumerate() {
+            let end = segment_starts.get(index + 1).map_or(self.breakpoints.len() - 1, |next| next - 1);
             let ((from, left), (to, right)) = (self.breakpoints[*start], self.breakpoints[end]);
             if ticks.last().is_none_or(|(last, _)| left - last > TICK_DISTANCE) {
                 ticks
@@ -99,7 +99,8 @@ impl Axis {
 
 /// Returns the longest gap between events that is still drawn to scale. Longer gaps would leave much of the diagram empty.
 fn longest_scaled_gap(gaps: &[f64]) -> f64 {
-    /// A gap is shortened if it exceeds this fraction of the sum of the remaining gaps. The threshold rises when few gaps remain.
+    /// A gap is compressed if it exceeds this fraction of the sum of the remaining gaps. The threshold rises when few gaps
+    /// remain.
     const GAP_FRACTION_MAX: f64 = 0.16;
     let mut scaled_gaps = gaps.to_vec();
     scaled_gaps.sort_by(f64::total_cmp);
@@ -130,14 +131,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn positions_increase_and_long_idle_periods_are_shortened() {
+    fn positions_increase_and_long_idle_periods_are_compressed() {
         let ms = |at: u64| Time(at * 1_000_000);
         let instants: Vec<Time> = (0..20).map(ms).chain((0..20).map(|at| ms(20_000 + at))).collect();
         let axis = Axis::new(instants.clone(), 0.0, 1_000.0);
         let positions: Vec<f64> = instants.iter().map(|at| axis.x(*at)).collect();
         assert!(positions.is_sorted() && positions[0] == 0.0 && (positions[39] - 1_000.0).abs() < 1e-6, "{positions:?}");
-        assert_eq!(axis.shortened_periods.len(), 1);
-        assert_eq!(axis.shortened_periods[0].2, ms(19_981).0);
+        assert_eq!(axis.compressed_periods.len(), 1);
+        assert_eq!(axis.compressed_periods[0].2, ms(19_981).0);
         assert!(positions[19] > 350.0, "{positions:?}");
         let ticks = axis.ticks();
         assert!(ticks.len() < 12 && ticks.iter().any(|(_, label)| label == "20 s"), "{ticks:?}");

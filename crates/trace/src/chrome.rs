@@ -19,7 +19,7 @@ const FIRST_NODE_THREAD: u32 = 5;
 /// The maximum length of a slice, in ns. Handlers take no simulated time, but an arrow needs a slice at each end.
 const SLICE_NS_MAX: u64 = 10_000;
 
-/// The whole trace as a JSON document.
+/// Exports the trace as a JSON document.
 pub fn export(trace: &Trace, run_info: &RunInfo) -> String {
     let mut events = vec![
         metadata("process_name", NODES_PROCESS, NODES_PROCESS, &run_info.name),
@@ -113,7 +113,7 @@ fn thread_of(node: NodeId) -> u32 {
     FIRST_NODE_THREAD + node.0
 }
 
-/// An event that names a process or a thread.
+/// Builds a metadata event that names a process or a thread.
 fn metadata(record_name: &str, process: u32, thread: u32, name: &str) -> Value {
     json!({ "ph": "M", "name": record_name, "pid": process, "tid": thread, "args": { "name": name } })
 }

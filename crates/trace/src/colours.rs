@@ -11,7 +11,6 @@ pub(crate) const TEXT_COLOUR: &str = "#1f2933";
 pub(crate) const MUTED_COLOUR: &str = "#52606d";
 /// The colour of the line of a node that is down.
 pub(crate) const DOWN_COLOUR: &str = "#9aa5b1";
-/// The colour of faults and violations.
 pub(crate) const FAULT_COLOUR: &str = "#c81e1e";
 
 /// The colours of message kinds: the colour-blind-safe palette of Okabe and Ito, darkened where it would be too faint on white.

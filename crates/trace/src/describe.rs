@@ -20,8 +20,8 @@ pub(crate) fn describe_event(trace: &Trace, event: &TraceEvent) -> String {
         }
         TraceEventKind::Lose { cause, .. } => format!("does not receive a message: {}", cause.name()),
         TraceEventKind::Timer(_) => format!("timer {} fires", trace.text(event)),
-        TraceEventKind::Sync(upto) => format!("forces {upto} records to disk"),
-        TraceEventKind::Synced(upto) => format!("has {upto} records on disk"),
+        TraceEventKind::Sync(count) => format!("forces {count} records to disk"),
+        TraceEventKind::Synced(count) => format!("has {count} records on disk"),
         TraceEventKind::Fact(_) => format!("states {}", trace.text(event)),
         TraceEventKind::State(state) => format!("state: {}", describe_state(trace.state(*state))),
         TraceEventKind::Publish(digest) => format!("replicated state {digest:016x}"),
@@ -67,24 +67,24 @@ pub(crate) fn describe_state(state: &StateSummary) -> String {
 
 /// Makes debug output readable: `Update { key: 0, amount: 3 }` becomes `update key 0, amount 3`.
 pub(crate) fn humanize_debug(text: &str) -> String {
-    let mut words = String::with_capacity(text.len());
+    let mut output = String::with_capacity(text.len());
     let text =
         one_line(text).replace("Some(", "(").replace("None", "none").replace(" { ", " ").replace(" }", "").replace(": ", " ");
     let mut previous = ' ';
     for character in text.chars() {
         match character {
-            '(' | '[' | '{' if previous != ' ' => words.push(' '),
+            '(' | '[' | '{' if previous != ' ' => output.push(' '),
             '(' | ')' | '[' | ']' | '{' | '}' | '"' => continue,
-            _ if !previous.is_alphanumeric() => words.extend(character.to_lowercase()),
-            _ => words.push(character),
+            _ if !previous.is_alphanumeric() => output.extend(character.to_lowercase()),
+            _ => output.push(character),
         }
         previous = character;
     }
-    words.trim().to_string()
+    output.trim().to_string()
 }
 
-/// Splits the `Debug` output of a fact into its variant name and its top-level fields. `Voted { term: 10, granted: true }` yields
-/// `Voted` and the fields `term: 10` and `granted: true`.
+/// Splits the `Debug` output of a fact (a node's statement about itself) into its variant name and its top-level fields.
+/// `Voted { term: 10, granted: true }` yields `Voted` and the fields `term: 10` and `granted: true`.
 pub(crate) fn parse_fact(fact: &str) -> (&str, Vec<&str>) {
     let Some(kind_end) = fact.find(['(', '{']) else { return (fact.trim(), Vec::new()) };
     let (mut fields, mut depth, mut field_start) = (Vec::new(), 0, kind_end + 1);
@@ -146,7 +146,7 @@ pub(crate) fn format_rounded_duration(nanos: Nanos) -> String {
     separate_unit(&format_duration((nanos + precision / 2) / precision * precision))
 }
 
-/// Adds a space before the unit, and writes µ: `12.5us` becomes `12.5 µs`.
+/// Adds a space before the unit, and spells "us" with µ: `12.5us` becomes `12.5 µs`.
 pub(crate) fn separate_unit(text: &str) -> String {
     let unit_start = text.find(|letter: char| letter.is_alphabetic()).unwrap_or(text.len());
     format!("{} {}", &text[..unit_start], text[unit_start..].replace("us", "µs"))

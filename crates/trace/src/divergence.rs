@@ -15,7 +15,7 @@ pub fn first_difference(first: &Trace, second: &Trace) -> Option<(Time, String)>
     })?;
     let describe = |trace: &Trace| match trace.events.get(index) {
         Some(event) => format!("{} {}", node_name(trace, event.node), describe_event(trace, event)),
-        None => "nothing happens any more".to_string(),
+        None => "there are no more events".to_string(),
     };
     let at = first.events.get(index).or(second.events.get(index)).map_or(first.ended, |event| event.at);
     Some((at, format!("in the first run, {}; in the second, {}", describe(first), describe(second))))

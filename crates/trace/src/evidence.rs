@@ -1,4 +1,6 @@
-//! Selects the part of a run that explains its first violation: the contradicting facts and the messages that led to them.
+//! Selects the part of a run that explains its first violation: the contradicting facts and the messages that led to them. A fact
+//! is a node's statement about itself, such as "voted in term 4". Its subject is its first field, such as a term or a
+//! transaction.
 
 use crate::arrows::Arrow;
 use crate::describe::parse_fact;
@@ -28,11 +30,10 @@ const FULL_TRACE_MESSAGES_MAX: usize = 30;
 /// The maximum number of selected messages. A fact whose messages would exceed the limit is shown without them.
 const SELECTED_MESSAGES_MAX: usize = 60;
 
-/// The maximum number of selected facts.
 const FACTS_MAX: usize = 10;
 
-/// The maximum number of status changes shown, and separately of role changes. Above this limit none are shown, because so many
-/// would obscure the violation.
+/// Limits the number of status changes (crashes, restarts, pauses) shown, and separately that of role changes. Above the limit,
+/// none are shown, because so many would obscure the violation.
 const CHANGES_MAX: usize = 12;
 
 /// Selects the evidence. Returns `None` if the run is short enough to show in full, or if the violation does not involve
@@ -40,7 +41,7 @@ const CHANGES_MAX: usize = 12;
 pub(crate) fn select_evidence(trace: &Trace, arrows: &[Arrow]) -> Option<Evidence> {
     let violating_facts = violating_facts(trace);
     let violation = trace.first_violation()?;
-    let messages = arrows[..arrows.partition_point(|arrow| arrow.event < violation)].iter().filter(|arrow| !arrow.is_copy);
+    let messages = arrows[..arrows.partition_point(|arrow| arrow.event < violation)].iter().filter(|arrow| !arrow.is_duplicate);
     let message_count = messages.count();
     if violating_facts.len() < 2 || message_count <= FULL_TRACE_MESSAGES_MAX {
         return None;
@@ -134,7 +135,7 @@ pub(crate) fn violating_facts(trace: &Trace) -> Vec<usize> {
     last_fact.map_or(Vec::new(), |last_fact| related_facts(trace, last_fact))
 }
 
-/// The state of each node before an event.
+/// Replays the trace to compute the state of each node just before an event.
 fn states_before(trace: &Trace, event_index: usize) -> Vec<InitialState> {
     let mut states = trace.initial_states.clone();
     for event in trace.events[..event_index].iter().filter(|event| event.node.0 < trace.nodes) {
@@ -183,21 +184,20 @@ fn relevant_partitions(trace: &Trace, arrows: &[Arrow], selected_events: &BTreeS
     // A sentinel `Heal` closes all partitions that are still open at the end.
     for (at, fault) in trace.faults.iter().chain([&(Time::NEVER, Fault::Heal(u32::MAX))]) {
         match fault {
-            Fault::Partition(number, partition) => {
-                open_partitions.insert(*number, (*at, partition));
+            Fault::Partition(id, partition) => {
+                open_partitions.insert(*id, (*at, partition));
             }
-            Fault::Heal(number) => {
-                let ended_numbers: Vec<u32> =
-                    if *at == Time::NEVER { open_partitions.keys().copied().collect() } else { vec![*number] };
-                for number in ended_numbers {
-                    let Some((from, partition)) = open_partitions.remove(&number) else { continue };
-                    let is_stopped = |arrow: &&Arrow| {
+            Fault::Heal(id) => {
+                let healed_ids: Vec<u32> = if *at == Time::NEVER { open_partitions.keys().copied().collect() } else { vec![*id] };
+                for id in healed_ids {
+                    let Some((from, partition)) = open_partitions.remove(&id) else { continue };
+                    let is_blocked_by_partition = |arrow: &&Arrow| {
                         (from..*at).contains(&arrow.ended_at)
                             && partition.blocks(partition.containing_sets(arrow.from), partition.containing_sets(arrow.to))
                     };
-                    if blocked_arrows.iter().any(is_stopped) {
-                        relevant_changes.insert((from, number));
-                        relevant_changes.insert((*at, number));
+                    if blocked_arrows.iter().any(is_blocked_by_partition) {
+                        relevant_changes.insert((from, id));
+                        relevant_changes.insert((*at, id));
                     }
                 }
             }
@@ -205,13 +205,13 @@ fn relevant_partitions(trace: &Trace, arrows: &[Arrow], selected_events: &BTreeS
         }
     }
     let is_shown = |(at, fault): &&(Time, Fault)| match fault {
-        Fault::Partition(number, _) | Fault::Heal(number) => relevant_changes.contains(&(*at, *number)),
+        Fault::Partition(id, _) | Fault::Heal(id) => relevant_changes.contains(&(*at, *id)),
         _ => false,
     };
     trace.faults.iter().filter(is_shown).cloned().collect()
 }
 
-/// Returns the fact at event index `last` and earlier facts with the same subject (first field), in ascending order. If there are
+/// Returns the indices of the fact at event `last` and of earlier facts with the same subject, in ascending order. If there are
 /// too many, facts of the same kind take priority.
 fn related_facts(trace: &Trace, last: usize) -> Vec<usize> {
     let TraceEventKind::Fact(_) = trace.events[last].kind else { return Vec::new() };

@@ -23,7 +23,7 @@ const MILESTONES_MAX: usize = 16;
 /// first fault or the first operation.
 pub fn selection_for(outcome: &Outcome, nodes: Option<NodeSet>) -> TraceSelection {
     let whole_run = TraceSelection { nodes, ..TraceSelection::default() };
-    // Each engine event causes a few trace events, such as the sending and the receipt of a message.
+    // Each engine event causes a few trace events, such as a send and a receive.
     let events_max = EVENTS_MAX as u64 / 5;
     if outcome.events <= events_max {
         return whole_run;
@@ -48,7 +48,7 @@ pub(crate) struct Excerpt {
     /// The messages to draw, as indices of the collected arrows.
     pub(crate) arrow_indices: Vec<usize>,
     /// The focus of the interval, such as "the violation". `None` if the excerpt is the whole trace.
-    pub(crate) around: Option<&'static str>,
+    pub(crate) focus_name: Option<&'static str>,
 }
 
 /// Returns the indices of the events at which a node gained or lost a highlighted role.
@@ -76,7 +76,7 @@ fn highlighted_role(state: &StateSummary) -> &'static str {
 /// Returns the sorted times of all milestones: role and status changes, faults and violations, plus operations and state changes
 /// if there are few.
 fn find_milestones(trace: &Trace, role_changes: &[usize]) -> Vec<Time> {
-    // Changes of replicated states are milestones only if there are few.
+    // Changes of the replicated state are milestones only if there are few.
     let publish_count = trace.events.iter().filter(|event| matches!(event.kind, TraceEventKind::Publish(_))).count();
     let is_milestone = |event_kind: &TraceEventKind| match event_kind {
         TraceEventKind::Publish(_) => publish_count <= 2 * trace.nodes as usize + 40,
@@ -112,7 +112,6 @@ fn time_of_agreement(trace: &Trace, after: Time) -> Time {
     after
 }
 
-/// Selects the part of the trace to show.
 pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
     let is_activity = |kind: &TraceEventKind| !matches!(kind, TraceEventKind::State(_) | TraceEventKind::Publish(_));
     let first_event = trace.events.iter().find(|event| is_activity(&event.kind)).map(|event| event.at);
@@ -132,7 +131,7 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
     };
     let milestone_count = MILESTONES_MAX.max(3 * trace.nodes as usize);
     let shows_all = trace.selection.until != Time::NEVER || arrows.len() <= ARROWS_MAX;
-    let (from, until, around) = match (violation_time, fault_time, operation_time) {
+    let (from, until, focus_name) = match (violation_time, fault_time, operation_time) {
         (Some(at), _, _) if shows_all && trace.selection.until == Time::NEVER => (start, at, Some("the violation")),
         _ if shows_all => (start, last_time, None),
         (Some(at), _, _) => {
@@ -140,8 +139,8 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
             (milestones[milestones_before.saturating_sub(MILESTONES_MAX)], at, Some("the violation"))
         }
         (None, Some(at), _) => {
-            // Extend the interval until the replicas agree again after the partition heals. If there are no roles to show the
-            // situation before the fault, start two milestones earlier.
+            // Extend the interval until the replicas agree again after the partition heals. If no role ever changes, start two
+            // milestones earlier, to show the situation before the fault.
             let partition_end =
                 partition_bars(trace, at, trace.ended).first().map(|bar| bar.until).filter(|until| *until < trace.ended);
             let first_shown =
@@ -166,7 +165,7 @@ pub(crate) fn choose_excerpt(trace: &Trace, arrows: &[Arrow]) -> Excerpt {
         Some(at) => at,
         None => selected.iter().map(|index| arrows[*index].ended_at).max().map_or(until, |last| last.max(until)).min(trace.ended),
     };
-    Excerpt { from, until, arrow_indices: selected, around }
+    Excerpt { from, until, arrow_indices: selected, focus_name }
 }
 
 /// Selects the messages to draw. If too many are in the interval, prefers those that affected their receivers. If roles changed,
@@ -237,9 +236,9 @@ fn select_partition_arrows(trace: &Trace, arrows: &[Arrow], from: Time, until: T
     selected
 }
 
-/// An index for finding the messages that led to an event, back to the initial timer or request. The result includes the other
-/// messages that the same handlers sent, and the replies to them. A handler that waits for the disk and its continuation count as
-/// one handler.
+/// An index for finding the messages that led to an event, back to the initial timer or request. The result also includes the
+/// other messages that the same handlers sent, and the replies to them. If a handler waits for a disk write, the code that runs
+/// after the write counts as the same handler.
 pub(crate) struct CausalHistory<'a> {
     trace: &'a Trace,
     arrows: &'a [Arrow],
@@ -257,7 +256,7 @@ impl<'a> CausalHistory<'a> {
                 history.receive_events.insert(message, index);
             }
         }
-        for (index, arrow) in arrows.iter().enumerate().filter(|(_, arrow)| !arrow.is_copy) {
+        for (index, arrow) in arrows.iter().enumerate().filter(|(_, arrow)| !arrow.is_duplicate) {
             if let Some(handler) = history.handler_of(arrow.event) {
                 history.sent_by_handler.entry(handler).or_default().push(index);
             }

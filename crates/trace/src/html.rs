@@ -20,16 +20,17 @@ const PAGE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
-/// The content of a report page, which may include a diagram. `title` and `subtitle` are escaped; the other fields must be
-/// trusted.
+/// The content of a report page, which may include a diagram. `title` and `subtitle` are escaped. The other fields are inserted
+/// verbatim, so they must not contain untrusted text.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Report {
     pub title: String,
     pub subtitle: String,
     /// CSS for `above` and `below`.
     pub style: String,
-    /// HTML before and after the diagram.
+    /// HTML before the diagram.
     pub above: String,
+    /// HTML after the diagram.
     pub below: String,
 }
 
@@ -57,8 +58,8 @@ pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
         ("class", _) => "report".to_string(),
         ("head", None) => report.above.clone(),
         ("head", Some((trace, run_info))) => {
-            let (title, about) = diagram::describe_run(trace, run_info);
-            format!("{}<section id=\"run\"><h2>{}</h2>\n<p>{}</p></section>\n", report.above, escape(&title), escape(&about))
+            let (title, subtitle) = diagram::describe_run(trace, run_info);
+            format!("{}<section id=\"run\"><h2>{}</h2>\n<p>{}</p></section>\n", report.above, escape(&title), escape(&subtitle))
         }
         ("body", None) => report.below.clone(),
         // Include a static SVG diagram, which replaces the interactive one when the page is printed.
@@ -77,13 +78,13 @@ pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
 
 /// Removes the diagram and its script from the template.
 fn without_diagram(page: &str) -> String {
-    let (above, rest) = page.split_once("@@head@@").expect("@@head@@ in page.html");
-    let (_, after_body) = rest.split_once("@@body@@").expect("@@body@@ in page.html");
-    let (_, end) = after_body.split_once("</body>").expect("</body> in page.html");
+    let (above, rest) = page.split_once("@@head@@").expect("page.html contains @@head@@");
+    let (_, after_body) = rest.split_once("@@body@@").expect("page.html contains @@body@@");
+    let (_, end) = after_body.split_once("</body>").expect("page.html contains </body>");
     format!("{above}@@head@@@@body@@</body>{end}")
 }
 
-/// Replaces the `@@placeholders@@` of a template. The values are not searched for placeholders.
+/// Replaces the `@@placeholders@@` of a template. Placeholders within the inserted values are not expanded.
 fn fill_template(template: &str, value_of: impl Fn(&str) -> String) -> String {
     template.split("@@").enumerate().map(|(index, part)| if index % 2 == 0 { part.to_string() } else { value_of(part) }).collect()
 }
@@ -149,7 +150,7 @@ impl TextTable {
     }
 }
 
-/// The JSON object that `page.js` reads.
+/// Builds the JSON object that `page.js` reads.
 fn page_data(trace: &Trace, run_info: &RunInfo, title: &str) -> Value {
     let mut arrows = collect_arrows(trace);
     let has_local_clients = has_local_clients(trace, &arrows);
@@ -252,21 +253,19 @@ fn event_columns(trace: &Trace, event_types: &[&str], texts: &mut TextTable) -> 
     for event in &trace.events {
         let (mut message, mut peer, mut kind, mut text) = (-1, -1, -1, empty);
         match &event.kind {
-            TraceEventKind::Send { message: number, to, kind: message_kind, fate, .. } => {
-                (message, peer, kind) = (i64::from(*number), i64::from(to.0), i64::from(*message_kind));
+            TraceEventKind::Send { message: id, to, kind: message_kind, fate, .. } => {
+                (message, peer, kind) = (i64::from(*id), i64::from(to.0), i64::from(*message_kind));
                 let content = trace.text(event);
                 text = match fate {
                     Ok(_) => texts.index_of(content),
                     Err(cause) => texts.index_of(&format!("{content} (lost: {})", cause.name())),
                 };
             }
-            TraceEventKind::Copy { message: number, .. } => message = i64::from(*number),
-            TraceEventKind::Receive { message: number, from, kind: message_kind } => {
-                (message, peer, kind) = (i64::from(*number), i64::from(from.0), i64::from(*message_kind));
+            TraceEventKind::Copy { message: id, .. } => message = i64::from(*id),
+            TraceEventKind::Receive { message: id, from, kind: message_kind } => {
+                (message, peer, kind) = (i64::from(*id), i64::from(from.0), i64::from(*message_kind));
             }
-            TraceEventKind::Lose { message: number, cause } => {
-                (message, text) = (i64::from(*number), texts.index_of(cause.name()))
-            }
+            TraceEventKind::Lose { message: id, cause } => (message, text) = (i64::from(*id), texts.index_of(cause.name())),
             TraceEventKind::Timer(_) | TraceEventKind::Fact(_) => text = texts.index_of(trace.text(event)),
             TraceEventKind::State(state) => text = texts.index_of(&describe_state(trace.state(*state))),
             TraceEventKind::Publish(digest) => text = texts.index_of(&format!("{digest:016x}")),
@@ -274,11 +273,11 @@ fn event_columns(trace: &Trace, event_types: &[&str], texts: &mut TextTable) -> 
                 let PropertyViolation { property, evidence } = trace.violation(*violation);
                 text = texts.index_of(&format!("{property} is violated: {evidence}"))
             }
-            TraceEventKind::Sync(upto) | TraceEventKind::Synced(upto) => text = texts.index_of(&format!("{upto} records")),
+            TraceEventKind::Sync(count) | TraceEventKind::Synced(count) => text = texts.index_of(&format!("{count} records")),
             TraceEventKind::Crash | TraceEventKind::Restart | TraceEventKind::Pause | TraceEventKind::Resume => {}
         }
         let event_type =
-            event_types.iter().position(|name| *name == event_name(&event.kind)).expect("the type of an event in EVENT_TYPES");
+            event_types.iter().position(|name| *name == event_name(&event.kind)).expect("EVENT_TYPES lists every event type");
         // Messages dropped at the sender have 100 added to their type, which `page.js` tests for.
         let is_lost = matches!(event.kind, TraceEventKind::Send { fate: Err(_), .. });
         let row = [

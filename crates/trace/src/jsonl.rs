@@ -89,7 +89,7 @@ fn event_line(trace: &Trace, id: usize, event: &TraceEvent) -> Value {
             insert("check", json!(violation.property));
             insert("evidence", json!(violation.evidence));
         }
-        TraceEventKind::Sync(upto) | TraceEventKind::Synced(upto) => insert("records", json!(upto)),
+        TraceEventKind::Sync(count) | TraceEventKind::Synced(count) => insert("records", json!(count)),
         TraceEventKind::Crash | TraceEventKind::Restart | TraceEventKind::Pause | TraceEventKind::Resume => {}
     }
     if let Some(cause) = event.cause {

@@ -13,16 +13,16 @@ pub(crate) struct PartitionBar {
     pub(crate) partition: Partition,
 }
 
-/// The partitions in effect between two times.
+/// Returns the partitions that are in effect at any time between `from` and `until`.
 pub(crate) fn partition_bars(trace: &Trace, from: Time, until: Time) -> Vec<PartitionBar> {
     let mut bars: Vec<(u32, PartitionBar)> = Vec::new();
     for (at, fault) in &trace.faults {
         match fault {
-            Fault::Partition(number, partition) => {
-                bars.push((*number, PartitionBar { from: *at, until: Time::NEVER, partition: partition.clone() }));
+            Fault::Partition(id, partition) => {
+                bars.push((*id, PartitionBar { from: *at, until: Time::NEVER, partition: partition.clone() }));
             }
-            Fault::Heal(number) => {
-                let open_bars = bars.iter_mut().filter(|(open_number, bar)| open_number == number && bar.until == Time::NEVER);
+            Fault::Heal(id) => {
+                let open_bars = bars.iter_mut().filter(|(open_id, bar)| open_id == id && bar.until == Time::NEVER);
                 open_bars.for_each(|(_, bar)| bar.until = *at);
             }
             _ => {}

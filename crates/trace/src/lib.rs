@@ -23,9 +23,10 @@ pub mod violation;
 pub use excerpt::selection_for;
 use quorate_engine::trace::Trace;
 
-/// Describes the run that a trace belongs to.
+/// Identifies the run that a trace belongs to, for titles and headers.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct RunInfo {
+    /// The name of the scenario.
     pub name: String,
     /// One line about the scenario; may be empty.
     pub summary: String,
@@ -35,7 +36,7 @@ pub struct RunInfo {
     pub failures: Vec<(String, String)>,
 }
 
-/// The name of a node or client in diagrams and files.
+/// Returns the display name of a node. Ids from `trace.nodes` upwards are clients.
 pub(crate) fn node_name(trace: &Trace, node: quorate_engine::NodeId) -> String {
     match node.0.checked_sub(trace.nodes) {
         None => node.to_string(),

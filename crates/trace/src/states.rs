@@ -99,6 +99,7 @@ pub(crate) struct StateInterval {
     pub(crate) until: Time,
     pub(crate) is_down: bool,
     pub(crate) is_paused: bool,
+    /// The digest of the replicated state, if the node has reported one.
     pub(crate) state: Option<u64>,
 }
 

@@ -1,4 +1,5 @@
-//! Narrates a small run in plain sentences: faults, operations, the facts that nodes state, and lost or late messages.
+//! Narrates a small run in plain sentences: faults, operations, lost or late messages, and facts. A fact is a node's statement
+//! about itself; its sentence is derived from the fact's doc comment (its summary).
 
 use crate::describe::{describe_request, format_rounded_duration, humanize_debug, parse_fact};
 use crate::{RunInfo, node_name};
@@ -22,7 +23,7 @@ pub struct Sentence {
 const LATE_FACTOR: Nanos = 3;
 
 /// Narrates a run up to its first violation.
-pub fn tell(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
+pub fn narrate(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
     let violation = trace.first_violation();
     let end = violation.map_or(trace.ended, |index| trace.events[index].at);
     let mut clauses = event_clauses(trace, violation);
@@ -53,7 +54,7 @@ struct Clause {
     cause: String,
     /// The nodes that the statement is about. Empty if the statement is already a whole sentence.
     subjects: Vec<String>,
-    /// What the subjects do, beginning with a space or `'s`.
+    /// The text that follows the subjects. It begins with a space, `:` or `'s`.
     statement: String,
 }
 
@@ -217,7 +218,7 @@ fn describe_cause(trace: &Trace, event: &TraceEvent, late_threshold: Nanos) -> S
     format!("After {kind} from {}{age}, ", node_name(trace, *from))
 }
 
-/// If the summary of a fact begins with one of these nouns, the noun refers to the node that states the fact.
+/// A fact's summary that begins with one of these nouns, as in "The leader …", is about the node that stated the fact.
 const NODE_NOUNS: &str = "server node leader follower process participant coordinator proposer acceptor replica worker vnode primary backup sender candidate";
 
 /// Turns a fact into a predicate that can follow the node's name, such as ` voted in a term (term 2, candidate n0)`.
@@ -245,7 +246,7 @@ fn fact_statement(trace: &Trace, event: &TraceEvent, fact: u32) -> String {
     if fields.is_empty() { statement } else { format!("{statement} ({fields})") }
 }
 
-/// The first sentence of a comment, without its full stop and without an explanation after a colon.
+/// Returns the first sentence of a doc comment, without its full stop and without an explanation after a colon.
 fn first_sentence(comment: &str) -> &str {
     let sentence = comment.split_once(". ").map_or(comment, |(first, _)| first).trim_end_matches('.');
     sentence.split_once(": ").map_or(sentence, |(first, _)| first)
@@ -301,7 +302,7 @@ fn request_sentence(trace: &Trace, index: usize, to: NodeId) -> String {
     let is_repeated = trace.events[..index].iter().any(|other| other.node == event.node && other.operation == event.operation);
     let number = operation.id.0;
     match is_repeated {
-        true => format!("{client} asks {to} for operation {number}, too"),
+        true => format!("{client} retries operation {number} at {to}"),
         false => format!("{client} asks {to}: {} (operation {number})", describe_request(operation)),
     }
 }
@@ -335,7 +336,7 @@ fn fault_sentence(fault: &Fault, nodes: u32) -> Option<String> {
         Fault::Partition(_, Partition::OneWay(from, to)) => {
             format!("Messages from {} to {} no longer arrive", list_nodes(from), list_nodes(to))
         }
-        Fault::Heal(_) => "The partition ends".to_string(),
+        Fault::Heal(_) => "The partition heals".to_string(),
         Fault::Crash(..) | Fault::Restart(_) | Fault::Pause(_) | Fault::Resume(_) => return None,
         Fault::Leave(nodes) => format!("The disks of {} are removed with their nodes", list_nodes(nodes)),
         Fault::Join(nodes) => format!("New disks and nodes replace {}", list_nodes(nodes)),
@@ -348,7 +349,7 @@ fn fault_sentence(fault: &Fault, nodes: u32) -> Option<String> {
             let direction = if *ppb < 0 { "slower" } else { "faster" };
             format!("The clocks of {} run {} % {direction}", list_nodes(nodes), ppb.unsigned_abs() as f64 / 1e7)
         }
-        Fault::UsualDrift(nodes) => format!("The clocks of {} run as before", list_nodes(nodes)),
+        Fault::UsualDrift(nodes) => format!("The clocks of {} return to their normal rate", list_nodes(nodes)),
         fault => format!("Fault: {fault}"),
     })
 }

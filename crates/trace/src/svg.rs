@@ -9,7 +9,7 @@ pub(crate) struct Svg {
     body: String,
 }
 
-/// The point of a text that its position refers to (SVG's `text-anchor`).
+/// The horizontal alignment of a text relative to its position (SVG's `text-anchor`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Anchor {
     Start,
@@ -53,12 +53,12 @@ impl Svg {
         let _ = writeln!(self.body, "<text {position} fill=\"{fill}\" font-size=\"{size}\"{anchor}{attributes}>{text}</text>");
     }
 
-    /// Opens a group whose title appears as a tooltip. [`Svg::end_titled`] closes the group.
-    pub(crate) fn begin_titled(&mut self, title: &str) {
+    /// Opens a group whose title appears as a tooltip. [`Svg::end_tooltip_group`] closes the group.
+    pub(crate) fn begin_tooltip_group(&mut self, title: &str) {
         let _ = writeln!(self.body, "<g><title>{}</title>", escape(title));
     }
 
-    pub(crate) fn end_titled(&mut self) {
+    pub(crate) fn end_tooltip_group(&mut self) {
         self.body.push_str("</g>\n");
     }
 

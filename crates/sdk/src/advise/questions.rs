@@ -1,4 +1,4 @@
-//! Collects what an operation needs, from flags and from questions on a terminal.
+//! Collects the requirements of an operation for `quorate advise`, from flags or by asking on the terminal.
 
 use crate::command_line::program;
 use crate::flags::{AdviseFlags, YesNo};
@@ -8,15 +8,16 @@ use quorate_engine::time::{MILLISECOND, Nanos};
 use quorate_lab::units::parse_duration;
 use std::io::BufRead;
 
-/// At this size PBFT sends two million messages for one change.
+/// At this size, PBFT sends two million messages per change.
 const NODES_MAX: u32 = 1_000;
 /// The experiments wait three seconds for a change, which must be enough for the nine message delays of HotStuff.
 const LATENCY_MAX: Nanos = 150 * MILLISECOND;
 
 const NETWORKS: [&str; 3] = ["one-region", "three-zones", "five-regions"];
 
+/// The user's answers. See the questions in [`collect`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Needs {
+pub(super) struct Requirements {
     pub(super) commutes: bool,
     pub(super) fresh_reads: bool,
     pub(super) natural_key: bool,
@@ -34,7 +35,7 @@ pub(super) enum Network {
 }
 
 /// Takes each answer from its flag, or else from `terminal`. Without a terminal, the default applies.
-pub(super) fn collect(flags: &AdviseFlags, terminal: Option<&mut dyn BufRead>) -> Result<Needs, CliError> {
+pub(super) fn collect(flags: &AdviseFlags, terminal: Option<&mut dyn BufRead>) -> Result<Requirements, CliError> {
     let mut interview = Interview { terminal };
     let is_interactive = interview.terminal.is_some();
     let mut yes_or_no = |flag: &str, given: Option<YesNo>, question: &str, default: Option<&str>| {
@@ -43,22 +44,27 @@ pub(super) fn collect(flags: &AdviseFlags, terminal: Option<&mut dyn BufRead>) -
     };
     let commutes = "Do changes give the same result in any order, as additions to a counter do?";
     let fresh_reads = "Must a read see every change that was acknowledged before it?";
-    let natural_key = "Does each operation concern one key, such as a user, by which the data can be split?";
+    let natural_key = "Does each operation touch a single key, such as a user ID, by which the data can be sharded?";
     let offline_writes = "Must nodes that are cut off from the majority still accept changes?";
-    let network = format!("Where are they? ({}, or a one-way latency such as 20ms)", NETWORKS.join(", "));
+    let network = format!("Where do the nodes run? ({}, or a one-way latency such as 20ms)", NETWORKS.join(", "));
     let required = [("--commutes", flags.commutes, commutes), ("--fresh-reads", flags.fresh_reads, fresh_reads)];
     let missing = required.iter().filter(|(_, given, _)| given.is_none());
     let missing: Vec<String> = missing.map(|(flag, _, question)| format!("{flag} is missing: {question}")).collect();
     if !is_interactive && !missing.is_empty() {
         let example = format!("{} advise --commutes no --fresh-reads yes", program());
-        return Err(CliError::Input(format!("{}\nAnswer yes or no, as in: {example}", missing.join("\n"))));
+        return Err(CliError::Input(format!("{}\nAnswer yes or no, for example: {example}", missing.join("\n"))));
     }
-    Ok(Needs {
+    Ok(Requirements {
         commutes: yes_or_no("--commutes", flags.commutes, commutes, None)?,
         fresh_reads: yes_or_no("--fresh-reads", flags.fresh_reads, fresh_reads, None)?,
         natural_key: yes_or_no("--natural-key", flags.natural_key, natural_key, Some("no"))?,
         offline_writes: yes_or_no("--offline-writes", flags.offline_writes, offline_writes, Some("no"))?,
-        liars: yes_or_no("--liars", flags.liars, "May a node lie, because you do not control all of them?", Some("no"))?,
+        liars: yes_or_no(
+            "--liars",
+            flags.liars,
+            "Can a node be malicious, for example because someone else runs it?",
+            Some("no"),
+        )?,
         nodes: interview.ask("--nodes", flags.nodes.as_deref(), "How many nodes are there?", Some("5"), parse_nodes)?,
         network: interview.ask("--network", flags.network.as_deref(), &network, Some(NETWORKS[0]), parse_network)?,
     })
@@ -134,7 +140,7 @@ mod tests {
     use crate::flags::Format;
 
     #[test]
-    fn questions_skip_flags_repeat_after_mistakes_and_have_defaults() {
+    fn skips_answered_questions_repeats_invalid_ones_and_applies_defaults() {
         let flags = AdviseFlags {
             commutes: None,
             fresh_reads: Some(YesNo::Yes),
@@ -147,7 +153,7 @@ mod tests {
             threads: None,
         };
         let answer = |typed: &str| collect(&flags, Some(&mut typed.as_bytes())).map_err(|error| error.reason());
-        let expected = Needs {
+        let expected = Requirements {
             commutes: false,
             fresh_reads: true,
             natural_key: true,

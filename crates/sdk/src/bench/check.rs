@@ -1,4 +1,4 @@
-//! Measures how fast histories are checked. Times depend on the machine, verdicts do not.
+//! Benchmarks the history checkers. The times depend on the machine, but the verdicts do not.
 
 use super::histories::{Reads, cas_register, hard_key_with_violation, list_append, rw_register};
 use super::table::{Column, number, text};
@@ -22,7 +22,7 @@ const ISOLATION_LEVELS: &[&str] = &[
     "strict-serializable",
 ];
 
-/// The `right` histories are correct. The `wrong` ones contain a read that no linearization explains.
+/// The `right` histories are linearizable. Each `wrong` history contains a stale read.
 const BENCHMARKS: [HistoryBenchmark; 8] = [
     ("cas, right", 5_000, |operations| cas_register(operations, Reads::Correct), LINEARIZABLE),
     ("cas, wrong", 5_000, |operations| cas_register(operations, Reads::OneStale), LINEARIZABLE),
@@ -34,7 +34,7 @@ const BENCHMARKS: [HistoryBenchmark; 8] = [
     ("registers 1e5", 100_000, rw_register, ISOLATION_LEVELS),
 ];
 
-/// Runs all benchmarks. With `quick`, the histories are tiny and the times mean nothing.
+/// Runs all benchmarks. With `quick`, the histories are tiny and the times are not meaningful.
 pub(super) fn measure(quick: bool) -> Vec<Value> {
     let measure_checks = |(name, operations, generate, checks): HistoryBenchmark| {
         let history = generate(if quick { operations.min(500) } else { operations });
@@ -65,7 +65,7 @@ fn run_checks(names: &[&str], history: &History) -> Vec<&'static str> {
 }
 
 pub(super) const COLUMNS: [Column<'_>; 5] = [
-    ("judges", 16, |row| text(&row["name"])),
+    ("checkers", 16, |row| text(&row["name"])),
     ("operations", 12, |row| number(&row["operations"], 1.0, 0)),
     ("checks", 8, |row| number(&row["checks"], 1.0, 0)),
     ("verdict", 12, |row| text(&row["verdict"])),

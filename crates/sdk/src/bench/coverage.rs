@@ -27,8 +27,8 @@ pub(super) fn measure(quick: bool) -> Vec<Value> {
 }
 
 pub(super) const COLUMNS: [Column<'_>; 4] = [
-    ("intervals at 95 %", 55, |row| text(&row["question"])),
+    ("95 % confidence intervals", 55, |row| text(&row["question"])),
     ("covered", 8, |row| percent(&row["covered"], 1)),
     ("values", 8, |row| number(&row["values"], 1.0, 0)),
-    ("doubted", 9, |row| percent(&row["doubted"], 0)),
+    ("flagged", 9, |row| percent(&row["doubted"], 0)),
 ];

@@ -90,7 +90,7 @@ impl DataTypeBenchmark {
             let delta =
                 right.minimal_delta(&config, &left).ok_or_else(|| format!("{}: the two states did not diverge", self.name))?;
             let (state_merge_time, delta_merge_time) = time_merges(&config, &left, &right, &delta)
-                .ok_or_else(|| format!("{}: merging the delta gives another result than merging the whole state", self.name))?;
+                .ok_or_else(|| format!("{}: merging the delta and merging the full state give different results", self.name))?;
             state_rates.push(1.0 / state_merge_time.as_secs_f64());
             delta_rates.push(1.0 / delta_merge_time.as_secs_f64());
             ratios.push(state_merge_time.as_secs_f64() / delta_merge_time.as_secs_f64());
@@ -154,7 +154,6 @@ fn time_merges(config: &CrdtConfig, left: &AnyCrdt, right: &AnyCrdt, delta: &Any
     (merged_state == merged_delta).then_some((state_merge_time, delta_merge_time))
 }
 
-/// Appends the results as a table.
 pub(super) fn append_text(output: &mut String, rows: &[Value]) {
     let title = format!("{} operations", rows.first().map_or(&Value::Null, |row| &row["operations"]));
     let columns: [Column<'_>; 7] = [

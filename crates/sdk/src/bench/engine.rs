@@ -1,4 +1,5 @@
-//! Measures the engine and its event queue.
+//! Benchmarks the engine and its event queue. The baseline is the bare queue in the classic hold model, in which each step pops
+//! the earliest event and schedules a new one. W1 to W3 are the synthetic workloads of `workloads.rs`.
 
 use super::table::{Column, DIGEST_LINE, number, signed_percent, text};
 use super::workloads::{Gossiper, HeartbeatNode, PingPongNode, start};
@@ -18,14 +19,14 @@ pub(super) struct EngineBenchmark {
     /// Number of events to measure, or `u64::MAX` to run until the workload ends, as gossip does.
     events: u64,
     /// The lowest acceptable ratio of the engine's speed to that of the bare queue.
-    floor: f64,
+    ratio_min: f64,
 }
 
 pub(super) const ENGINE_BENCHMARKS: [EngineBenchmark; 4] = [
-    EngineBenchmark { name: "W1", measure: measure::<PingPongNode>, nodes: 1_000, events: 8_000_000, floor: 0.55 },
-    EngineBenchmark { name: "W2-1e5", measure: measure::<Gossiper>, nodes: 100_000, events: u64::MAX, floor: 0.45 },
-    EngineBenchmark { name: "W2-1e6", measure: measure::<Gossiper>, nodes: 1_000_000, events: u64::MAX, floor: 0.28 },
-    EngineBenchmark { name: "W3", measure: measure::<HeartbeatNode>, nodes: 1_000, events: 8_000_000, floor: 0.42 },
+    EngineBenchmark { name: "W1", measure: measure::<PingPongNode>, nodes: 1_000, events: 8_000_000, ratio_min: 0.55 },
+    EngineBenchmark { name: "W2-1e5", measure: measure::<Gossiper>, nodes: 100_000, events: u64::MAX, ratio_min: 0.45 },
+    EngineBenchmark { name: "W2-1e6", measure: measure::<Gossiper>, nodes: 1_000_000, events: u64::MAX, ratio_min: 0.28 },
+    EngineBenchmark { name: "W3", measure: measure::<HeartbeatNode>, nodes: 1_000, events: 8_000_000, ratio_min: 0.42 },
 ];
 
 /// Each entry is (number of pending events, minimum speedup of the timing wheel over the standard library's binary heap).
@@ -35,7 +36,7 @@ const QUEUE_BENCHMARKS: [(u32, f64); 3] = [(1_000, 1.5), (100_000, 3.5), (1_000_
 const DELTA_MAX_NS: u64 = 9_000_000;
 
 impl EngineBenchmark {
-    /// With `quick`, the workload is tiny and the rates mean nothing.
+    /// With `quick`, the workload is tiny and the rates are not meaningful.
     pub(super) fn measure(&self, quick: bool) -> Result<Value, String> {
         (self.measure)(self, quick)
     }
@@ -87,7 +88,7 @@ fn measure<A: Actor<Options = (), Request = ()>>(benchmark: &EngineBenchmark, qu
         "hold_per_second": median(&mut queue_rates).round(),
         "engine_over_hold": round_to_thousandths(median(&mut ratios)),
         "spread": spread(&ratios),
-        "floor": benchmark.floor,
+        "floor": benchmark.ratio_min,
         "pending": pending,
         "observing": round_to_thousandths(median(&mut observer_overheads)),
         "bytes_per_node": bytes as f64 / f64::from(nodes),
@@ -111,7 +112,7 @@ fn mean_pending<A: Actor<Options = (), Request = ()>>(nodes: u32, events_max: u6
 /// Measures the timing wheel against the binary heap of the standard library, with different numbers of pending events.
 pub(super) fn compare_queues(quick: bool) -> Vec<Value> {
     let operations = if quick { 20_000 } else { 1_000_000 };
-    let compare = |(pending, floor): (u32, f64)| {
+    let compare = |(pending, ratio_min): (u32, f64)| {
         let pending = if quick { pending / 100 } else { pending };
         let mut wheel = Hold::new(Wheel::new(), pending, DELTA_MAX_NS, SEED);
         let mut heap = Hold::new(Heap::default(), pending, DELTA_MAX_NS, SEED);
@@ -120,7 +121,7 @@ pub(super) fn compare_queues(quick: bool) -> Vec<Value> {
         for _ in 0..REPEATS {
             let (wheel_digest, wheel_time) = timed(|| wheel.run(operations));
             let (heap_digest, heap_time) = timed(|| heap.run(operations));
-            assert_eq!(wheel_digest, heap_digest, "the wheel and the heap give different orders");
+            assert_eq!(wheel_digest, heap_digest, "the wheel and the heap pop events in different orders");
             digest = wheel_digest;
             wheel_rates.push(operations as f64 / wheel_time.as_secs_f64());
             heap_rates.push(operations as f64 / heap_time.as_secs_f64());
@@ -131,7 +132,7 @@ pub(super) fn compare_queues(quick: bool) -> Vec<Value> {
             "wheel_per_second": median(&mut wheel_rates).round(),
             "heap_per_second": median(&mut heap_rates).round(),
             "wheel_over_heap": round_to_thousandths(median(&mut ratios)),
-            "floor": floor,
+            "floor": ratio_min,
             "digest": format!("{digest:016x}"),
         })
     };
@@ -190,7 +191,7 @@ pub(super) const QUEUE_COLUMNS: [Column<'_>; 6] = [
 ];
 
 pub(super) const GOSSIP_COLUMNS: [Column<'_>; 6] = [
-    ("registry", 8, |row| text(&row["name"])),
+    ("protocol", 8, |row| text(&row["name"])),
     ("nodes", 9, |row| number(&row["nodes"], 1.0, 0)),
     ("M events/s", 11, |row| number(&row["events_per_second"], 1e6, 1)),
     ("M W2/s", 11, |row| number(&row["w2_per_second"], 1e6, 1)),

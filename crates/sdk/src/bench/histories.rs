@@ -24,8 +24,8 @@ impl Random {
     }
 }
 
-/// The times at which an operation was called, took effect and was answered.
-struct Span {
+/// The process that issued an operation, and the times at which the operation was invoked, took effect and returned.
+struct Timing {
     process: i64,
     invoke: i64,
     effect: i64,
@@ -33,33 +33,33 @@ struct Span {
 }
 
 /// Generates the timing of operations by ten closed-loop processes, sorted by the time at which they take effect.
-fn generate_spans(random: &mut Random, operations: usize) -> Vec<Span> {
+fn generate_timings(random: &mut Random, operations: usize) -> Vec<Timing> {
     let mut idle_since: Vec<i64> = (0..10).map(|_| random.below(1_000).cast_signed()).collect();
-    let mut spans = Vec::with_capacity(operations);
+    let mut timings = Vec::with_capacity(operations);
     for _ in 0..operations {
         let process = (0..idle_since.len()).min_by_key(|process| idle_since[*process]).unwrap_or(0);
         let invoke = idle_since[process] + random.below(100).cast_signed();
         let effect = invoke + random.below(1_000).cast_signed();
         let response = effect + random.below(1_000).cast_signed();
         idle_since[process] = response + 1;
-        spans.push(Span { process: process as i64, invoke, effect, response });
+        timings.push(Timing { process: process as i64, invoke, effect, response });
     }
-    spans.sort_by_key(|span| (span.effect, span.process));
-    spans
+    timings.sort_by_key(|timing| (timing.effect, timing.process));
+    timings
 }
 
 /// Sorts the operations by the time of their calls, and numbers them.
 fn build_history(model: Model, names: ValueTable, timed_operations: Vec<TimedOperation>) -> History {
     let mut operations: Vec<Operation> = timed_operations
         .into_iter()
-        .map(|(span, key, call, answer)| Operation {
+        .map(|(timing, key, call, answer)| Operation {
             id: 0,
-            process: span.process,
+            process: timing.process,
             key,
             call,
             outcome: Outcome::Ok(answer),
-            invoke: span.invoke,
-            response: Some(span.response),
+            invoke: timing.invoke,
+            response: Some(timing.response),
         })
         .collect();
     operations.sort_by_key(|operation| (operation.invoke, operation.process));
@@ -73,18 +73,18 @@ fn build_history(model: Model, names: ValueTable, timed_operations: Vec<TimedOpe
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reads {
     Correct,
-    /// One of the last reads returns a value that was certainly overwritten before.
+    /// One read near the end returns a value that was overwritten before the read began.
     OneStale,
 }
 
-/// Reads, writes and compare-and-sets of five values on one register by concurrent clients.
+/// Generates concurrent reads, writes and compare-and-set operations on one register with five possible values.
 pub(super) fn cas_register(operations: usize, reads: Reads) -> History {
     let mut random = Random::new();
     let mut names = ValueTable::default();
     let values: Vec<Value> = (0..5).map(|value| names.int(value)).collect();
     let mut register_value = Value::NULL;
     let mut timed_operations = Vec::with_capacity(operations);
-    for span in generate_spans(&mut random, operations) {
+    for timing in generate_timings(&mut random, operations) {
         let any_value = |random: &mut Random| values[random.below(5) as usize];
         let (call, answer) = match random.below(3) {
             0 => (Call::Read, Answer::Value(register_value)),
@@ -99,19 +99,19 @@ pub(super) fn cas_register(operations: usize, reads: Reads) -> History {
                 (Call::Cas { expected, new }, Answer::Flag(swaps))
             }
         };
-        timed_operations.push((span, Value::NULL, call, answer));
+        timed_operations.push((timing, Value::NULL, call, answer));
     }
     if reads == Reads::OneStale {
         let reads = (0..timed_operations.len()).rev().filter(|index| timed_operations[*index].2 == Call::Read);
         let mut stale_reads = reads.filter_map(|index| Some((index, find_stale_value(&timed_operations, index, &values)?)));
-        let (index, value) = stale_reads.nth(3).expect("a read after an overwritten value");
+        let (index, value) = stale_reads.nth(3).expect("the history has four reads that can be made stale");
         timed_operations[index].3 = Answer::Value(value);
     }
     build_history(Model::CasRegister, names, timed_operations)
 }
 
 /// An operation as (timing, key, call, answer).
-type TimedOperation = (Span, Value, Call, Answer);
+type TimedOperation = (Timing, Value, Call, Answer);
 
 /// Finds a value that is certainly stale for the read: every operation that set it ended before a write of another value began,
 /// and that write ended before the read began.
@@ -122,40 +122,41 @@ fn find_stale_value(timed_operations: &[TimedOperation], read_index: usize, valu
         _ => false,
     };
     values.iter().copied().find(|value| {
-        let setters = timed_operations.iter().filter(|(span, _, call, _)| span.invoke <= response && sets_value(call, *value));
-        let last_response = setters.map(|(span, ..)| span.response).max().unwrap_or(0);
-        timed_operations.iter().any(|(span, _, call, _)| {
-            matches!(call, Call::Write(other) if other != value) && span.invoke > last_response && span.response < invoke
+        let setters =
+            timed_operations.iter().filter(|(timing, _, call, _)| timing.invoke <= response && sets_value(call, *value));
+        let last_response = setters.map(|(timing, ..)| timing.response).max().unwrap_or(0);
+        timed_operations.iter().any(|(timing, _, call, _)| {
+            matches!(call, Call::Write(other) if other != value) && timing.invoke > last_response && timing.response < invoke
         })
     })
 }
 
-/// A history of strings under two keys, both with a violation. The hard key gets concurrent appends from all clients, and no
-/// order of them explains the final string. The easy key has a later read of a string that was never written.
+/// Generates a key-value history with a violation on each of two keys. The hard key receives concurrent appends from all clients,
+/// and no order of the appends explains its final value. On the easy key, a later read returns a value that was never written.
 pub(super) fn hard_key_with_violation(clients: usize) -> History {
     let clients = clients as i64;
     let mut names = ValueTable::default();
     let (hard_key, easy_key) = (names.text("hard"), names.text("easy"));
     let mut timed_operations = Vec::new();
-    let span = |process, invoke, response| Span { process, invoke, effect: invoke, response };
+    let timing = |process, invoke, response| Timing { process, invoke, effect: invoke, response };
     for client in 0..clients {
         let text = names.text(&format!("{client},"));
-        timed_operations.push((span(client, client, 1_000), hard_key, Call::Append(text), Answer::Done));
+        timed_operations.push((timing(client, client, 1_000), hard_key, Call::Append(text), Answer::Done));
     }
     // Only the first append is missing, so the checker must try every order of the others.
     let final_text: String = (1..clients).rev().map(|client| format!("{client},")).collect();
-    timed_operations.push((span(0, 2_000, 3_000), hard_key, Call::Read, Answer::Value(names.text(&final_text))));
-    timed_operations.push((span(1, 2_000, 3_000), easy_key, Call::Write(names.text("a")), Answer::Done));
-    timed_operations.push((span(1, 4_000, 5_000), easy_key, Call::Read, Answer::Value(names.text("b"))));
+    timed_operations.push((timing(0, 2_000, 3_000), hard_key, Call::Read, Answer::Value(names.text(&final_text))));
+    timed_operations.push((timing(1, 2_000, 3_000), easy_key, Call::Write(names.text("a")), Answer::Done));
+    timed_operations.push((timing(1, 4_000, 5_000), easy_key, Call::Read, Answer::Value(names.text("b"))));
     build_history(Model::Kv, names, timed_operations)
 }
 
-/// Serializable transactions that append to lists. A list is replaced after 32 appends, as in the benchmarks of Elle.
+/// Generates serializable list-append transactions. A key is retired after 32 appends, as in Elle's benchmarks.
 pub(super) fn list_append(transactions: usize) -> History {
     serial_transactions(Model::ListAppend, 32, transactions)
 }
 
-/// Serializable transactions that write registers. A register is replaced after 16 writes, whose order no read shows.
+/// Generates serializable transactions on registers. A key is retired after 16 writes. Reads do not reveal the order of writes.
 pub(super) fn rw_register(transactions: usize) -> History {
     serial_transactions(Model::RwRegister, 16, transactions)
 }
@@ -170,7 +171,7 @@ fn serial_transactions(model: Model, writes_max: usize, transactions: usize) -> 
     let mut next_key = KEYS.cast_signed();
     let mut lists: BTreeMap<i64, Vec<Value>> = BTreeMap::new();
     let mut timed_operations = Vec::with_capacity(transactions);
-    for span in generate_spans(&mut random, transactions) {
+    for timing in generate_timings(&mut random, transactions) {
         let (mut accesses, mut read_results) = (Vec::new(), Vec::new());
         for _ in 0..1 + random.below(4) {
             let key_index = random.below(KEYS) as usize;
@@ -194,7 +195,7 @@ fn serial_transactions(model: Model, writes_max: usize, transactions: usize) -> 
                 next_key += 1;
             }
         }
-        timed_operations.push((span, Value::NULL, Call::Transaction(accesses.into()), Answer::Found(read_results.into())));
+        timed_operations.push((timing, Value::NULL, Call::Transaction(accesses.into()), Answer::Found(read_results.into())));
     }
     build_history(model, names, timed_operations)
 }
@@ -215,7 +216,7 @@ mod tests {
         ] {
             let mut reader = Reader::new(None, u64::MAX);
             for line in write::text(&history).lines() {
-                reader.line(line.as_bytes()).expect("a line of a history");
+                reader.line(line.as_bytes()).expect("the line is valid");
             }
             assert_eq!(reader.finish().map(|read| write::text(&read)), Ok(write::text(&history)));
         }

@@ -1,6 +1,6 @@
-//! `quorate bench`: measures the engine against its bare event queue under the same load. The two run alternately in one process
-//! and are timed by CPU time. Ratios are comparable between machines; absolute rates are not. The digests confirm that the
-//! measured runs are correct.
+//! `quorate bench`: benchmarks the engine, the checkers and some protocols, in CPU time. Where possible, a benchmark alternates
+//! with a baseline in the same process, because ratios are comparable between machines and absolute rates are not. Digests show
+//! that a change in speed has not changed the results.
 
 mod check;
 mod commit;
@@ -24,13 +24,13 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use table::append_table;
 
-/// Runs the benchmark that the flags name, or all, and prints the results.
+/// Runs the selected benchmark, or all of them, and prints the results.
 pub(crate) fn run_benchmarks(flags: &BenchFlags) -> Result<Status, CliError> {
     let report = measure(flags).map_err(CliError::Input)?;
     print_as(flags.format, || report.to_text(), || report.to_json())
 }
 
-/// The results of the benchmarks. Those that did not run are empty.
+/// The results of the benchmarks. A field is empty if its benchmark did not run.
 struct Report {
     workloads: Vec<Value>,
     queues: Vec<Value>,
@@ -49,7 +49,7 @@ fn measure(flags: &BenchFlags) -> Result<Report, String> {
     let groups = ["queue", "gossip", "check", "raft", "commit", "crdt", "sweep", "coverage"];
     let names: Vec<&str> = ENGINE_BENCHMARKS.iter().map(|benchmark| benchmark.name).chain(groups).collect();
     if let Some(name) = flags.name.as_deref().filter(|name| !names.contains(name)) {
-        return Err(format!("there is no benchmark {name:?}; there are {}", names.join(", ")));
+        return Err(format!("unknown benchmark {name:?}; choose from {}", names.join(", ")));
     }
     let quick = flags.quick;
     let is_selected = |benchmark: &str| flags.name.as_deref().is_none_or(|name| name == benchmark);
@@ -92,7 +92,7 @@ impl Report {
 }
 
 fn built_in_plan(name: &str, overrides: &[Override]) -> Result<Plan, String> {
-    parse_plan(name, library::text(name).expect("a built-in scenario"), overrides)
+    parse_plan(name, library::text(name).expect("the scenario is built in"), overrides)
 }
 
 fn parse_plan(name: &str, text: &str, overrides: &[Override]) -> Result<Plan, String> {
@@ -106,8 +106,8 @@ const SEED: u64 = 1;
 /// Number of repetitions of each measurement. The median is reported.
 const REPEATS: usize = 5;
 
-fn round_to_thousandths(ratio: f64) -> f64 {
-    (ratio * 1_000.0).round() / 1_000.0
+fn round_to_thousandths(value: f64) -> f64 {
+    (value * 1_000.0).round() / 1_000.0
 }
 
 /// Sorts the values and returns the median.
@@ -116,27 +116,27 @@ fn median(values: &mut [f64]) -> f64 {
     values[values.len() / 2]
 }
 
-/// The smallest and the largest of the values, which [`median`] has sorted.
+/// Returns the minimum and maximum. The values must be sorted, which [`median`] does as a side effect.
 fn spread(sorted: &[f64]) -> [f64; 2] {
     [sorted[0], sorted[sorted.len() - 1]].map(round_to_thousandths)
 }
 
-/// Runs a function and returns its result, with the processor time that this thread spent on it.
+/// Runs a function and returns its result, with the CPU time that this thread spent on it.
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
-    let start = processor_time();
+    let start = thread_cpu_time();
     let result = work();
-    (result, processor_time().saturating_sub(start).max(Duration::from_nanos(1)))
+    (result, thread_cpu_time().saturating_sub(start).max(Duration::from_nanos(1)))
 }
 
 #[cfg(unix)]
-fn processor_time() -> Duration {
+fn thread_cpu_time() -> Duration {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     Duration::new(now.tv_sec.unsigned_abs(), now.tv_nsec as u32)
 }
 
 /// Falls back to wall-clock time on systems without per-thread CPU time.
 #[cfg(not(unix))]
-fn processor_time() -> Duration {
+fn thread_cpu_time() -> Duration {
     use std::sync::LazyLock;
     use std::time::Instant;
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);

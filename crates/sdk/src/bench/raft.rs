@@ -44,8 +44,8 @@ pub(super) const COLUMNS: [Column<'_>; 7] = [
     ("protocols", 16, |row| text(&row["name"])),
     ("nodes", 9, |row| number(&row["nodes"], 1.0, 0)),
     ("runs", 9, |row| number(&row["runs"], 1.0, 0)),
-    ("events a run", 14, |row| number(&row["events_per_run"], 1.0, 0)),
+    ("events/run", 14, |row| number(&row["events_per_run"], 1.0, 0)),
     ("runs/s", 12, |row| number(&row["runs_per_second"], 1.0, 0)),
-    ("recording", 11, |row| percent(&row["recording"], 0)),
+    ("tracing", 11, |row| percent(&row["recording"], 0)),
     DIGEST_LINE,
 ];

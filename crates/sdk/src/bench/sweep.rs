@@ -15,12 +15,10 @@ const SCENARIO: &str = "schema = 1\nname = \"sweep-bench\"\nduration = \"1s\"\nn
     interval = \"100ms\"\n\n[network]\nlatency = { uniform = [\"1ms\", \"10ms\"] }\nloss = 0.1\n\n\
     [workload.updates]\nat = \"0s\"\nfrom = 0\n\n[expect]\nconverges = \"converges\"\n";
 
-/// Number of alternations between the two modes. Each alternation uses a different shard of the rows.
-const TURNS: u64 = 16;
-/// Default number of runs.
+/// Number of rounds. Each round runs a different shard of the sweep, first without output and then with output.
+const ROUNDS: u64 = 16;
 const RUNS_DEFAULT: u64 = 200_000;
 
-/// Measures what a sweep costs beyond its runs: it performs the same runs with and without writing results.
 pub(super) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
     let plan = parse_plan("sweep-bench", SCENARIO, &[])?;
     let axis = Axis::parse("protocol.gossip.fanout=1,2")?;
@@ -29,12 +27,12 @@ pub(super) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
     let sweep = Sweep::new("sweep-bench", &[], vec![axis], vec![plan.clone(), plan], seeds, 1)?;
     let (rows, metrics) = (sweep.manifest.rows(), sweep.manifest.columns.len());
     let pool = thread_pool(None).map_err(|error| error.text())?;
-    let folder = tempfile::tempdir().map_err(|error| format!("cannot make a temporary folder: {error}"))?;
+    let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary folder: {error}"))?;
     let partitioning = sweep.manifest.partitioning;
     let (mut bare_rates, mut swept_rates, mut overheads, mut wall_overheads, mut bare_cpu_seconds) =
         (Vec::new(), Vec::new(), Vec::new(), Vec::new(), 0.0);
-    for turn in 1..=TURNS {
-        let parts = partitioning.parts_of(Shard { number: turn, of: TURNS });
+    for round in 1..=ROUNDS {
+        let parts = partitioning.parts_of(Shard { number: round, of: ROUNDS });
         if parts.is_empty() {
             continue;
         }
@@ -45,11 +43,11 @@ pub(super) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
             pool.install(|| range.into_par_iter().try_for_each(run))
         })?;
         let with_output = measure_time(|| sweep::run_parts(&sweep, folder.path(), parts, &pool).map_err(|error| error.text()))?;
-        bare_rates.push(run_count / without_output.processor);
-        swept_rates.push(run_count / with_output.processor);
-        overheads.push(with_output.processor / without_output.processor - 1.0);
+        bare_rates.push(run_count / without_output.cpu);
+        swept_rates.push(run_count / with_output.cpu);
+        overheads.push(with_output.cpu / without_output.cpu - 1.0);
         wall_overheads.push(with_output.wall / without_output.wall - 1.0);
-        bare_cpu_seconds += without_output.processor;
+        bare_cpu_seconds += without_output.cpu;
     }
     let bytes = sweep::total_part_size_bytes(&sweep, folder.path());
     let mut digest = String::new();
@@ -57,7 +55,7 @@ pub(super) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
         digest = merge::merge_folder(folder.path()).map_err(|error| error.text())?.digest.to_string();
         Ok(())
     })?;
-    let (write_overhead, merge) = (median(&mut overheads), merging.processor / bare_cpu_seconds);
+    let (write_overhead, merge) = (median(&mut overheads), merging.cpu / bare_cpu_seconds);
     Ok(json!({
         "name": "sweep",
         "runs": rows,
@@ -81,25 +79,25 @@ pub(super) fn measure(quick: bool, runs: Option<u64>) -> Result<Value, String> {
 /// Times in seconds.
 struct TimeSpent {
     /// Sum over all threads.
-    processor: f64,
+    cpu: f64,
     wall: f64,
 }
 
 fn measure_time(work: impl FnOnce() -> Result<(), String>) -> Result<TimeSpent, String> {
-    let (processor, wall) = (processor_seconds(), Instant::now());
+    let (cpu, wall) = (process_cpu_seconds(), Instant::now());
     work()?;
     let wall = wall.elapsed().as_secs_f64().max(1e-9);
-    Ok(TimeSpent { processor: processor.zip(processor_seconds()).map_or(wall, |(start, end)| (end - start).max(1e-9)), wall })
+    Ok(TimeSpent { cpu: cpu.zip(process_cpu_seconds()).map_or(wall, |(start, end)| (end - start).max(1e-9)), wall })
 }
 
 #[cfg(unix)]
-fn processor_seconds() -> Option<f64> {
+fn process_cpu_seconds() -> Option<f64> {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     Some(now.tv_sec as f64 + now.tv_nsec as f64 / 1e9)
 }
 
 #[cfg(not(unix))]
-fn processor_seconds() -> Option<f64> {
+fn process_cpu_seconds() -> Option<f64> {
     None
 }
 
@@ -110,7 +108,6 @@ fn peak_memory_bytes() -> Option<u64> {
     Some(line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()? * 1_024)
 }
 
-/// Appends the result as a table.
 pub(super) fn append_text(output: &mut String, rows: &[Value]) {
     let columns: [Column<'_>; 8] = [
         ("sweep", 8, |_| "gossip".to_string()),
@@ -129,8 +126,8 @@ pub(super) fn append_text(output: &mut String, rows: &[Value]) {
         let low = signed_percent(&row["spread"][0], 1);
         let (high, wall) = (signed_percent(&row["spread"][1], 1), signed_percent(&row["cost_by_the_wall"], 1));
         *output += &format!(
-            "        {bytes_per_value} B a run and metric ({} metrics); memory at most {memory}\n        \
-             half of all turns cost {} to {high}, by the wall {wall}\n        at most +10 % are wanted, merging included\n        \
+            "        {bytes_per_value} B per run and metric ({} metrics); peak memory {memory}\n        \
+             CPU cost {} to {high} (quartiles), wall-clock cost {wall}\n        target: at most +10 %, including the merge\n        \
              digest {}\n",
             row["metrics"],
             low.trim_end_matches(" %"),

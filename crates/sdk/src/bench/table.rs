@@ -1,4 +1,4 @@
-//! Prints results as tables.
+//! Formats benchmark results as text tables. Each row is the JSON object that `--format json` prints.
 
 use serde_json::Value;
 
@@ -8,7 +8,7 @@ pub(super) type Column<'a> = (&'a str, usize, fn(&Value) -> String);
 /// Shows the digest on a line below each row, instead of in a column.
 pub(super) const DIGEST_LINE: Column<'_> = ("", 0, |row| format!("\n        digest {}", text(&row["digest"])));
 
-/// Appends a table after an empty line, unless it has no rows. The first column is aligned to the left.
+/// Appends a blank line and the table, or nothing if there are no rows. Only the first column is left-aligned.
 pub(super) fn append_table(output: &mut String, columns: &[Column<'_>], rows: &[Value]) {
     let format_line = |cell: &dyn Fn(&Column<'_>) -> String| {
         let cells = columns.iter().enumerate().map(|(index, column)| match (cell(column), column.1) {
@@ -32,12 +32,12 @@ pub(super) fn number(value: &Value, unit: f64, decimals: usize) -> String {
     format!("{:.decimals$}", value.as_f64().unwrap_or(f64::NAN) / unit)
 }
 
-/// A share in per cent.
+/// Formats a fraction as a percentage.
 pub(super) fn percent(value: &Value, decimals: usize) -> String {
     format!("{:.decimals$} %", value.as_f64().unwrap_or(f64::NAN) * 100.0)
 }
 
-/// A relative difference in per cent, with its sign.
+/// Formats a relative difference as a signed percentage.
 pub(super) fn signed_percent(value: &Value, decimals: usize) -> String {
     format!("{:+.decimals$} %", value.as_f64().unwrap_or(f64::NAN) * 100.0)
 }

@@ -1,5 +1,5 @@
-//! Three minimal protocols that put typical loads on the engine. All engine features are enabled: the ledger, the histogram, the
-//! digest, and an active partition that separates no nodes.
+//! Three minimal protocols that serve as benchmark workloads: ping-pong (W1), gossip (W2) and heartbeats (W3). They run with all
+//! per-event work of the engine: message counters (`Ledger`), histogram, digest, and a partition that separates no nodes.
 
 use super::SEED;
 use quorate_engine::actor::{Actor, NoTimer};
@@ -13,10 +13,10 @@ use quorate_engine::simulate::Simulation;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use quorate_harness::prelude::{Message, Timer, Wire};
 
-/// Starts a protocol. Latencies are 1 to 10 ms, and both groups of the partition contain all nodes. The engine would ignore a
-/// partition with a single group.
+/// Starts a simulation with latencies of 1 to 10 ms. Both groups of the partition contain all nodes, because the engine would
+/// ignore a partition with a single group.
 pub(super) fn start<A: Actor<Options = (), Request = ()>, O: Observer>(nodes: u32) -> Simulation<A, O> {
-    assert!(nodes >= 6, "a heartbeat goes to five other nodes, and there are only {nodes}");
+    assert!(nodes >= 6, "heartbeats go to five peers, so six nodes are required, got {nodes}");
     let all_nodes = Partition::Groups(vec![NodeSet::range(0, nodes); 2]);
     let latency = Distribution::Uniform { low_ns: MILLISECOND, high_ns: 10 * MILLISECOND };
     let faults = vec![ScheduledFault::new(Time::ZERO, Fault::Partition(0, all_nodes))];
@@ -29,7 +29,7 @@ pub(super) fn start<A: Actor<Options = (), Request = ()>, O: Observer>(nodes: u3
 #[message(own_wire)]
 #[wire(untagged)]
 pub(super) enum Ball {
-    /// The only kind of message.
+    /// Carries the hop count.
     Ball(u32),
 }
 
@@ -37,7 +37,7 @@ pub(super) enum Ball {
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct PingPongNode {
     partner: NodeId,
-    returned: u32,
+    received: u32,
 }
 
 impl Actor for PingPongNode {
@@ -51,7 +51,7 @@ impl Actor for PingPongNode {
     type Monitor = ();
 
     fn new(node: NodeId, nodes: u32, (): &()) -> PingPongNode {
-        PingPongNode { partner: NodeId((node.0 ^ 1).min(nodes - 1)), returned: 0 }
+        PingPongNode { partner: NodeId((node.0 ^ 1).min(nodes - 1)), received: 0 }
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, PingPongNode>, _: &[()]) {
@@ -60,7 +60,7 @@ impl Actor for PingPongNode {
 
     #[inline]
     fn message(&mut self, ctx: &mut Context<'_, PingPongNode>, from: NodeId, Ball::Ball(count): Ball) {
-        self.returned = self.returned.wrapping_add(1);
+        self.received = self.received.wrapping_add(1);
         ctx.send(from, Ball::Ball(count.wrapping_add(1)));
     }
 
@@ -80,7 +80,7 @@ const RUMOR_ROUNDS: u8 = 4;
 /// rounds. The workload terminates.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Gossiper {
-    /// Rounds in which the node still sends the rumor; `None` before it knows the rumor.
+    /// Remaining rounds of sending, or `None` until the node learns the rumor.
     rounds_left: Option<u8>,
 }
 
@@ -218,9 +218,9 @@ mod tests {
     use quorate_engine::ledger::Ledger;
 
     fn run<A: Actor<Options = (), Request = ()>>(nodes: u32) -> (u64, String) {
-        let mut running = start::<A, Ledger>(nodes);
-        while running.events() < 50_000 && !running.run_events(7_000).unwrap() {}
-        (running.events(), running.digest().to_string())
+        let mut simulation = start::<A, Ledger>(nodes);
+        while simulation.events() < 50_000 && !simulation.run_events(7_000).unwrap() {}
+        (simulation.events(), simulation.digest().to_string())
     }
 
     #[test]
@@ -231,7 +231,7 @@ mod tests {
             (run::<HeartbeatNode>, 1_000, 56_000, "641e35c65925ecac3ab2865b4596ba99"),
         ] {
             assert_eq!(run(nodes), (events, digest.to_string()));
-            assert_eq!(run(nodes), (events, digest.to_string()), "the same run again");
+            assert_eq!(run(nodes), (events, digest.to_string()), "a second run is identical");
         }
     }
 }

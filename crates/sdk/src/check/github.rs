@@ -1,5 +1,4 @@
-//! Integration with GitHub Actions: writes the job summary and annotates the lines of failed expectations. GitHub shows at most
-//! ten annotations for each step.
+//! Integration with GitHub Actions: writes the job summary and annotates the lines of failed expectations.
 
 use super::{CheckedCase, CheckedFile, VerdictCounts, print};
 use crate::output::{CliError, print_workflow_commands};
@@ -8,6 +7,7 @@ use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+/// GitHub shows at most this many annotations per step.
 const ANNOTATIONS_MAX: usize = 10;
 
 /// GitHub drops the summary of a step if it exceeds 1 MiB.
@@ -33,7 +33,7 @@ pub(super) fn report(checked: &[CheckedFile], counts: &VerdictCounts) -> Result<
     Ok(())
 }
 
-/// The workflow command that annotates the line of a case that did not hold.
+/// Formats the workflow command that annotates the source line of a failed or undecided case.
 fn annotation(file: &CheckedFile, checked_case: &CheckedCase) -> String {
     let line = checked_case.line.map_or_else(String::new, |line| format!(",line={line}"));
     let path =
@@ -48,7 +48,6 @@ fn relative_to_repository(file: &Path) -> PathBuf {
     relative.unwrap_or_else(|| file.to_path_buf())
 }
 
-/// Escapes text for a workflow command.
 fn escape_command_text(text: &str) -> String {
     text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
 }

@@ -9,7 +9,7 @@ use quorate_lab::expect::VerdictStatus;
 use quorate_lab::report::escape::{self, one_line};
 use std::path::{Component, Path};
 
-/// The report on all files, as XML.
+/// Renders the verdicts of all files as XML.
 pub(super) fn report(checked: &[CheckedFile]) -> Result<String, CliError> {
     let mut report = Report::new("quorate check");
     for file in checked {
@@ -34,7 +34,7 @@ fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
         VerdictStatus::Undecided => Some((NonSuccessKind::Error, "undecided")),
     };
     let mut status = TestCaseStatus::success();
-    if let Some((kind, word)) = kind {
+    if let Some((kind, type_name)) = kind {
         status = TestCaseStatus::non_success(kind);
         let mut text = format!("observed {}\nseeds {}\n", checked_case.case.observed, seeds(file));
         if let Some(line) = checked_case.line {
@@ -46,7 +46,7 @@ fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
             text += &format!("worst seed {}\ndigest {}\nreplay: {}\n", failure.seed, failure.digest, failure.replay);
         }
         let text = escape::escape_hidden(&text);
-        status.set_message(one_line(&message)).set_type(word).set_description(escape::log(&text));
+        status.set_message(one_line(&message)).set_type(type_name).set_description(escape::log(&text));
     }
     let mut case = TestCase::new(one_line(&checked_case.case.text), status);
     case.set_classname(one_line(&class_name(&file.file)));

@@ -1,5 +1,6 @@
-//! `quorate check`: tests scenarios in CI jobs. Files run in parallel, each with as many seeds as its expectations need. Results
-//! do not depend on the number of threads, and failed seeds are never retried.
+//! `quorate check`: tests scenarios in CI. Each expectation of a scenario and each check of its protocol is one test case. Files
+//! run in parallel, each with as many seeds as it takes to decide its cases. Results do not depend on the number of threads, and
+//! failed seeds are never retried.
 
 mod github;
 mod junit;
@@ -10,8 +11,8 @@ use crate::command_line::{command_words, replay_command};
 use crate::files::write_file;
 use crate::flags::{CheckFlags, Format};
 use crate::output::{CliError, Status, print, print_json};
-use crate::parallel::{run_jobs, run_up_to_error};
-use crate::report::{self, Origin};
+use crate::parallel::{run_jobs, run_until_error};
+use crate::report::{self, ScenarioSource};
 use crate::run::{classify_failure, run_error};
 use crate::scenario_file::{self, SourceTexts};
 use crate::validate::scenario_files;
@@ -23,9 +24,10 @@ use quorate_lab::run::{MultiRunReport, RunFailure, SeedResult, SequentialRuns, c
 use quorate_lab::text::{is_table, line_of};
 use std::path::{Path, PathBuf};
 
-/// The verdicts on a scenario file.
+/// The results for one scenario file.
 struct CheckedFile {
     file: PathBuf,
+    /// The name of the planted mistake, or "right" for the correct protocol.
     variant: &'static str,
     verdict: VerdictStatus,
     /// Number of seeds that ran.
@@ -40,7 +42,7 @@ struct CheckedFile {
 /// The verdict on one expectation or check, with the details needed to investigate a failure.
 struct CheckedCase {
     case: Case,
-    /// The run to investigate.
+    /// The worst run, if the case failed.
     failure: Option<Failure>,
     /// Line of the expectation in its file.
     line: Option<usize>,
@@ -87,14 +89,14 @@ fn write_reports(flags: &CheckFlags, checked: &[CheckedFile], counts: &VerdictCo
 /// Writes an HTML page for each scenario that failed.
 fn write_pages(flags: &CheckFlags, plans: &[(PathBuf, Plan)], reports: &[MultiRunReport<'_>]) -> Result<(), CliError> {
     let Some(folder) = &flags.report else { return Ok(()) };
-    std::fs::create_dir_all(folder).map_err(|error| CliError::io("make the folder", folder, &error))?;
+    std::fs::create_dir_all(folder).map_err(|error| CliError::io("create the folder", folder, &error))?;
     let failed = plans.iter().zip(reports).filter(|(_, report)| report.verdict == VerdictStatus::Failed);
     for (page_index, ((file, plan), report)) in failed.enumerate() {
-        let origin = Origin::File { path: file, sets: &flags.set };
+        let origin = ScenarioSource::File { path: file, sets: &flags.set };
         let run_error = |seed, failure: &RunFailure| run_error(file, &flags.set, seed, failure);
         let page = report::page(plan, report, &origin, flags.threads, &run_error)?;
-        // Several scenarios may have the same name.
-        write_file(&folder.join(format!("{:02}-{}.html", page_index + 1, report::file_name(&plan.name))), &page)?;
+        // The index keeps file names unique, because several scenarios may have the same name.
+        write_file(&folder.join(format!("{:02}-{}.html", page_index + 1, report::safe_file_name(&plan.name))), &page)?;
     }
     Ok(())
 }
@@ -120,9 +122,7 @@ fn load_plans(registry: &Registry, flags: &CheckFlags) -> Result<Vec<(PathBuf, P
     }
     match (error_text.is_empty(), plans.is_empty()) {
         (false, _) => Err(CliError::Rendered(error_text)),
-        (true, true) => {
-            Err(CliError::Input("there is no scenario to check: all files are tables or have skip under [ci]".to_string()))
-        }
+        (true, true) => Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string())),
         (true, false) => Ok(plans),
     }
 }
@@ -172,7 +172,7 @@ fn check_file<'p>(flags: &CheckFlags, file: &Path, plan: &'p Plan) -> Result<(Ch
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Seeds {
     All(u64),
-    /// As many as it takes to decide every expectation, but at most this number.
+    /// Stop as soon as every expectation is decided, or at this limit.
     UntilDecided(u64),
 }
 
@@ -189,7 +189,7 @@ pub(crate) fn run_seeds<'p>(
     let (Seeds::All(seed_budget) | Seeds::UntilDecided(seed_budget)) = seeds;
     if plan.seed.checked_add(seed_budget - 1).is_none() {
         return Err(CliError::Input(format!(
-            "{}: {seed_budget} seeds that start with {} go beyond the last seed",
+            "{}: {seed_budget} seeds starting at {} exceed the largest possible seed",
             file.display(),
             plan.seed
         )));
@@ -204,7 +204,7 @@ pub(crate) fn run_seeds<'p>(
             let seed = plan.seed + index;
             run_seed_result(plan, seed).map_err(|failure| run_error(seed, &failure))
         };
-        for run in run_up_to_error(block, run) {
+        for run in run_until_error(block, run) {
             if sequential.is_decided() {
                 break;
             }
@@ -225,7 +225,7 @@ pub(crate) struct VerdictCounts {
 impl VerdictCounts {
     fn of(checked: &[CheckedFile]) -> VerdictCounts {
         let all_cases = || checked.iter().flat_map(|file| &file.cases);
-        let count = |standing: VerdictStatus| all_cases().filter(|checked| checked.case.standing == standing).count();
+        let count = |status: VerdictStatus| all_cases().filter(|checked| checked.case.standing == status).count();
         let [passed, failed, undecided] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided].map(count);
         VerdictCounts { passed, failed, undecided }
     }

@@ -7,8 +7,8 @@ use quorate_lab::expect::VerdictStatus;
 use quorate_lab::report::escape::{self, one_line};
 use serde_json::{Value, json};
 
-fn status_word(standing: VerdictStatus) -> &'static str {
-    match standing {
+fn status_word(status: VerdictStatus) -> &'static str {
+    match status {
         VerdictStatus::Held => "PASS",
         VerdictStatus::Failed => "FAIL",
         VerdictStatus::Undecided => "OPEN",
@@ -42,14 +42,15 @@ pub(super) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
     text + &hint + &counts.describe() + "\n"
 }
 
-/// The file name, plus the planted mistake if one is enabled, because a pass then proves nothing about the correct protocol.
+/// Returns the file name, and the planted mistake (a deliberate bug) if one is enabled, because a pass then says nothing about
+/// the correct protocol.
 fn file_heading(file: &CheckedFile) -> String {
     let name = file.file.display().to_string();
     let name = one_line(&name);
     if file.variant == "right" { name.into_owned() } else { format!("{name}, planted variant {}", file.variant) }
 }
 
-/// A case on one line: what was expected and observed, and how to replay a failure.
+/// Formats a case as one line: the expectation, the observed value, and the command that replays a failure.
 pub(super) fn line(file: &CheckedFile, checked_case: &CheckedCase) -> String {
     let text = one_line(&checked_case.case.text);
     let mut line = format!("{text}  observed {}  seeds {}", shorten(&checked_case.case.observed), seeds(file));
@@ -64,10 +65,10 @@ pub(super) fn seeds(file: &CheckedFile) -> String {
     if file.seeds == file.seed_budget { file.seeds.to_string() } else { format!("{} of {}", file.seeds, file.seed_budget) }
 }
 
-/// Maximum length of an observation, in characters. A replay shows all of it.
+/// Maximum length of the text that describes an observed value. Replaying the run shows the full text.
 const OBSERVED_CHARS_MAX: usize = 160;
 
-/// An observation on one line, cut if it is too long.
+/// Joins the text into one line and truncates it to [`OBSERVED_CHARS_MAX`].
 fn shorten(observed: &str) -> String {
     let words = observed.split_whitespace().map(escape::escape_hidden).collect::<Vec<_>>().join(" ");
     match words.char_indices().nth(OBSERVED_CHARS_MAX) {
@@ -83,7 +84,7 @@ pub(super) fn markdown(checked: &[CheckedFile], counts: &VerdictCounts, bytes_ma
     let files: Vec<&CheckedFile> = files_by_result(false).chain(files_by_result(true)).collect();
     for (index, file) in files.iter().enumerate() {
         let omission_note = format!(
-            "\n{} more files are left out, because the summary is too long; `--summary FILE` has all of them.\n",
+            "\n{} more files are omitted because the summary is too long; `--summary FILE` writes all of them.\n",
             files.len() - index
         );
         let section = markdown_section(file);
@@ -105,13 +106,13 @@ fn markdown_section(file: &CheckedFile) -> String {
         let expectation = escape::markdown_code(&checked_case.case.text);
         text += &format!("| {} | {expectation} | {observed} | {seed} |\n", status_word(checked_case.case.standing));
     }
-    let failures: Vec<&str> =
+    let replay_commands: Vec<&str> =
         file.cases.iter().filter_map(|checked_case| Some(checked_case.failure.as_ref()?.replay.as_str())).collect();
-    if !failures.is_empty() {
+    if !replay_commands.is_empty() {
         text += "\n```sh\n";
         // Several cases may have the same worst seed.
-        for (index, replay) in failures.iter().enumerate() {
-            if !failures[..index].contains(replay) {
+        for (index, replay) in replay_commands.iter().enumerate() {
+            if !replay_commands[..index].contains(replay) {
                 text += &format!("{replay}\n");
             }
         }

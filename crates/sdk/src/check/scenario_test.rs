@@ -7,8 +7,8 @@ use quorate_lab::expect::VerdictStatus;
 use std::path::Path;
 use std::slice;
 
-/// A scenario that a test runs. See [`scenario`].
-#[must_use = "it runs with `assert_holds` or `assert_finds`"]
+/// A builder for a test that runs a scenario. Created by [`scenario`].
+#[must_use = "the scenario does not run until you call `assert_holds` or `assert_finds`"]
 pub struct ScenarioTest {
     registry: Registry,
     flags: CheckFlags,
@@ -40,7 +40,7 @@ pub fn scenario(path: impl AsRef<Path>) -> ScenarioTest {
 }
 
 impl ScenarioTest {
-    /// Adds a protocol that the scenario can name.
+    /// Registers a protocol, so that the scenario can use it.
     ///
     /// # Panics
     /// If another protocol has the same name.
@@ -50,13 +50,13 @@ impl ScenarioTest {
         self
     }
 
-    /// The maximum number of seeds. Fewer run if they decide every expectation. Default: the number in the `[ci]` table.
+    /// Sets the maximum number of seeds. The test stops early once every expectation is decided. Default: `seeds` in `[ci]`.
     pub fn seeds(mut self, seeds: u32) -> ScenarioTest {
         self.flags.seeds = Some(seeds);
         self
     }
 
-    /// Changes a key of the scenario, as `--set` does: `.set("network.loss=0.1")`.
+    /// Overrides a key of the scenario, as `--set` does: `.set("network.loss=0.1")`.
     pub fn set(mut self, change: &str) -> ScenarioTest {
         self.flags.set.push(change.to_string());
         self
@@ -73,7 +73,7 @@ impl ScenarioTest {
         assert!(checked.verdict == VerdictStatus::Held, "\n{}", describe(checked));
     }
 
-    /// Asserts that the named check or expectation fails for at least one seed. Use this to test planted mistakes.
+    /// Asserts that the named check or expectation fails for at least one seed. Use this to test deliberate bugs.
     ///
     /// # Panics
     /// If it does not fail, or if the scenario is invalid.

@@ -15,15 +15,16 @@ use stored_result::{Row, StoredResult};
 /// The name of a synthetic metric that is 1 for a failed run and 0 otherwise.
 const FAILED: &str = "failed";
 
-/// The comparison at one point of a grid. Results without a grid have a single point, whose settings are empty.
+/// The comparison at one point of a sweep, that is, one combination of parameter values. Plain runs count as a single point.
 struct PointComparison {
+    /// The parameter values, such as `nodes=3 network.loss=0.1`. Empty for plain runs.
     settings: String,
     /// Number of seeds that occur in both results.
     pairs: u64,
     /// Number of pairs whose two runs have the same digest.
     identical: u64,
-    /// The first seed that held in the old result and failed in the new one.
-    first_broken_seed: Option<u64>,
+    /// The first seed that passed in the old result and failed in the new one.
+    first_regressed_seed: Option<u64>,
     metrics: Vec<MetricComparison>,
 }
 
@@ -36,14 +37,14 @@ pub(crate) fn compare_results(registry: &Registry, flags: &DiffFlags) -> Result<
     let (before, after) = (StoredResult::open(&flags.before)?, StoredResult::open(&flags.after)?);
     let names: Vec<String> = before.columns().into_iter().filter(|name| after.columns().contains(name)).collect();
     if let Some(unknown) = named_metrics().find(|name| !names.contains(name)) {
-        let message = format!("{unknown} is not a metric of both results; these are: {}", names.join(", "));
+        let message = format!("{unknown} is not a metric of both results; their common metrics are: {}", names.join(", "));
         return Err(CliError::Input(message));
     }
     let is_wanted = |name: &String| flags.metric.is_empty() || flags.metric.contains(name);
     let names: Vec<String> = names.into_iter().chain([FAILED.to_string()]).filter(is_wanted).collect();
     let settings: Vec<String> = before.points().into_iter().filter(|point| after.points().contains(point)).collect();
     if settings.is_empty() {
-        return Err(CliError::Input("the grids of the two sweeps have no common point".to_string()));
+        return Err(CliError::Input("the two sweeps have no parameter combination in common".to_string()));
     }
     let lower_is_better = flags.less.iter().cloned().chain([FAILED.to_string()]).collect();
     // The confidence level applies to all intervals jointly, so the correction for multiple comparisons needs their total number.
@@ -85,12 +86,12 @@ fn compare_point(
         metrics.push(rules.compare(name, &old_values, &new_values));
     }
     let row_pairs = || pairs.iter().map(|(old_index, new_index)| (&old_rows[*old_index], &new_rows[*new_index]));
-    let has_held = |row: &Row| row.verdict != "failed";
+    let has_passed = |row: &Row| row.verdict != "failed";
     Ok(PointComparison {
         settings: settings.to_string(),
         pairs: pairs.len() as u64,
         identical: row_pairs().filter(|(old, new)| old.digest == new.digest).count() as u64,
-        first_broken_seed: row_pairs().find(|(old, new)| has_held(old) && !has_held(new)).map(|(old, _)| old.seed),
+        first_regressed_seed: row_pairs().find(|(old, new)| has_passed(old) && !has_passed(new)).map(|(old, _)| old.seed),
         metrics,
     })
 }
@@ -118,17 +119,17 @@ impl Unmatched {
 }
 
 /// The order of findings in reports: regressions first.
-const FINDINGS_BY_URGENCY: [Finding; 6] =
+const FINDINGS_BY_SEVERITY: [Finding; 6] =
     [Finding::Regression, Finding::Worse, Finding::Changed, Finding::Better, Finding::NotSignificant, Finding::Identical];
 
 /// Formats the comparison as text, starting with the number of metrics per finding.
 fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) -> String {
     let all_metrics = || points.iter().flat_map(|point| &point.metrics);
     let count = |finding: Finding| all_metrics().filter(|metric| metric.finding == finding).count();
-    let counts_by_finding = FINDINGS_BY_URGENCY.map(|finding| format!("{} {}", count(finding), finding.name())).join(", ");
+    let counts_by_finding = FINDINGS_BY_SEVERITY.map(|finding| format!("{} {}", count(finding), finding.name())).join(", ");
     let mut text = format!("{} against {}: {counts_by_finding}\n", flags.after.display(), flags.before.display());
     text += &format!(
-        "margin {} %, intervals at {} % for all {} comparisons together\n",
+        "margin {} %, {} % joint confidence over all {} comparisons\n",
         flags.margin * 100.0,
         LEVEL * 100.0,
         all_metrics().count()
@@ -137,11 +138,11 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         let name =
             if point.settings.is_empty() { "pairs of runs".to_string() } else { format!("{}: pairs of runs", point.settings) };
         text += &format!("\n{name}: {}, of which {} are identical\n", point.pairs, point.identical);
-        if let Some(seed) = point.first_broken_seed {
-            text += &format!("  seed {seed} is the first that held before and fails now\n");
+        if let Some(seed) = point.first_regressed_seed {
+            text += &format!("  seed {seed} is the first that passed before and fails now\n");
         }
         let is_listed = |finding: &Finding| !matches!(finding, Finding::NotSignificant | Finding::Identical);
-        for finding in FINDINGS_BY_URGENCY.into_iter().filter(is_listed) {
+        for finding in FINDINGS_BY_SEVERITY.into_iter().filter(is_listed) {
             for metric in point.metrics.iter().filter(|metric| metric.finding == finding) {
                 text += &format!("  {:<10} {}: {}\n", finding.name().to_uppercase(), metric.name, metric.describe());
             }
@@ -149,7 +150,7 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         for finding in [Finding::NotSignificant, Finding::Identical] {
             let names: Vec<&str> =
                 point.metrics.iter().filter(|metric| metric.finding == finding).map(|metric| metric.name.as_str()).collect();
-            // Most metrics are usually equal, so only their number is shown.
+            // Most metrics are usually identical, so only their number is shown.
             let listed = if finding == Finding::Identical { format!("{} metrics", names.len()) } else { names.join(", ") };
             if !names.is_empty() {
                 text += &format!("  {:<10} {listed}\n", finding.name());
@@ -170,7 +171,7 @@ fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
             "point": point.settings,
             "pairs": point.pairs,
             "identical": point.identical,
-            "first_broken_seed": point.first_broken_seed,
+            "first_broken_seed": point.first_regressed_seed,
             "metrics": point.metrics.iter().map(MetricComparison::to_json).collect::<Vec<_>>(),
         })
     };

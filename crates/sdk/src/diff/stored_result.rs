@@ -1,4 +1,4 @@
-//! Reads results: a folder or file that `quorate run` wrote, or the folder of a sweep.
+//! Reads the inputs of `quorate diff`: a folder or file written by `quorate run --out`, or the folder of a sweep.
 
 use crate::output::CliError;
 #[cfg(feature = "parquet")]
@@ -12,7 +12,6 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-/// A result to compare.
 pub(super) enum StoredResult {
     Runs {
         /// Runs in the order of the file.
@@ -25,7 +24,7 @@ pub(super) enum StoredResult {
     Sweep(Box<Results>),
 }
 
-/// A run without its metrics.
+/// The identity and verdict of one run. Its metrics are stored by column.
 #[derive(Clone)]
 pub(super) struct Row {
     pub(super) seed: u64,
@@ -34,7 +33,6 @@ pub(super) struct Row {
 }
 
 impl StoredResult {
-    /// Reads the result in a folder or file.
     pub(super) fn open(path: &Path) -> Result<StoredResult, CliError> {
         if !path.is_dir() {
             return read_runs(path);
@@ -51,14 +49,11 @@ impl StoredResult {
             #[cfg(not(feature = "parquet"))]
             return Err(crate::subject::sweeps_unavailable());
         }
-        let hint = "quorate run FILE --seeds N --out DIR makes one, and so does quorate sweep";
-        Err(CliError::Input(format!(
-            "{}: there is no result in it (runs.jsonl, report.json, sweep.json); {hint}",
-            path.display()
-        )))
+        let hint = "create one with quorate run FILE --seeds N --out DIR or quorate sweep";
+        Err(CliError::Input(format!("{}: no result found (runs.jsonl, report.json or sweep.json); {hint}", path.display())))
     }
 
-    /// The settings of each point of the grid. If nothing varies, there is a single point, without settings.
+    /// Returns the parameter values of each point of a sweep's grid. Plain runs have a single point, the empty string.
     pub(super) fn points(&self) -> Vec<String> {
         match self {
             StoredResult::Runs { .. } => vec![String::new()],
@@ -99,7 +94,7 @@ impl StoredResult {
     #[cfg_attr(not(feature = "parquet"), expect(unused_variables, reason = "only sweeps have several points"))]
     pub(super) fn column(&self, point: &str, name: &str) -> Result<Vec<Option<f64>>, CliError> {
         let column_index = self.columns().iter().position(|column| column == name);
-        let column_index = column_index.ok_or_else(|| CliError::Input(format!("there is no column {name}")))?;
+        let column_index = column_index.ok_or_else(|| CliError::Input(format!("unknown column {name}")))?;
         match self {
             StoredResult::Runs { values, .. } => Ok(values[column_index].clone()),
             #[cfg(feature = "parquet")]
@@ -147,14 +142,12 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
     let mut seeds = BTreeSet::new();
     for (line_number, document) in documents {
         let input_error = |problem: String| CliError::Input(format!("{}:{line_number}: {problem}", path.display()));
-        let document = document.map_err(|error| input_error(format!("this line is not a result: {error}")))?;
+        let document = document.map_err(|error| input_error(format!("invalid JSON: {error}")))?;
         let text = |key: &str| document[key].as_str().map(str::to_string);
         let required_fields = (document["seed"].as_u64(), text("digest"), text("verdict"), document["metrics"].as_object());
         let (Some(seed), Some(digest), Some(verdict), Some(metrics)) = required_fields else {
-            let hint = "to compare many runs, name the runs.jsonl in the same folder";
-            return Err(input_error(format!(
-                "this is not the result of a run: it has no seed, digest, verdict or metrics; {hint}"
-            )));
+            let hint = "to compare many runs, pass the runs.jsonl in the same folder";
+            return Err(input_error(format!("not the result of a run: seed, digest, verdict or metrics is missing; {hint}")));
         };
         if !seeds.insert(seed) {
             return Err(input_error(format!("seed {seed} occurs twice")));
@@ -169,7 +162,7 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
         rows.push(Row { seed, digest, verdict });
     }
     if rows.is_empty() {
-        return Err(CliError::Input(format!("{}: it contains no run", path.display())));
+        return Err(CliError::Input(format!("{}: the file contains no runs", path.display())));
     }
     Ok(StoredResult::Runs { rows, columns, values })
 }

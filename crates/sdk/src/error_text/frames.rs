@@ -1,6 +1,6 @@
 //! Renders an error for a terminal, with the offending source line in a frame.
 
-use super::{LINE_MAX, line_at};
+use super::{LINE_LENGTH_MAX, line_at};
 use crate::output::uses_colour;
 use miette::{GraphicalReportHandler, GraphicalTheme, LabeledSpan, MietteDiagnostic, NamedSource, Report, Severity};
 use quorate_lab::report::escape::is_hidden;
@@ -25,7 +25,7 @@ fn report(name: &str, problem: &Problem, bytes: &[u8]) -> Option<Report> {
     let text = String::from_utf8(bytes.to_vec()).ok()?;
     // The renderer does not escape control characters.
     let has_hidden_characters = text.contains(|character| is_hidden(character) && !matches!(character, '\n' | '\r' | '\t'));
-    if has_hidden_characters || line_at(bytes, span.start).len() > LINE_MAX {
+    if has_hidden_characters || line_at(bytes, span.start).len() > LINE_LENGTH_MAX {
         return None;
     }
     // If the span covers several lines, underline only the first.

@@ -1,10 +1,10 @@
-//! The flags of every command. Help, parsing, error messages, completions and the manual page are generated from them.
+//! The command-line interface. Parsing, help, usage errors, completions and the manual page are generated from these types.
 
 mod advise;
 mod others;
 mod runs;
 
-use crate::output::choose_colour;
+use crate::output::set_colour_mode;
 pub(crate) use advise::*;
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum, value_parser};
@@ -16,7 +16,7 @@ use std::path::PathBuf;
 
 /// Deterministic simulator of distributed systems. Measures what coordination costs and which guarantees survive faults.
 #[derive(Parser)]
-#[command(name = "quorate", version = crate::version::LONG, max_term_width = 100, disable_help_subcommand = true, after_help = STATUS_HELP)]
+#[command(name = "quorate", version = crate::version::VERSION_TEXT, max_term_width = 100, disable_help_subcommand = true, after_help = STATUS_HELP)]
 struct Flags {
     #[command(subcommand)]
     command: Command,
@@ -32,13 +32,13 @@ pub(crate) fn command(registry: &Registry) -> clap::Command {
 pub(crate) fn parse(registry: &Registry) -> Result<Command, clap::Error> {
     let matches = command(registry).try_get_matches()?;
     let colour = matches.subcommand().and_then(|(_, flags)| flags.try_get_one("color").ok().flatten());
-    choose_colour(colour.copied().unwrap_or(Colour::Never));
+    set_colour_mode(colour.copied().unwrap_or(Colour::Never));
     Ok(Flags::from_arg_matches(&matches)?.command)
 }
 
 /// Builds the `--color` flag. It is not a field of any flags struct, because only [`parse`] reads it.
 fn colour_flag(coloured_output: &str) -> Arg {
-    let help = format!("When to use {coloured_output}. auto: on a terminal, unless NO_COLOR is set");
+    let help = format!("When to use {coloured_output}; auto uses them on a terminal, unless NO_COLOR is set");
     Arg::new("color").long("color").value_name("COLOR").value_parser(value_parser!(Colour)).default_value("auto").help(help)
 }
 
@@ -50,13 +50,13 @@ pub(crate) enum Command {
     /// Run a scenario with one seed or many, and print a report.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate run gossip/push --seeds 20 --set network.loss=0.1")]
     Run(RunFlags),
-    /// Test scenarios in a CI job: run each over many seeds and print one line for each expectation, with a failing seed.
+    /// Test scenarios in CI: run each with many seeds, and print a verdict per expectation and a seed that reproduces each
+    /// failure.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate check gossip/push --junit report.xml\n\n\
-        Each scenario runs until every expectation is decided, with at most as many seeds as its [ci] table says. In GitHub Actions the \
+        Each scenario runs until every expectation is decided, up to the number of seeds in its [ci] table. In GitHub Actions, the \
         command also writes the job summary and annotations. More: docs/ci.md")]
     Check(CheckFlags),
-    /// Write an HTML page about a scenario, a result, a sweep or a table: verdicts, figures, costs, and a diagram of a failing
-    /// run.
+    /// Write an HTML report on a scenario, result, sweep or table, with verdicts, figures, costs and a diagram of a failing run.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate report raft/majority-partition --out report.html\n\n\
         The page is a single file and loads nothing from the network. quorate check --report DIR writes one for each failing scenario.")]
     Report(ReportFlags),
@@ -64,10 +64,10 @@ pub(crate) enum Command {
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate trace commit/coordinator-crash --out blocked.svg\n\n\
         How to read the diagram, and how to open a trace in ShiViz or Perfetto: docs/traces.md")]
     Trace(TraceFlags),
-    /// Run a recorded schedule again, and check that the run is the same.
+    /// Replay a recorded run, and verify that the result is identical.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate run raft/swarm --seed 3 --record run.toml && quorate replay run.toml")]
     Replay(ReplayFlags),
-    /// Reduce a failing run to a small scenario in which the same check fails, and tell what happens in it.
+    /// Reduce a failing run to a small scenario in which the same check fails, and describe what happens.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate shrink museum/raft-fig8 --set variant=commit-earlier-term --seed 1 --out small.toml\n\n\
         How it works, and how to read the result: docs/shrinking.md")]
     Shrink(ShrinkFlags),
@@ -76,38 +76,38 @@ pub(crate) enum Command {
     Why(WhyFlags),
     /// Run a scenario over a grid of parameter values and many seeds, and write the results as Parquet files.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate sweep gossip/push --vary nodes=10,20 --seeds 9 --out sweeps/push\n\n\
-        An interrupted sweep continues when the same command runs again. The exit status is 0 even if expectations fail. How to split a \
-        sweep over machines and how to read its files: docs/sweeps.md")]
+        To resume an interrupted sweep, run the same command again. The exit status is 0 even if expectations fail. How to split a \
+        sweep across machines and how to read its files: docs/sweeps.md")]
     Sweep(SweepFlags),
     /// Verify the shards of a sweep, summarise each point, and print the digest of all rows.
     #[command(after_help = "Example: quorate merge sweeps/push")]
     Merge(MergeFlags),
-    /// Compare two results of the same seeds: which metrics improved, and which got worse.
+    /// Compare two results seed by seed, and show which metrics got better or worse.
     #[command(after_help = "Example: quorate diff baselines/push results/push --margin 5%\n\n\
         A result is a folder written by quorate run --seeds N --out DIR or by quorate sweep. Runs with the same seed are compared in pairs. \
         The exit status is 1 if a metric got worse by more than the margin.")]
     Diff(DiffFlags),
     /// Draw an SVG figure of a scenario, a result, a sweep or a table.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate plot gossip/push-pull-100 --seeds 100 -o spread.svg\n\n\
-        Without --kind, the figure shows what the result is about. All kinds, with examples: docs/plots.md")]
+        Without --kind, the kind of figure is chosen to suit the result. All kinds, with examples: docs/plots.md")]
     Plot(PlotFlags),
     /// Compare published claims with measurements, side by side. Without a name, list the tables.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate table raft-elections --quick\n\n\
-        The exit status is 0 whether the claims hold or not; --format json has the verdicts. How to write a table: docs/tables.md")]
+        The exit status is 0 even if a claim fails; --format json includes the verdicts. How to write a table: docs/tables.md")]
     Table(TableFlags),
-    /// Recommend a way to replicate an operation: run the alternatives, and show what each costs and gives up.
+    /// Recommend how to replicate an operation: simulate the alternatives, and show their costs and trade-offs.
     #[command(arg = colour_flag("colors in error messages"), after_help = "Example: quorate advise --commutes no --fresh-reads yes --nodes 9 --network five-regions\n\n\
-        On a terminal, it asks the questions that no flag answers. More: docs/costs.md")]
+        On a terminal, the command prompts for any answer not given as a flag. More: docs/costs.md")]
     Advise(AdviseFlags),
     /// Check scenario and table files for errors without running them.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate validate scenarios")]
     Validate(ValidateFlags),
-    /// Print a scenario with all defaults filled in. The output is a scenario file with the same results.
+    /// Print a scenario with all defaults filled in. The output is an equivalent scenario file.
     #[command(arg = colour_flag("colors"), after_help = "Example: quorate show gossip/push > mine.toml")]
     Show(ShowFlags),
-    /// Print a commented scenario for a protocol, or write a program with a protocol of your own.
+    /// Generate a commented scenario for a protocol, or a Rust crate for writing your own protocol.
     #[command(after_help = "Example: quorate new my-first --protocol gossip > my-first.toml\n\n\
-        Write a program with a protocol: quorate new spread --crate. How to write a protocol: docs/protocols.md")]
+        Generate a crate: quorate new spread --crate. How to write a protocol: docs/protocols.md")]
     New(NewFlags),
     /// Explain a protocol, fault, metric, check, table or scenario key.
     #[command(after_help = "Example: quorate describe partition\n\n\

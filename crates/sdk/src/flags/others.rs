@@ -47,13 +47,13 @@ pub(crate) enum ScenarioFormat {
 
 #[derive(Args)]
 pub(crate) struct NewFlags {
-    /// Name of the scenario or the program, made of a-z, 0-9 and -.
+    /// Name of the scenario or crate. Allowed characters: a-z, 0-9 and -.
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
     /// Protocol to simulate (see quorate list protocols).
     #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present = "crate", conflicts_with = "crate")]
     pub(crate) protocol: Option<String>,
-    /// Write a program with a protocol of your own instead: a folder of this name, with a scenario and tests.
+    /// Create a Rust crate for your own protocol instead: a folder NAME with an example protocol, a scenario and tests.
     #[arg(long = "crate", id = "crate", conflicts_with = "out")]
     pub(crate) is_crate: bool,
     /// New file to write to. Existing files are not overwritten. Default: standard output.
@@ -63,13 +63,13 @@ pub(crate) struct NewFlags {
 
 #[derive(Args)]
 pub(crate) struct DescribeFlags {
-    /// What to explain, such as gossip, partition, convergence.time or network.loss. Without it, an overview.
+    /// Name to explain, such as gossip, partition, convergence.time or network.loss. Default: list all names.
     #[arg(value_name = "NAME")]
     pub(crate) name: Option<String>,
-    /// For a replicated data type: test the algebraic laws by which it needs no coordination.
+    /// For a replicated data type: test the algebraic laws that let it converge without coordination.
     #[arg(long, requires = "name")]
     pub(crate) laws: bool,
-    /// With --laws: test this variant with a planted mistake.
+    /// With --laws: test this faulty variant (planted mistake) instead of the correct data type.
     #[arg(long, value_name = "V", requires = "laws")]
     pub(crate) variant: Option<String>,
     /// Output format.
@@ -79,8 +79,8 @@ pub(crate) struct DescribeFlags {
 
 #[derive(Args)]
 pub(crate) struct ListFlags {
-    #[arg(value_enum)]
-    pub(crate) what: ListTopic,
+    #[arg(value_enum, value_name = "WHAT")]
+    pub(crate) topic: ListTopic,
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
@@ -106,7 +106,7 @@ pub(crate) enum ListTopic {
     HistoryChecks,
     /// Keys of scenario files.
     Keys,
-    /// Published claims beside measurements.
+    /// Tables that compare published claims with measurements.
     Tables,
     /// Built-in scenarios.
     Scenarios,
@@ -118,7 +118,7 @@ pub(crate) enum HistoryCommand {
     #[command(after_help = "Example: quorate history check docs/histories/register.jsonl --check linearizable --budget 30s\n\n\
         Models and checks: quorate list models, quorate list history-checks. File formats: docs/histories.md")]
     Check(HistoryFlags),
-    /// Convert a history between quorate/1 and the events of Jepsen, Maelstrom, Elle and Porcupine.
+    /// Convert a history between the quorate/1 format and the event logs of Jepsen, Maelstrom, Elle and Porcupine.
     #[command(after_help = "Example: quorate history convert store/latest --out history.jsonl\n\n\
         Formats: docs/histories.md")]
     Convert(ConvertFlags),
@@ -126,7 +126,7 @@ pub(crate) enum HistoryCommand {
 
 #[derive(Args)]
 pub(crate) struct ConvertFlags {
-    /// History file, folder in which Jepsen stored a test, or - for standard input.
+    /// History file, Jepsen test folder, or - for standard input.
     #[arg(value_name = "FILE", value_hint = ValueHint::AnyPath)]
     pub(crate) path: PathBuf,
     /// Output format.
@@ -135,25 +135,25 @@ pub(crate) struct ConvertFlags {
     /// File to write to. Default: standard output.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,
-    /// Data model of the history. Default: the model in its header, or the one that fits its operations.
+    /// Data model of the history. Default: taken from the header, or inferred from the operations.
     #[arg(long, value_name = "M", value_parser = model_parser(), hide_possible_values = true)]
     pub(crate) model: Option<Model>,
-    /// Initial value, as JSON. Default: the one in the header.
+    /// Initial value, as JSON. Default: taken from the header.
     #[arg(long, value_name = "JSON", value_parser = json_text)]
     pub(crate) init: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum HistoryFormat {
-    /// The format quorate/1: JSON Lines, one operation on each line.
+    /// The quorate/1 format: JSON Lines, one operation per line.
     Quorate,
     /// Events in EDN, as in history.edn.
     Edn,
     /// Events as JSON Lines.
     Json,
-    /// Events as in history.txt.
+    /// Events as plain text, as in Jepsen's history.txt.
     Text,
-    /// Events as in the log of a test.
+    /// Events as log lines, as in a Jepsen test log.
     Log,
 }
 
@@ -161,7 +161,7 @@ pub(crate) enum HistoryFormat {
 fn json_text(text: &str) -> Result<String, String> {
     match serde_json::from_str::<serde_json::Value>(text) {
         Ok(_) => Ok(text.to_string()),
-        Err(_) => Err("write it as JSON, such as 0 or '\"a\"'".to_string()),
+        Err(_) => Err("write a JSON value, such as 0 or '\"a\"'".to_string()),
     }
 }
 
@@ -174,29 +174,28 @@ pub(crate) struct HistoryFlags {
     /// History files, folders with such files, or - for standard input.
     #[arg(value_name = "FILE", required = true, value_hint = ValueHint::AnyPath)]
     pub(crate) paths: Vec<PathBuf>,
-    /// Data model of the histories (see quorate list models). Default: the model in the header of each file, or the one that fits its
-    /// operations.
+    /// Data model of the histories (see quorate list models). Default: taken from each header, or inferred from the operations.
     #[arg(long, value_name = "M", value_parser = model_parser(), hide_possible_values = true)]
     pub(crate) model: Option<Model>,
-    /// Initial value, as JSON. Default: the one in the header of each file.
+    /// Initial value, as JSON. Default: taken from the header of each file.
     #[arg(long, value_name = "JSON", value_parser = json_text)]
     pub(crate) init: Option<String>,
-    /// Checks to run, separated by commas (see quorate list history-checks). Default: the usual check of the model.
+    /// Checks to run, separated by commas (see quorate list history-checks). Default: the model's standard check.
     #[arg(long = "check", value_name = "C", value_delimiter = ',', value_parser = PossibleValuesParser::new(CHECKS.iter().map(|check| check.name)), hide_possible_values = true)]
     pub(crate) checks: Vec<String>,
     /// For register transactions: what to assume about the order of each key's versions, as Elle does.
     #[arg(long = "keys", value_name = "ORDER", value_parser = PossibleValuesParser::new(KeyOrder::ALL.iter().map(|order| order.name())).map(|name| KeyOrder::named(&name).unwrap_or_default()), default_value = "open")]
     pub(crate) key_order: KeyOrder,
-    /// Also write the verdicts to an HTML page, which draws each violation.
+    /// Also write the verdicts to an HTML page, with a diagram of each violation.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) html: Option<PathBuf>,
     /// Time limit for each file, such as 30s; the verdict is unknown if it is exceeded. Default: no limit.
     #[arg(long, value_name = "T", value_parser = parse_duration)]
     pub(crate) budget: Option<u64>,
-    /// Limit of search steps for each check; the verdict is unknown if it is exceeded. Independent of the machine.
+    /// Maximum number of search steps per check; the verdict is unknown if it is exceeded. Does not depend on machine speed.
     #[arg(long, value_name = "N", default_value_t = 2_000_000_000)]
     pub(crate) steps: u64,
-    /// Memory limit for each file, including its history; the verdict is unknown if it is exceeded.
+    /// Memory limit for each file, including the parsed history; the verdict is unknown if it is exceeded.
     #[arg(long, value_name = "SIZE", value_parser = parse_bytes, default_value = "4GB")]
     pub(crate) memory: u64,
     /// Output format.
@@ -208,10 +207,10 @@ pub(crate) struct HistoryFlags {
 pub(crate) struct BenchFlags {
     /// Benchmark to run: W1, W2-1e5, W2-1e6, W3, queue, gossip, check, raft, commit, crdt, coverage or sweep. Default: all.
     pub(crate) name: Option<String>,
-    /// Use tiny sizes, to test that the benchmarks work. The rates mean nothing.
+    /// Use tiny sizes, to test that the benchmarks work. The results are not meaningful.
     #[arg(long)]
     pub(crate) quick: bool,
-    /// For the benchmark sweep: number of runs. Default: 200,000.
+    /// For the sweep benchmark: number of runs. Default: 200,000.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(2..))]
     pub(crate) runs: Option<u64>,
     /// Output format.
@@ -221,7 +220,7 @@ pub(crate) struct BenchFlags {
 
 #[derive(Args)]
 pub(crate) struct SchemaFlags {
-    /// Which files the schema describes.
+    /// Kind of file that the schema describes.
     #[arg(value_enum, default_value_t = FileKind::Scenario)]
     pub(crate) of: FileKind,
     /// Print JSON Schema, or a reference page that lists every key.

@@ -24,25 +24,25 @@ pub(crate) struct RunFlags {
     /// Print the full report: costs by message kind, and every fault, check and metric. Default: one screen.
     #[arg(long)]
     pub(crate) full: bool,
-    /// Output format. JSON always has the full report.
+    /// Output format. JSON always contains the full report.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Also write the JSON report and the client histories to this folder, and with --seeds one line for each run.
+    /// Also write the JSON report and the client histories to this folder. With --seeds, also write runs.jsonl, one line per run.
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) out: Option<PathBuf>,
-    /// Also write the run to this file as a schedule: a scenario with everything that chance decided, for quorate replay.
+    /// Also record the run in this file, for quorate replay. The file is a scenario with every random choice written out.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "seeds")]
     pub(crate) record: Option<PathBuf>,
-    /// Number of threads for --seeds. Does not affect results. Default: one for each core.
+    /// Number of threads for --seeds. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
-    /// Recompute the state digests that replicas publish, at sampled events and at the end. Slower.
+    /// Verify the state digests that replicas report, by recomputing them at sampled events and at the end. Slower.
     #[arg(long)]
     pub(crate) verify: bool,
     /// Run every seed twice and fail if the results differ.
     #[arg(long)]
     pub(crate) twice: bool,
-    /// Also print a link that opens the run in the playground at this address. Default: the value of QUORATE_PLAYGROUND.
+    /// Also print a link that opens the run in the playground hosted at this URL. Default: the value of QUORATE_PLAYGROUND.
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
     pub(crate) playground: Option<String>,
 }
@@ -69,26 +69,26 @@ impl RunFlags {
 
 #[derive(Args)]
 pub(crate) struct ReplayFlags {
-    /// Schedule written by quorate run --record.
+    /// Recorded run, as written by quorate run --record.
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, value_parser = scenario_path())]
     pub(crate) file: PathBuf,
     /// Print the full report. Default: one screen.
     #[arg(long)]
     pub(crate) full: bool,
-    /// Output format. JSON always has the full report.
+    /// Output format. JSON always contains the full report.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
 }
 
 #[derive(Args)]
 pub(crate) struct CheckFlags {
-    /// Scenario files, names of built-in scenarios, or folders. In folders, scenarios with skip in their [ci] table are left out.
+    /// Scenario files, names of built-in scenarios, or folders. In folders, scenarios that set skip in [ci] are ignored.
     #[arg(value_name = "FILE", required = true, value_hint = ValueHint::AnyPath, value_parser = scenario_path())]
     pub(crate) paths: Vec<PathBuf>,
     /// Maximum number of seeds for each file. Default: the number in its [ci] table.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
-    /// Run all seeds, even if fewer decide every expectation.
+    /// Run all seeds instead of stopping once every expectation is decided.
     #[arg(long)]
     pub(crate) all: bool,
     /// Override a key of every file, such as --set network.loss=0.05. Can be repeated.
@@ -106,7 +106,7 @@ pub(crate) struct CheckFlags {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Number of threads. Does not affect results. Default: one for each core.
+    /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
 }
@@ -116,7 +116,7 @@ pub(crate) struct ShrinkFlags {
     /// Scenario file, name of a built-in scenario (see quorate list scenarios), or - for standard input.
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, value_parser = scenario_path())]
     pub(crate) file: PathBuf,
-    /// Seed that fails. Default: the seed in the file.
+    /// Seed of the failing run. Default: the seed in the file.
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
     /// Override a key of the file, such as --set network.loss=0.05. Can be repeated.
@@ -125,7 +125,7 @@ pub(crate) struct ShrinkFlags {
     /// Check or expectation that must still fail. Default: the one that failed first.
     #[arg(long, value_name = "NAME")]
     pub(crate) property: Option<String>,
-    /// Maximum number of runs.
+    /// Maximum number of runs to spend on shrinking.
     #[arg(long, value_name = "N", default_value_t = quorate_lab::shrink::RUNS_MAX)]
     pub(crate) runs: u64,
     /// Write the scenario to this file, and its diagram next to it. Default: print the scenario.
@@ -134,7 +134,7 @@ pub(crate) struct ShrinkFlags {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Number of threads. Does not affect results. Default: one for each core.
+    /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
 }
@@ -144,7 +144,7 @@ pub(crate) struct WhyFlags {
     /// Scenario file, name of a built-in scenario (see quorate list scenarios), or - for standard input.
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, value_parser = scenario_path())]
     pub(crate) file: PathBuf,
-    /// Seed that fails. Default: the seed in the file.
+    /// Seed of the failing run. Default: the seed in the file.
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
     /// Override a key of the file, such as --set network.loss=0.05. Can be repeated.
@@ -153,13 +153,13 @@ pub(crate) struct WhyFlags {
     /// Check or expectation to explain. Default: the one that failed first.
     #[arg(long, value_name = "NAME")]
     pub(crate) property: Option<String>,
-    /// Number of other seeds to try with the same faults and operations. They change messages, timers and disks.
+    /// Number of other seeds to try with the same faults and operations. The seed then affects only messages, timers and disks.
     #[arg(long, value_name = "N", default_value_t = 20)]
     pub(crate) seeds: u32,
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Number of threads. Does not affect results. Default: one for each core.
+    /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
 }
@@ -168,11 +168,11 @@ pub(crate) struct WhyFlags {
 pub(crate) struct ReportFlags {
     /// Scenario or table to run, or a folder written by quorate run --out or quorate sweep.
     #[arg(value_name = "DIR|FILE", value_hint = ValueHint::AnyPath)]
-    pub(crate) what: PathBuf,
+    pub(crate) input: PathBuf,
     /// File to write the page to.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: PathBuf,
-    /// For a scenario: the seed to run, or with --seeds the first one. Default: the seeds in the file.
+    /// For a scenario: the seed to run, or the first seed if --seeds is given. Default: the seeds in the file.
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
     /// For a scenario or table: maximum number of seeds. Default: the number in the file.
@@ -181,7 +181,7 @@ pub(crate) struct ReportFlags {
     /// For a scenario or table: override a key, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
-    /// Number of threads. Does not affect results. Default: one for each core.
+    /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
 }
@@ -209,7 +209,7 @@ pub(crate) struct TraceFlags {
     /// Show only these nodes and their messages, such as --nodes 0,3..6 for the nodes 0, 3, 4 and 5.
     #[arg(long, value_name = "SET", value_parser = parse_node_set)]
     pub(crate) nodes: Option<NodeSet>,
-    /// Show only the events that led to the first violation of a check.
+    /// Show only the events that causally precede the first violation of a check.
     #[arg(long)]
     pub(crate) past: bool,
     /// Override a key of the file, such as --set network.loss=0.05. Can be repeated.
@@ -221,13 +221,13 @@ pub(crate) struct TraceFlags {
 pub(crate) enum TraceFormat {
     /// Space-time diagram.
     Svg,
-    /// Space-time diagram in a page with zoom, filters and single steps.
+    /// Interactive space-time diagram with zoom, filters and stepping.
     Html,
     /// Log for ShiViz.
     Shiviz,
-    /// Trace events of Chrome, for Perfetto.
+    /// Chrome trace events, for Perfetto.
     Chrome,
-    /// One JSON object for each event.
+    /// JSON Lines, one object per event.
     Jsonl,
 }
 
@@ -236,28 +236,28 @@ pub(crate) struct SweepFlags {
     /// Scenario file, or name of a built-in scenario (see quorate list scenarios).
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath, value_parser = scenario_path())]
     pub(crate) file: PathBuf,
-    /// Run with each of these values of a key, such as --vary nodes=3,5,7. Repeated, it runs every combination.
+    /// Run with each of these values of a key, such as --vary nodes=3,5,7. Repeat to run every combination.
     #[arg(long = "vary", value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
-    /// Number of seeds at each point.
+    /// Number of seeds for each combination of values.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) seeds: u64,
     /// First seed. Default: the seed in the file.
     #[arg(long, value_name = "FIRST")]
     pub(crate) seed: Option<u64>,
-    /// Override a key of the file at every point, such as --set network.loss=0.05. Can be repeated.
+    /// Override a key of the file in every run, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
     /// Folder for the results. Created if it does not exist.
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) out: PathBuf,
-    /// Run only one part of the sweep, such as 3/8 for the third of eight. quorate merge combines the parts.
+    /// Run only one shard of the sweep, such as 3/8 for the third of eight. quorate merge combines the shards.
     #[arg(long, value_name = "K/N", value_parser = Shard::parse)]
     pub(crate) shard: Option<Shard>,
-    /// Run nothing, and print which of N shards are incomplete, in the format of job arrays: 3,5-7.
+    /// Do not run; print which of N shards are incomplete, in job array syntax such as 3,5-7.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=1_000_000), conflicts_with = "shard")]
     pub(crate) missing: Option<u64>,
-    /// Number of threads. Does not affect results. Default: one for each core.
+    /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
 }
@@ -274,19 +274,19 @@ pub(crate) struct MergeFlags {
 
 #[derive(Args)]
 pub(crate) struct DiffFlags {
-    /// Old result: a folder, or the runs.jsonl or report.json in it.
+    /// Baseline result: a folder, or the runs.jsonl or report.json in it.
     #[arg(value_name = "A", value_hint = ValueHint::AnyPath)]
     pub(crate) before: PathBuf,
-    /// New result.
+    /// Result to compare with the baseline.
     #[arg(value_name = "B", value_hint = ValueHint::AnyPath)]
     pub(crate) after: PathBuf,
-    /// Largest regression to accept, relative to the old mean, such as 5%.
+    /// Largest regression to accept, relative to the baseline mean, such as 5%.
     #[arg(long, value_name = "PART", value_parser = crate::diff::margin, default_value = "0%")]
     pub(crate) margin: f64,
     /// Compare only these metrics, separated by commas.
     #[arg(long, value_name = "M", value_delimiter = ',')]
     pub(crate) metric: Vec<String>,
-    /// Treat lower values of these metrics as better. Known for costs, times and failures.
+    /// Treat lower values of these metrics as better. This is already the default for costs, times and failures.
     #[arg(long, value_name = "M", value_delimiter = ',')]
     pub(crate) less: Vec<String>,
     /// Treat higher values of these metrics as better.
@@ -301,14 +301,14 @@ pub(crate) struct DiffFlags {
 pub(crate) struct PlotFlags {
     /// Scenario or table to run, or a folder written by quorate run --out or quorate sweep.
     #[arg(value_name = "DIR|FILE", value_hint = ValueHint::AnyPath)]
-    pub(crate) what: PathBuf,
+    pub(crate) input: PathBuf,
     /// File to write the figure to. Default: standard output.
     #[arg(short = 'o', long = "out", value_name = "FIGURE.svg", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,
-    /// Also write the numbers of the figure to this file, as CSV.
+    /// Also write the plotted data to this file, as CSV.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) data: Option<PathBuf>,
-    /// Kind of figure. Default: the kind that suits the result.
+    /// Kind of figure. Default: chosen to suit the result.
     #[arg(long, value_enum)]
     pub(crate) kind: Option<PlotKind>,
     /// For a sweep: the key on the horizontal axis. Default: the first key that varies.
@@ -338,32 +338,32 @@ pub(crate) struct PlotFlags {
     /// Width of the figure.
     #[arg(long, value_enum, default_value_t = PlotWidth::Single)]
     pub(crate) width: PlotWidth,
-    /// Title of the figure. "" for none.
+    /// Title of the figure. Use "" for no title.
     #[arg(long, value_name = "TEXT")]
     pub(crate) title: Option<String>,
     /// Print the commit of quorate and the digest of the runs in the lower right corner of the figure.
     #[arg(long)]
     pub(crate) digest: bool,
-    /// Number of threads. Does not affect results. Default: one for each core.
+    /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum PlotKind {
-    /// Number of replicas that hold the last update, and of runs that converged, over time.
+    /// Number of replicas that have the last update, and of runs that converged, over time.
     Convergence,
     /// Distribution of operation latencies.
     Latency,
     /// Latency by percentile, with a scale that magnifies the tail.
     Percentiles,
-    /// Operations that succeeded over time, with the faults.
+    /// Successful operations over time, with the faults marked.
     Availability,
-    /// A metric as a function of a key that varies.
+    /// A metric as a function of a swept key.
     Sweep,
-    /// For a table: published beside measured values.
+    /// For a table: published and measured values side by side.
     Claims,
-    /// For a table: messages or bytes as a function of the number of nodes, with closed forms and fitted growth laws.
+    /// For a table: messages or bytes as a function of the number of nodes, with closed forms and fitted growth rates.
     Costs,
 }
 
@@ -377,28 +377,28 @@ pub(crate) enum PlotWidth {
 
 #[derive(Args)]
 pub(crate) struct TableFlags {
-    /// Name of a table (see quorate list tables), or table file. Without it, the tables are listed.
+    /// Name of a table (see quorate list tables), or table file. Default: list the tables.
     #[arg(value_name = "NAME|FILE", value_hint = ValueHint::FilePath)]
     pub(crate) table: Option<PathBuf>,
-    /// Run every table, in the order of their names.
+    /// Run every table, in alphabetical order.
     #[arg(long, conflicts_with = "table")]
     pub(crate) all: bool,
-    /// Run fewer seeds, and leave out the most expensive columns and rows.
+    /// Run fewer seeds, and skip the most expensive columns and rows.
     #[arg(long)]
     pub(crate) quick: bool,
-    /// Also draw the table, as an SVG file.
+    /// Also plot the table to this SVG file.
     #[arg(long, value_name = "FILE", requires = "table", value_hint = ValueHint::FilePath)]
     pub(crate) plot: Option<PathBuf>,
     /// Number of seeds for each cell. Default: the number in the file.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
-    /// Override a key of the scenarios of all cells, such as --set network.loss=0.05. Can be repeated.
+    /// Override a key in the scenario of every cell, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
     /// Output format.
     #[arg(long, value_enum, default_value_t = TableFormat::Text)]
     pub(crate) format: TableFormat,
-    /// Number of threads. Does not affect results. Default: one for each core.
+    /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
 }

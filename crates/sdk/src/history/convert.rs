@@ -3,7 +3,7 @@
 use super::input::{LoadError, history_files, is_jepsen_test_folder, read_history};
 use crate::files::write_file;
 use crate::flags::{ConvertFlags, HistoryFormat};
-use crate::output::{CliError, Status, print_exactly, print_to_stderr};
+use crate::output::{CliError, Status, print_raw, print_to_stderr};
 use quorate_check::history::read::{Malformed, ReadError, Reader};
 use quorate_check::history::{EventFormat, History, HistoryReader, events, write};
 use std::path::Path;
@@ -12,7 +12,10 @@ use std::path::Path;
 pub(crate) fn convert_history(flags: &ConvertFlags) -> Result<Status, CliError> {
     let path = match flags.path.is_dir() {
         true if !is_jepsen_test_folder(&flags.path) => {
-            return Err(CliError::Input(format!("{} is a folder with other files; name one history", flags.path.display())));
+            return Err(CliError::Input(format!(
+                "{} is not a Jepsen test folder; name a single history file",
+                flags.path.display()
+            )));
         }
         true => &history_files(&flags.path)?[0],
         false => &flags.path,
@@ -38,7 +41,7 @@ pub(crate) fn convert_history(flags: &ConvertFlags) -> Result<Status, CliError> 
     let text = text.map_err(|reason| CliError::Input(format!("{}: {reason}", path.display())))?;
     match &flags.out {
         Some(out) => write_file(out, &text)?,
-        None => print_exactly(&text)?,
+        None => print_raw(&text)?,
     }
     Ok(Status::Held)
 }
@@ -46,7 +49,7 @@ pub(crate) fn convert_history(flags: &ConvertFlags) -> Result<Status, CliError> 
 fn format_as_events(history: &History, format: EventFormat) -> Result<String, String> {
     let events = events(history, format)?;
     for loss in &events.losses {
-        print_to_stderr(&format!("warning: events cannot express {loss}\n"));
+        print_to_stderr(&format!("warning: an event log cannot express {loss}\n"));
     }
     Ok(events.text)
 }

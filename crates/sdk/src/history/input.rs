@@ -12,7 +12,6 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
-/// The reason why a history could not be loaded.
 pub(crate) enum LoadError {
     Malformed(Malformed),
     /// The memory or time limit was reached. Holds the message for the user.
@@ -20,7 +19,7 @@ pub(crate) enum LoadError {
     Unreadable(CliError),
 }
 
-/// Reads a history from a file, or from standard input if the path is `-`.
+/// Reads a history from a file, or from standard input if the path is `-`. The `Guess` is set if the model had to be inferred.
 pub(crate) fn read_history(
     path: &Path,
     reader: HistoryReader,
@@ -47,9 +46,9 @@ fn read_from(
     let read_error = |error, line_count: u64| match error {
         ReadError::Malformed(malformed) => LoadError::Malformed(malformed),
         ReadError::Memory { operations, bytes } => {
-            LoadError::Limit(format!("{}: {operations} operations fill them", Exhausted::Memory(bytes)))
+            LoadError::Limit(format!("{} after reading {operations} operations", Exhausted::Memory(bytes)))
         }
-        ReadError::Late => LoadError::Limit(format!("{}, while {line_count} lines were read", Exhausted::Time { steps: 0 })),
+        ReadError::Late => LoadError::Limit(format!("{} after reading {line_count} lines", Exhausted::Time { steps: 0 })),
     };
     loop {
         if is_past_deadline() {
@@ -79,16 +78,19 @@ pub(crate) fn history_files(path: &Path) -> Result<Vec<PathBuf>, CliError> {
     let files = files_below(path, is_history).map_err(|error| CliError::io("read", path, &error))?;
     if files.is_empty() {
         let extensions = EXTENSIONS.join(", ");
-        return Err(CliError::System(format!("cannot read {}: no file below it ends in {extensions}", path.display())));
+        return Err(CliError::System(format!(
+            "cannot read {}: the folder has no file that ends in {extensions}",
+            path.display()
+        )));
     }
-    let mut history_of_test_folder = BTreeMap::new();
+    let mut history_by_test_folder = BTreeMap::new();
     for file in files.iter().filter(|file| path.is_dir() && JEPSEN_HISTORY_FILES.contains(&&*normalised_name(file))) {
-        history_of_test_folder.entry(file.parent()).or_insert(file);
+        history_by_test_folder.entry(file.parent()).or_insert(file);
     }
     // Inside the folder of a Jepsen test, skip every file except the preferred history.
     let is_selected = |file: &&PathBuf| {
         let folders = file.ancestors().skip(1);
-        folders.filter_map(|folder| history_of_test_folder.get(&Some(folder))).all(|history| history == file)
+        folders.filter_map(|folder| history_by_test_folder.get(&Some(folder))).all(|history| history == file)
     };
     Ok(files.iter().filter(is_selected).cloned().collect())
 }

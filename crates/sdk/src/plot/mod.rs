@@ -18,7 +18,7 @@ use std::path::Path;
 /// Draws a figure of the scenario, result, sweep or table that the argument names. Writes it as SVG and, if requested, as CSV.
 pub(crate) fn write_figure(registry: &Registry, flags: &PlotFlags) -> Result<Status, CliError> {
     check_output(flags)?;
-    let (figure, digest) = match Subject::find(&flags.what)? {
+    let (figure, digest) = match Subject::find(&flags.input)? {
         Subject::Result(report) => runs::draw_result(registry, flags, &report)?,
         Subject::Table(path) => table::draw_table(registry, flags, &path)?,
         Subject::Scenario(path) if !wants_sweep_figure(flags) => runs::draw_scenario(registry, flags, &path)?,
@@ -62,11 +62,11 @@ fn check_output(flags: &PlotFlags) -> Result<(), CliError> {
     Ok(())
 }
 
-/// Fails if the file that `flag` names has another extension than `svg`.
+/// Fails if the file that `flag` names has an extension other than `svg`.
 pub(crate) fn check_extension(flag: &str, file: &Path) -> Result<(), CliError> {
     let Some(extension) = file.extension().filter(|extension| !extension.eq_ignore_ascii_case("svg")) else { return Ok(()) };
     let (extension, svg) = (extension.to_string_lossy().to_lowercase(), file.with_extension("svg"));
-    let hint = format!("write {flag} {} and convert it, for instance with rsvg-convert or Inkscape", svg.display());
+    let hint = format!("write {flag} {} and convert it, for example with rsvg-convert or Inkscape", svg.display());
     Err(CliError::Input(format!("{flag}: figures are written as SVG, not as .{extension}; {hint}")))
 }
 
@@ -83,5 +83,5 @@ fn reject_flags(flags: &PlotFlags, reason: &str, rejected: &[&str]) -> Result<()
         ("--at", !flags.at.is_empty()),
     ];
     given.retain(|(flag, _)| rejected.contains(flag));
-    subject::reject_flags(&flags.what, reason, &given)
+    subject::reject_flags(&flags.input, reason, &given)
 }

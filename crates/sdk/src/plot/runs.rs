@@ -22,12 +22,12 @@ const LINES_MAX: u64 = 6;
 
 /// Runs a scenario for each value of the varied keys, and draws the runs.
 pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
-    reject_flags(flags, "nothing varies (--vary KEY=A,B,C)", &["--x", "--y", "--by", "--at"])?;
+    reject_flags(flags, "no key is varied (--vary KEY=A,B,C)", &["--x", "--y", "--by", "--at"])?;
     let axes = grid(&flags.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
     let points: u64 = axes.iter().map(|axis| axis.values.len() as u64).product();
     if points > LINES_MAX {
         return Err(CliError::Input(format!(
-            "that would be {points} lines, but at most {LINES_MAX} can be distinguished; vary fewer values"
+            "the figure would have {points} lines, but the maximum is {LINES_MAX}; vary fewer values"
         )));
     }
     let mut groups = Vec::new();
@@ -47,7 +47,7 @@ pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path)
 
 /// Repeats the runs of a result and draws them.
 pub(super) fn draw_result(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
-    reject_flags(flags, "this is a result", &["--seeds", "--seed", "--set", "--vary", "--x", "--y", "--by", "--at"])?;
+    reject_flags(flags, "this is a stored result", &["--seeds", "--seed", "--set", "--vary", "--x", "--y", "--by", "--at"])?;
     let result = RunResult::read(registry, path)?;
     let run_error = |seed, failure: &RunFailure| result.run_error(seed, failure);
     let run_data = run_seeds(&result.plan, result.first_seed, result.seeds.unwrap_or(1), flags.threads, &run_error)?;
@@ -76,16 +76,17 @@ impl RunResult {
     pub(crate) fn read(registry: &Registry, path: &Path) -> Result<RunResult, CliError> {
         let bytes = std::fs::read(path).map_err(|error| CliError::io("read", path, &error))?;
         let input_error = |problem: &str| CliError::Input(format!("{}: {problem}", path.display()));
-        let report: Value = serde_json::from_slice(&bytes).map_err(|error| input_error(&format!("it is damaged: {error}")))?;
+        let report: Value =
+            serde_json::from_slice(&bytes).map_err(|error| input_error(&format!("the file is damaged: {error}")))?;
         let first_seed = report["seed"].as_u64().or(report["first_seed"].as_u64());
         let (Some(first_seed), Some(digest), true) = (first_seed, report["digest"].as_str(), report["scenario"].is_object())
         else {
-            return Err(input_error("this is not a report of quorate run: it has no seed, digest or scenario"));
+            return Err(input_error("not a report of quorate run: seed, digest or scenario is missing"));
         };
         let text = report["scenario"].to_string();
         let source = Source { name: path.display().to_string(), bytes: text.as_bytes() };
         let plan = parse_with(registry, &source, &[], &Files::default())
-            .map_err(|_| input_error(&format!("this quorate does not understand the scenario in it; {RERUN_HINT}")))?;
+            .map_err(|_| input_error(&format!("this version of quorate cannot parse the stored scenario; {RERUN_HINT}")))?;
         Ok(RunResult {
             path: path.to_path_buf(),
             plan,
@@ -96,7 +97,7 @@ impl RunResult {
         })
     }
 
-    /// An error in the result, with the advice to run the scenario again.
+    /// Builds an error about this result, with a hint to run the scenario again.
     fn error(&self, problem: &str) -> CliError {
         CliError::Input(format!("{}: {problem}; {RERUN_HINT}", self.path.display()))
     }
@@ -111,7 +112,9 @@ impl RunResult {
             return Ok(());
         }
         let commit_text = self.commit.as_ref().map_or(String::new(), |commit| format!(" ({commit})"));
-        Err(self.error(&format!("its runs have different digests now, because another version of quorate wrote it{commit_text}")))
+        Err(self.error(&format!(
+            "the runs now have different digests, because another version of quorate{commit_text} wrote the result"
+        )))
     }
 }
 
@@ -121,7 +124,7 @@ fn result_digest(groups: &[(String, Vec<RunData>)], is_combined: bool) -> Digest
     if is_combined || digests.len() > 1 { combined_digest(&digests) } else { digests[0] }
 }
 
-/// Draws the kind of figure that the flags name, or else the one that suits the runs.
+/// Draws the kind of figure that `--kind` selects, or else the default for these runs. Each group is a labelled line.
 fn draw_figure(flags: &PlotFlags, plan: &Plan, groups: &[(String, Vec<RunData>)]) -> Result<Figure, CliError> {
     let kind = match flags.kind {
         None => default_kind(plan, &groups[0].1),
@@ -130,13 +133,13 @@ fn draw_figure(flags: &PlotFlags, plan: &Plan, groups: &[(String, Vec<RunData>)]
         Some(PlotKind::Percentiles) => FigureKind::Percentiles,
         Some(PlotKind::Availability) => FigureKind::Availability,
         Some(PlotKind::Sweep) => {
-            return Err(CliError::Input("--kind sweep: nothing varies; add --vary KEY=A,B,C".to_string()));
+            return Err(CliError::Input("--kind sweep: no key is varied; add --vary KEY=A,B,C".to_string()));
         }
         Some(PlotKind::Claims | PlotKind::Costs) => {
-            return Err(CliError::Input("--kind: only tables have claims and costs; quorate list tables lists them".to_string()));
+            return Err(CliError::Input("--kind: only tables have claims and costs; see quorate list tables".to_string()));
         }
     };
-    draw(kind, plan, groups).map_err(|reason| CliError::Input(format!("{}: {reason}", flags.what.display())))
+    draw(kind, plan, groups).map_err(|reason| CliError::Input(format!("{}: {reason}", flags.input.display())))
 }
 
 /// Runs consecutive seeds in parallel. On failure, returns the error of the lowest failing seed.
@@ -148,7 +151,10 @@ pub(crate) fn run_seeds(
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
 ) -> Result<Vec<RunData>, CliError> {
     if first_seed.checked_add(seeds.saturating_sub(1)).is_none() {
-        return Err(CliError::Input(format!("{seeds} seeds that start with {first_seed} go beyond the last seed, {}", u64::MAX)));
+        return Err(CliError::Input(format!(
+            "{seeds} seeds starting at {first_seed} exceed the largest possible seed, {}",
+            u64::MAX
+        )));
     }
     run_jobs(threads, seeds, "seeds", |index| {
         let seed = first_seed + index;

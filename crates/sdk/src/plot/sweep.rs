@@ -14,10 +14,9 @@ use quorate_lab::figures::{Figure, SweepFigure, SweepFigureOptions, default_meas
 use quorate_lab::sweep::{Manifest, PointSummariser, PointSummary, RowDigest};
 use std::path::Path;
 
-/// Default number of seeds for each point.
+/// Default number of seeds for each point (combination of parameter values).
 const SEEDS_DEFAULT: u64 = 100;
 
-/// Draws the results in the folder of a sweep.
 pub(super) fn draw_folder(registry: &Registry, flags: &PlotFlags, folder: &Path) -> Result<(Figure, Digest), CliError> {
     reject_flags(flags, "this is the result of a sweep", &["--seeds", "--seed", "--set", "--vary"])?;
     let results = Results::open(folder)?;
@@ -29,8 +28,9 @@ pub(super) fn draw_folder(registry: &Registry, flags: &PlotFlags, folder: &Path)
 
 /// Runs a scenario over a grid and draws the result.
 pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
-    let folder = tempfile::tempdir().map_err(|error| CliError::System(format!("cannot make a folder for the runs: {error}")))?;
-    let sweep = SweepFlags {
+    let folder =
+        tempfile::tempdir().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
+    let sweep_flags = SweepFlags {
         file: path.to_path_buf(),
         vary: flags.vary.clone(),
         seeds: flags.seeds.map_or(SEEDS_DEFAULT, u64::from),
@@ -42,15 +42,15 @@ pub(super) fn draw_scenario(registry: &Registry, flags: &PlotFlags, path: &Path)
         threads: flags.threads,
     };
     let plan = scenario_file::load(registry, path, &flags.set)?;
-    let sweep = plan_sweep(registry, &sweep)?;
-    // Detect impossible figures before running anything.
+    let sweep = plan_sweep(registry, &sweep_flags)?;
+    // Validate the figure's flags before running anything.
     let default_metric = default_measure(&plan);
     plan_figure(flags, &sweep.manifest, default_metric.clone())?;
     run_parts(&sweep, folder.path(), 0..sweep.manifest.partitioning.parts(), &thread_pool(flags.threads)?)?;
     draw_results(flags, &Results::open(folder.path())?, default_metric)
 }
 
-/// Decides what to draw from the flags, and rejects impossible figures.
+/// Decides what to draw from the flags, and rejects flags that do not fit the sweep.
 fn plan_figure(flags: &PlotFlags, manifest: &Manifest, default_metric: Option<String>) -> Result<SweepFigure, CliError> {
     if !matches!(flags.kind, None | Some(PlotKind::Sweep)) {
         let hint = "plot the scenario instead: quorate plot FILE --vary KEY=A,B --kind latency";
@@ -81,7 +81,7 @@ pub(crate) fn draw_summaries(results: &Results, figure: &SweepFigure) -> Result<
     Ok(figure.figure(&summaries))
 }
 
-/// Summarises the column of the figure at one point.
+/// Summarises the plotted metric at one point.
 fn summarise_point(
     results: &Results,
     figure: &SweepFigure,

@@ -14,16 +14,16 @@ use std::path::Path;
 /// Runs a table and draws its claims or costs.
 pub(super) fn draw_table(registry: &Registry, flags: &PlotFlags, path: &Path) -> Result<(Figure, Digest), CliError> {
     let rejected = ["--seed", "--vary", "--x", "--by", "--at"];
-    reject_flags(flags, "this is a table, whose columns say what varies", &rejected)?;
+    reject_flags(flags, "this is a table, which defines its own parameters", &rejected)?;
     let plan = load_plan(registry, path, &flags.set, flags.seeds)?;
     let report = run_plan(&plan, flags.threads)?;
     let name_filter = flags.y.as_deref().unwrap_or_default();
     let figure = match flags.kind {
         None => default_figure(&plan, &report, name_filter),
-        Some(_) if report.comparison.is_some() => Err(format!("{} has one kind of figure; remove --kind", report.name)),
+        Some(_) if report.comparison.is_some() => Err(format!("{} has only one kind of figure; remove --kind", report.name)),
         Some(PlotKind::Claims) => claims_figure(&report, name_filter),
         Some(PlotKind::Costs) => costs_figure(&plan, &report, name_filter),
-        Some(_) => Err("a table is drawn with --kind claims or --kind costs".to_string()),
+        Some(_) => Err("a table supports only --kind claims and --kind costs".to_string()),
     };
     let cells = report.rows.iter().flat_map(|row| &row.cells);
     let digests: Vec<Digest> = cells.filter_map(|cell| Some(cell.provenance.as_ref()?.digest)).collect();

@@ -6,7 +6,7 @@ mod runs;
 mod sweep;
 mod table;
 
-pub(crate) use runs::{Origin, file_name, page};
+pub(crate) use runs::{ScenarioSource, page, safe_file_name};
 
 use crate::files::write_file;
 use crate::flags::ReportFlags;
@@ -20,9 +20,9 @@ use quorate_lab::report::html;
 use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
 use quorate_trace::{RunInfo, selection_for};
 
-/// Writes the page. The exit status is the verdict on a scenario or result.
+/// Writes the page. For a scenario or a stored result, the exit status reflects the verdict.
 pub(crate) fn write_report(registry: &Registry, flags: &ReportFlags) -> Result<Status, CliError> {
-    let (page, status) = match Subject::find(&flags.what)? {
+    let (page, status) = match Subject::find(&flags.input)? {
         Subject::Scenario(path) => runs::scenario_page(registry, flags, &path)?,
         Subject::Result(path) => runs::result_page(registry, flags, &path)?,
         Subject::Table(path) => (table::table_page(registry, flags, &path)?, Status::Held),
@@ -34,9 +34,9 @@ pub(crate) fn write_report(registry: &Registry, flags: &ReportFlags) -> Result<S
 }
 
 /// Rejects `--seed`, `--seeds` and `--set`, which cannot change a stored result.
-fn reject_run_flags(flags: &ReportFlags, subject: &str) -> Result<(), CliError> {
+fn reject_run_flags(flags: &ReportFlags, reason: &str) -> Result<(), CliError> {
     let given = [("--seeds", flags.seeds.is_some()), ("--seed", flags.seed.is_some()), ("--set", !flags.set.is_empty())];
-    subject::reject_flags(&flags.what, subject, &given)
+    subject::reject_flags(&flags.input, reason, &given)
 }
 
 /// A run with its trace, for the diagram on the page.
@@ -72,7 +72,7 @@ fn render_page(title: &str, subtitle: &str, above: &str, below: &str, traced_run
     quorate_trace::html::report(&report, traced_run.map(|traced| (&traced.trace, &traced.run_info)))
 }
 
-/// The figures as HTML; empty if there are none.
+/// Renders the figures as HTML, or returns an empty string if there are none.
 fn figures_html(figures: &[Figure]) -> String {
     let figure_html = |figure: &Figure| format!("<figure>{}</figure>\n", figure.to_element());
     match figures {

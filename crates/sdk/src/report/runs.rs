@@ -29,46 +29,46 @@ pub(super) fn scenario_page(registry: &Registry, flags: &ReportFlags, path: &Pat
     let seeds = Seeds::UntilDecided(flags.seeds.or(flags.seed.map(|_| 1)).unwrap_or(plan.ci.seeds).into());
     let run_error = |seed, failure: &RunFailure| run_error(path, &flags.set, seed, failure);
     let (report, _) = thread_pool(flags.threads)?.install(|| check::run_seeds(&plan, seeds, path, &run_error))?;
-    let origin = Origin::File { path, sets: &flags.set };
+    let origin = ScenarioSource::File { path, sets: &flags.set };
     Ok((page(&plan, &report, &origin, flags.threads, &run_error)?, report.verdict.into()))
 }
 
 /// Repeats the runs of a result, because the page shows more than the result contains.
 pub(super) fn result_page(registry: &Registry, flags: &ReportFlags, path: &Path) -> Result<(String, Status), CliError> {
-    reject_run_flags(flags, "this is a result")?;
+    reject_run_flags(flags, "this is a stored result")?;
     let mut result = RunResult::read(registry, path)?;
     result.plan.seed = result.first_seed;
     let run_error = |seed, failure: &RunFailure| result.run_error(seed, failure);
     let seeds = Seeds::All(result.seeds.unwrap_or(1));
     let (report, runs) = thread_pool(flags.threads)?.install(|| check::run_seeds(&result.plan, seeds, path, &run_error))?;
     result.check_digest(if result.seeds.is_some() { report.digest } else { runs[0].digest })?;
-    Ok((page(&result.plan, &report, &Origin::Page, flags.threads, &run_error)?, report.verdict.into()))
+    Ok((page(&result.plan, &report, &ScenarioSource::Page, flags.threads, &run_error)?, report.verdict.into()))
 }
 
-/// Where the reader of the page gets the scenario from, which determines the replay commands.
-pub(crate) enum Origin<'a> {
+/// Where a reader of the page can find the scenario. This determines the replay commands.
+pub(crate) enum ScenarioSource<'a> {
     /// A file, with the values of `--set`.
     File { path: &'a Path, sets: &'a [String] },
     /// The copy of the scenario embedded in the page.
     Page,
 }
 
-impl Origin<'_> {
+impl ScenarioSource<'_> {
     fn replay(&self, plan: &Plan, seed: u64) -> String {
         match self {
-            Origin::File { path, sets } => replay_command(path, sets, seed),
-            Origin::Page => format!("{} run {} --seed {seed}", program(), saved_file_name(&plan.name)),
+            ScenarioSource::File { path, sets } => replay_command(path, sets, seed),
+            ScenarioSource::Page => format!("{} run {} --seed {seed}", program(), saved_file_name(&plan.name)),
         }
     }
 }
 
-/// The file name under which readers save the scenario.
+/// Returns the file name that the page suggests for saving the embedded scenario.
 fn saved_file_name(name: &str) -> String {
-    shell_quoted(&format!("{}.toml", file_name(name)))
+    shell_quoted(&format!("{}.toml", safe_file_name(name)))
 }
 
 /// Removes special characters from a name, for use in a file name.
-pub(crate) fn file_name(name: &str) -> String {
+pub(crate) fn safe_file_name(name: &str) -> String {
     name.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '-').take(80).collect()
 }
 
@@ -79,7 +79,7 @@ const DRAWN_RUNS_MAX: u64 = 1_000;
 pub(crate) fn page(
     plan: &Plan,
     report: &MultiRunReport<'_>,
-    origin: &Origin<'_>,
+    origin: &ScenarioSource<'_>,
     threads: Option<u16>,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
 ) -> Result<String, CliError> {
@@ -114,8 +114,9 @@ pub(crate) fn page(
     above += &figures_html(&figures);
     let mut below = String::new();
     if report.seeds > 1 {
-        let reason = if failing_seed.is_some() { "one that fails" } else { "the first" };
-        above += &format!("<section id=\"of\"><p>The following is about the run with seed {seed}, {reason}.</p></section>\n");
+        let reason = if failing_seed.is_some() { "which fails" } else { "the first one" };
+        above +=
+            &format!("<section id=\"of\"><p>The sections below describe the run with seed {seed}, {reason}.</p></section>\n");
         below += &Section { heading: "Metrics of all seeds", ..report.metrics() }.to_html();
     }
     above += &format!("<div class=\"parts\">\n{}</div>\n", traced_run.sections());
@@ -128,8 +129,8 @@ pub(crate) fn page(
         commands.insert(0, ("all seeds".to_string(), all_seeds_command));
     }
     let caption = match origin {
-        Origin::File { .. } => "The scenario as it was run".to_string(),
-        Origin::Page => format!("The scenario as it was run: save it as {}", saved_file_name(&plan.name)),
+        ScenarioSource::File { .. } => "The scenario as it was run".to_string(),
+        ScenarioSource::Page => format!("The scenario as it was run: save it as {}", saved_file_name(&plan.name)),
     };
     let run_digest = traced_run.run.outcome.digest.to_string();
     let (digest, facts) = match report.seeds {
@@ -137,7 +138,7 @@ pub(crate) fn page(
         _ => (report.digest.to_string(), vec![("digest of the run shown", run_digest)]),
     };
     let source = Source {
-        version: crate::version::LONG,
+        version: crate::version::VERSION_TEXT,
         subject: format!("scenario {}, {seeds_text}", plan.name),
         digest,
         commands,
@@ -148,7 +149,7 @@ pub(crate) fn page(
     Ok(render_page(&plan.name, subtitle.trim(), &above, &(below + &source.to_html()), Some(&traced_run)))
 }
 
-/// Returns the observation of a case. For a single seed, strips the phrases that count runs.
+/// Returns the observed value of an expectation or check. For a single seed, strips the phrases that count runs.
 fn describe_observation(seeds: u64, case: &Case) -> String {
     match (seeds, case.observed.split_once("in the first: ")) {
         (1, Some((_, evidence))) => evidence.to_string(),

@@ -52,18 +52,17 @@ pub(super) fn sweep_page(registry: &Registry, flags: &ReportFlags, folder: &Path
         first_failure.and_then(|(point, seed)| Some((scenario_copy::plan(registry, folder, manifest, point)?, seed)));
     // If the run cannot be repeated, the page omits the diagram but still shows the replay command.
     let traced_run = failing_run.as_ref().and_then(|(plan, seed)| TracedRun::record(plan, *seed).ok());
-    let mut commands = vec![("the sweep".to_string(), resume_command(manifest, folder))];
-    commands
-        .extend(first_failure.map(|(point, seed)| ("the first that failed".to_string(), replay_command(manifest, point, seed))));
+    let mut commands = vec![("whole sweep".to_string(), resume_command(manifest, folder))];
+    commands.extend(first_failure.map(|(point, seed)| ("first failed run".to_string(), replay_command(manifest, point, seed))));
     let source = Source {
-        version: crate::version::LONG,
+        version: crate::version::VERSION_TEXT,
         subject: format!("sweep of scenario {}, {seeds_text}", manifest.scenario),
         digest: digest.to_string(),
         commands,
         facts: vec![("plan", manifest.plan.to_string())],
         text: (
-            "The scenario, before the sweep sets its keys".to_string(),
-            scenario_copy::text(folder, manifest).unwrap_or_else(|| format!("{} cannot be read any more.", manifest.file)),
+            "The scenario, without the sweep's overrides".to_string(),
+            scenario_copy::text(folder, manifest).unwrap_or_else(|| format!("{} can no longer be read.", manifest.file)),
         ),
     };
     let summary = plan.map_or(String::new(), |plan| plan.summary);

@@ -18,20 +18,20 @@ use std::path::Path;
 /// Runs a table and builds its page, with a diagram of the first run that failed a check.
 pub(super) fn table_page(registry: &Registry, flags: &ReportFlags, path: &Path) -> Result<String, CliError> {
     let seed_flag = [("--seed", flags.seed.is_some())];
-    reject_flags(&flags.what, "this is a table, whose scenarios have seeds of their own", &seed_flag)?;
+    reject_flags(&flags.input, "this is a table, whose scenarios set their own seeds", &seed_flag)?;
     let plan = load_plan(registry, path, &flags.set, flags.seeds)?;
     let report = run_plan(&plan, flags.threads)?;
 
-    let words = [
+    let labels = [
         (CellVerdict::Differs, "differ"),
         (CellVerdict::Undecided, "are undecided"),
         (CellVerdict::Agrees, "agree"),
         (CellVerdict::NotBuilt, "are not built"),
     ];
-    let counts = words.map(|(verdict, words)| (report.count(verdict), words)).into_iter().filter(|(count, _)| *count > 0);
-    let counts: Vec<String> = counts.map(|(count, words)| format!("{count} {words}")).collect();
+    let counts = labels.map(|(verdict, label)| (report.count(verdict), label)).into_iter().filter(|(count, _)| *count > 0);
+    let counts: Vec<String> = counts.map(|(count, label)| format!("{count} {label}")).collect();
     let summary = match &counts[..] {
-        [] => "Nothing to compare with".to_string(),
+        [] => "No published values to compare with".to_string(),
         counts => format!("Of the cells, {}", counts.join(", ")),
     };
     let mut above = format!(
@@ -40,41 +40,41 @@ pub(super) fn table_page(registry: &Registry, flags: &ReportFlags, path: &Path) 
         report.runs,
         report.to_html()
     );
-    // The default figure of a table with fitted exponents already is that of its costs.
+    // If the table fits growth exponents, the default figure already shows the costs.
     let costs = costs_figure(&plan, &report, "").ok().filter(|_| !report.has_growth());
     let figures: Vec<Figure> = default_figure(&plan, &report, "").into_iter().chain(costs).collect();
     above += &figures_html(&figures);
 
-    let failing_run = first_failed(&plan, &report);
+    let failing_run = first_failed_run(&plan, &report);
     let traced_run = failing_run.and_then(|(plan, seed)| TracedRun::record(plan, seed).ok());
-    let mut command = format!("quorate table {}", shell_quoted(&flags.what.display().to_string()));
+    let mut command = format!("quorate table {}", shell_quoted(&flags.input.display().to_string()));
     flags.seeds.iter().for_each(|seeds| command += &format!(" --seeds {seeds}"));
     flags.set.iter().for_each(|set| command += &format!(" --set {}", shell_quoted(set)));
     let digests: Vec<_> = provenance(&report).map(|provenance| provenance.digest).collect();
     let source = Source {
-        version: crate::version::LONG,
+        version: crate::version::VERSION_TEXT,
         subject: format!("table {}, {} runs", report.name, report.runs),
         digest: combined_digest(&digests).to_string(),
-        commands: vec![("the table".to_string(), command)],
-        facts: vec![("numbers from", report.source.clone())],
+        commands: vec![("whole table".to_string(), command)],
+        facts: vec![("source", report.source.clone())],
         text: ("The table".to_string(), String::from_utf8_lossy(SourceTexts::read(path)?.source().bytes).into_owned()),
     };
     Ok(render_page(&report.name, &report.summary, &above, &source.to_html(), traced_run.as_ref()))
 }
 
-/// The runs behind each measured cell.
+/// Yields the record of which runs produced each measured cell.
 fn provenance(report: &TableReport) -> impl Iterator<Item = &Provenance> {
     report.rows.iter().flat_map(|row| &row.cells).filter_map(|cell| cell.provenance.as_ref())
 }
 
 /// The plan and the seed of the first run that failed a check.
-fn first_failed<'p>(plan: &'p TablePlan, report: &TableReport) -> Option<(&'p Plan, u64)> {
+fn first_failed_run<'p>(plan: &'p TablePlan, report: &TableReport) -> Option<(&'p Plan, u64)> {
     let first_failed_seed = |cell: &Cell| cell.failed_checks.iter().find_map(|check| check.first_failed_seed);
     let mut cells = report.rows.iter().flat_map(|row| &row.cells);
     let (provenance, seed) = cells.find_map(|cell| Some((cell.provenance.as_ref()?, first_failed_seed(cell)?)))?;
-    let ran_in_cell = |scenario: &TableScenario| {
+    let is_scenario_of_cell = |scenario: &TableScenario| {
         let set = scenario.overrides.iter().map(|change| format!("{}={}", change.key, change.value));
         scenario.path == provenance.scenario && set.eq(provenance.set.iter().cloned())
     };
-    plan.scenarios().find(|(scenario, _)| ran_in_cell(scenario)).map(|(_, plan)| (plan, seed))
+    plan.scenarios().find(|(scenario, _)| is_scenario_of_cell(scenario)).map(|(_, plan)| (plan, seed))
 }

@@ -1,4 +1,5 @@
-//! Reads and writes the folder of a sweep. Files are written atomically, and leftovers of interrupted processes are removed.
+//! Reads and writes the folder of a sweep: a manifest, and numbered parts, which are Parquet files with consecutive rows. Several
+//! processes may share the folder. Files are written atomically, and temporary files of interrupted processes are removed.
 
 use super::part::{self, Part, PartError};
 use crate::files::{Overwrite, write_atomically};
@@ -11,12 +12,10 @@ use std::time::Duration;
 
 /// The manifest, which describes the sweep.
 const MANIFEST_FILE: &str = "sweep.json";
-/// Prefix of temporary files.
 const TEMPORARY_PREFIX: &str = ".quorate-";
-/// Temporary files of other hosts are removed after this time without a write.
+/// Temporary files of other hosts are removed if they have not been modified for this long.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3_600);
 
-/// The folder of a sweep.
 #[derive(Clone, Debug)]
 pub(crate) struct Folder {
     pub(crate) path: PathBuf,
@@ -44,7 +43,7 @@ impl Folder {
             Err(error) => return Err(CliError::io("read", &path, &error)),
         };
         let document: serde_json::Value = serde_json::from_slice(&bytes)
-            .map_err(|error| CliError::Input(format!("{}: it is damaged: {error}; {RERUN_HINT}", path.display())))?;
+            .map_err(|error| CliError::Input(format!("{}: the file is damaged: {error}; {RERUN_HINT}", path.display())))?;
         let input_error = |problem: String| CliError::Input(format!("{}: {problem}", path.display()));
         Manifest::from_json(&document).map(Some).map_err(|error| match error {
             ManifestError::Version(problem) => input_error(format!("{problem}; use that version, or another folder")),
@@ -57,7 +56,7 @@ impl Folder {
     /// # Errors
     /// If the folder contains another sweep or cannot be written.
     pub(crate) fn claim(&self, manifest: &Manifest) -> Result<(), CliError> {
-        fs::create_dir_all(&self.path).map_err(|error| CliError::io("make the folder", &self.path, &error))?;
+        fs::create_dir_all(&self.path).map_err(|error| CliError::io("create the folder", &self.path, &error))?;
         if let Some(existing) = self.manifest()? {
             return self.check_same_sweep(manifest, &existing);
         }
@@ -79,7 +78,7 @@ impl Folder {
         }
         let differences = manifest.differences(existing).join("; ");
         let path = self.path.display();
-        Err(CliError::Input(format!("another sweep is in {path}: {differences}\nchoose another folder with --out")))
+        Err(CliError::Input(format!("{path} contains another sweep: {differences}\nchoose another folder with --out")))
     }
 
     /// Reads a part and verifies its checksum. The outer error is an I/O failure, and the inner error is a missing or invalid
@@ -93,7 +92,6 @@ impl Folder {
         }
     }
 
-    /// Writes the file of a part.
     pub(crate) fn write_part(&self, part: u64, bytes: &[u8]) -> Result<(), CliError> {
         let path = self.part_path(part);
         self.write(&path, bytes, Overwrite::Always).map_err(|error| CliError::io("write", &path, &error))
@@ -173,14 +171,14 @@ fn host() -> String {
     name.chars().filter(char::is_ascii_alphanumeric).take(40).collect()
 }
 
-/// Whether a process of this host is alive; true if that cannot be determined.
+/// Whether a process on this host is alive. Assumes that it is if the system does not say.
 #[cfg(unix)]
-fn is_alive(process: i32) -> bool {
-    let process = rustix::process::Pid::from_raw(process);
-    process.is_some_and(|process| rustix::process::test_kill_process(process) != Err(rustix::io::Errno::SRCH))
+fn is_alive(pid: i32) -> bool {
+    let pid = rustix::process::Pid::from_raw(pid);
+    pid.is_some_and(|pid| rustix::process::test_kill_process(pid) != Err(rustix::io::Errno::SRCH))
 }
 
 #[cfg(not(unix))]
-fn is_alive(process: i32) -> bool {
-    process == std::process::id() as i32
+fn is_alive(pid: i32) -> bool {
+    pid == std::process::id() as i32
 }

@@ -1,5 +1,5 @@
-//! `quorate merge`: checks that all parts are complete and undamaged, and summarises each point. Summaries are written only after
-//! everything was read.
+//! `quorate merge`: verifies that all parts (Parquet files) of a sweep are present and intact, and summarises each point
+//! (combination of parameter values). The summary files are written only after all parts have been read.
 
 use super::read::Results;
 use super::{replay_command, varied_set_args};
@@ -12,17 +12,15 @@ use quorate_lab::sweep::{Manifest, PointSummariser, PointSummary, RowDigest, to_
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
-/// The summary of a complete sweep.
 pub(crate) struct Merged {
     pub(crate) manifest: Manifest,
     /// The digest of all rows.
     pub(crate) digest: Digest,
     pub(crate) points: Vec<PointSummary>,
     /// The paths of the CSV and Markdown summaries.
-    summaries: [PathBuf; 2],
+    summary_paths: [PathBuf; 2],
 }
 
-/// Merges a sweep and prints its summary.
 pub(crate) fn print_summary(flags: &MergeFlags) -> Result<Status, CliError> {
     let merged = merge_folder(&flags.folder)?;
     print_as(flags.format, || merged.to_text(&flags.folder), || merged.to_json())
@@ -37,7 +35,7 @@ pub(crate) fn merge_folder(path: &Path) -> Result<Merged, CliError> {
     let csv = folder.write_text("summary.csv", &to_csv(manifest, &points))?;
     let markdown = folder.write_text("summary.md", &to_markdown(manifest, &points, &digest.to_string()))?;
     folder.remove_leftovers()?;
-    Ok(Merged { manifest: results.manifest, digest, points, summaries: [csv, markdown] })
+    Ok(Merged { manifest: results.manifest, digest, points, summary_paths: [csv, markdown] })
 }
 
 /// Reads all rows, and returns their digest and a summary of each point.
@@ -92,7 +90,7 @@ pub(crate) fn finish_summary(
 }
 
 impl Merged {
-    /// The sum of a count over all points.
+    /// Sums a count over all points.
     fn total(&self, count: impl Fn(&PointSummary) -> u64) -> u64 {
         self.points.iter().map(count).sum()
     }
@@ -118,9 +116,9 @@ impl Merged {
         let held = manifest.rows() - failed - undecided;
         text += &format!("runs: {held} held, {failed} failed, {undecided} undecided\n");
         if let Some((point, seed)) = self.first_failed() {
-            text += &format!("the first failure: {}\n", replay_command(manifest, point, seed));
+            text += &format!("first failure: {}\n", replay_command(manifest, point, seed));
         }
-        let [csv, markdown] = self.summaries.each_ref().map(|path| shell_quoted(&path.display().to_string()));
+        let [csv, markdown] = self.summary_paths.each_ref().map(|path| shell_quoted(&path.display().to_string()));
         let rows = shell_quoted(&folder.join("part-*.parquet").display().to_string());
         text + &format!("summaries: {csv}, {markdown}\nrows: {rows}\n")
     }
@@ -139,7 +137,7 @@ impl Merged {
             "failed": self.total(|point| point.failed),
             "undecided": self.total(|point| point.undecided),
             "first_failed": first_failure,
-            "summaries": self.summaries.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
+            "summaries": self.summary_paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
         })
     }
 }

@@ -1,6 +1,6 @@
-//! `quorate sweep`: runs a scenario over a grid of settings and many seeds, and writes Parquet files. Each run is one *row*. A
-//! *part* is a file of consecutive rows, and a *shard* is a range of parts. Intact parts are kept, so the same command resumes an
-//! interrupted sweep.
+//! `quorate sweep`: runs a scenario over a grid of settings and many seeds, and writes Parquet files. A *point* is one
+//! combination of settings, and each run is one *row*. A *part* is a file of consecutive rows, and a *shard* is a range of parts.
+//! Intact parts are kept, so the same command resumes an interrupted sweep.
 
 mod columns;
 mod folder;
@@ -29,7 +29,7 @@ use std::ops::Range;
 use std::path::Path;
 use work::WorkError;
 
-/// Runs the missing parts of the sweep or of a shard, or only lists the incomplete shards.
+/// Runs the missing parts of the sweep or of a shard, or with `--missing` lists the incomplete shards.
 pub(crate) fn run_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Status, CliError> {
     let sweep = plan_sweep(registry, flags)?;
     let folder = Folder::new(&flags.out);
@@ -90,7 +90,6 @@ fn incomplete_shards(
     Ok((1..=shard_count).filter(is_incomplete).collect())
 }
 
-/// Runs the missing and damaged parts.
 fn run_missing_parts(
     flags: &SweepFlags,
     sweep: &Sweep,
@@ -108,7 +107,7 @@ fn run_missing_parts(
         let message = format!("{}: {}", folder.part_path(part).display(), error.describe());
         match error {
             PartError::Missing => {}
-            PartError::Damaged => print_to_stderr(&format!("{message}, and runs again\n")),
+            PartError::Damaged => print_to_stderr(&format!("{message}; running it again\n")),
             PartError::Foreign(_) | PartError::Misplaced(_) => {
                 return Err(CliError::Input(format!("{message}; move it elsewhere")));
             }
@@ -124,24 +123,24 @@ fn run_missing_parts(
     let result = work::run_and_write(sweep, folder, &parts_to_run, pool, &progress);
     progress.finish_and_clear();
     result.map_err(|error| match error {
-        WorkError::Command(error) => error,
+        WorkError::Other(error) => error,
         WorkError::Run(row, failure) => error_for_failed_row(flags, manifest, row, &failure),
     })
 }
 
-/// Runs these parts even if they exist. Used by the benchmark.
+/// Runs these parts even if they exist, without a progress bar. Used by `bench` and `plot`.
 pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &rayon::ThreadPool) -> Result<(), CliError> {
     let folder = Folder::new(path);
     folder.claim(&sweep.manifest)?;
     let parts: Vec<u64> = parts.collect();
     let result = work::run_and_write(sweep, &folder, &parts, pool, &indicatif::ProgressBar::hidden());
     result.map_err(|error| match error {
-        WorkError::Command(error) => error,
+        WorkError::Other(error) => error,
         WorkError::Run(_, failure) => CliError::Input(failure.to_string()),
     })
 }
 
-/// Used by the benchmark. A missing part counts as 0 bytes.
+/// Sums the file sizes of all parts. A missing part counts as 0 bytes.
 #[cfg(feature = "protocols")]
 pub(crate) fn total_part_size_bytes(sweep: &Sweep, path: &Path) -> u64 {
     let folder = Folder::new(path);
@@ -149,7 +148,7 @@ pub(crate) fn total_part_size_bytes(sweep: &Sweep, path: &Path) -> u64 {
     (0..sweep.manifest.partitioning.parts()).map(size).sum()
 }
 
-/// Parses the scenario at every point of the grid, so that errors show before anything runs.
+/// Parses the scenario at every point of the grid, so that errors are reported before anything runs.
 pub(crate) fn plan_sweep(registry: &Registry, flags: &SweepFlags) -> Result<Sweep, CliError> {
     let overrides = scenario_file::overrides(&flags.set)?;
     let axes = grid(&flags.vary, &overrides).map_err(CliError::Input)?;
@@ -204,13 +203,13 @@ fn describe_error_at_point(axes: &[Axis], varied: &[Override], error: CliError) 
         }
     }
     // The value may be invalid only in combination with others.
-    let combination_note = if varied.len() > 1 { format!("this happens with {}\n", vary_flags(varied)) } else { String::new() };
+    let combination_note = if varied.len() > 1 { format!("this occurs with {}\n", vary_flags(varied)) } else { String::new() };
     if !text.is_empty() {
         return CliError::Rendered(text + &combination_note);
     }
     match error {
         CliError::InvalidFile(..) if !varied.is_empty() => {
-            CliError::Rendered(format!("{}this happens with {}\n", error.text(), vary_flags(varied)))
+            CliError::Rendered(format!("{}this occurs with {}\n", error.text(), vary_flags(varied)))
         }
         error => error,
     }
@@ -242,12 +241,10 @@ fn all_set_args(manifest: &Manifest, point: u64) -> Vec<String> {
     [&manifest.set[..], &varied_set_args(manifest, point)].concat()
 }
 
-/// The scenario of the sweep as an argument on a command line.
 fn scenario_argument(manifest: &Manifest) -> String {
     shell_quoted(&library::display_name(Path::new(&manifest.file)))
 }
 
-/// The command that replays a row.
 pub(crate) fn replay_command(manifest: &Manifest, point: u64, seed: u64) -> String {
     let line = format!("{} run {} --seed {seed}", program(), scenario_argument(manifest));
     all_set_args(manifest, point).iter().fold(line, |line, set| line + " --set " + &shell_quoted(set))

@@ -1,5 +1,5 @@
-//! Encodes and decodes the parts of a sweep as Parquet files. The encoding is deterministic. Each part identifies its sweep and
-//! rows, and contains a checksum of the whole file.
+//! Encodes and decodes the parts of a sweep. A part is a Parquet file with consecutive rows, one per run. The encoding is
+//! deterministic. The metadata identifies the sweep and the rows, and contains a checksum of the whole file.
 
 use super::columns::{hex_column, parse_hex};
 use bytes::Bytes;
@@ -29,22 +29,22 @@ const VERDICTS: [VerdictStatus; 3] = [VerdictStatus::Held, VerdictStatus::Failed
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum PartError {
     Missing,
-    /// The file is truncated or damaged. The part must run again.
+    /// The file is truncated or damaged, so its runs must be repeated.
     Damaged,
     /// The file is intact, but belongs to a different sweep or version. Holds the explanation.
     Foreign(String),
-    /// The file is another part of this sweep, with this number.
+    /// The file is a different part of this sweep. Holds the number of that part.
     Misplaced(u64),
 }
 
 impl PartError {
-    /// Completes a sentence about the file: `part-00003.parquet: it is missing`.
+    /// Returns the message that follows the file name, as in `part-00003.parquet: the file is missing`.
     pub(crate) fn describe(&self) -> String {
         match self {
-            PartError::Missing => "it is missing".to_string(),
-            PartError::Damaged => "it is truncated or damaged".to_string(),
+            PartError::Missing => "the file is missing".to_string(),
+            PartError::Damaged => "the file is truncated or damaged".to_string(),
             PartError::Foreign(reason) => reason.clone(),
-            PartError::Misplaced(part) => format!("it is a copy of part {part} of this sweep"),
+            PartError::Misplaced(part) => format!("the file is a copy of part {part} of this sweep"),
         }
     }
 }
@@ -89,7 +89,7 @@ pub(crate) fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResu
     }
     let mut bytes = file.into_inner()?;
     let checksum_start =
-        checksum_offset(&bytes).ok_or_else(|| ParquetError::General("there is no place for the checksum".to_string()))?;
+        checksum_offset(&bytes).ok_or_else(|| ParquetError::General("the footer has no checksum placeholder".to_string()))?;
     let checksum = format!("{:016x}", compute_checksum(&bytes));
     bytes[checksum_start..checksum_start + checksum.len()].copy_from_slice(checksum.as_bytes());
     Ok(bytes)
@@ -212,18 +212,20 @@ pub(crate) fn open(manifest: &Manifest, part: u64, bytes: Vec<u8>) -> Result<Par
         |key: &str| metadata.iter().find(|entry| entry.key == key).and_then(|entry| entry.value.clone()).unwrap_or_default();
     let format = metadata_value("quorate.format");
     if format != FORMAT.to_string() {
-        return Err(PartError::Foreign(format!("it has format {format}, but this quorate reads format {FORMAT}")));
+        return Err(PartError::Foreign(format!(
+            "the file has format {format}, but this version of quorate reads format {FORMAT}"
+        )));
     }
     let version = metadata_value("quorate.version");
     if version != manifest.quorate {
         return Err(PartError::Foreign(format!(
-            "it was made by quorate {version}, but the sweep by version {}",
+            "the file was written by quorate {version}, but the sweep was started by version {}",
             manifest.quorate
         )));
     }
     let plan = metadata_value("quorate.plan");
     if plan != manifest.plan.to_string() {
-        return Err(PartError::Foreign(format!("it belongs to another sweep, with plan {plan}")));
+        return Err(PartError::Foreign(format!("the file belongs to another sweep, with plan {plan}")));
     }
     let number = metadata_value("quorate.part").parse().map_err(|_| PartError::Damaged)?;
     if number != part {
@@ -241,12 +243,11 @@ pub(crate) fn open(manifest: &Manifest, part: u64, bytes: Vec<u8>) -> Result<Par
 
 /// Reads the rows of a part in order, in blocks.
 pub(crate) struct PartRows {
-    next: u64,
+    next_row: u64,
     digests: ColumnReaderImpl<ByteArrayType>,
     verdicts: ColumnReaderImpl<ByteArrayType>,
     metrics: Vec<ColumnReaderImpl<DoubleType>>,
-    /// Number of rows whose metrics were read without their digests and verdicts. Those two readers must skip as many to catch
-    /// up.
+    /// Number of rows by which `digests` and `verdicts` lag behind `metrics`, because [`PartRows::values`] does not read them.
     skipped_rows: usize,
 }
 
@@ -262,7 +263,7 @@ impl Part {
             .map(|column| typed_reader::<DoubleType>(&*group, digest_column + 2 + column))
             .collect::<ParquetResult<_>>()?;
         let (digests, verdicts) = (typed_reader(&*group, digest_column)?, typed_reader(&*group, digest_column + 1)?);
-        Ok(PartRows { next: first_row, digests, verdicts, metrics, skipped_rows: 0 })
+        Ok(PartRows { next_row: first_row, digests, verdicts, metrics, skipped_rows: 0 })
     }
 }
 
@@ -278,19 +279,19 @@ impl PartRows {
         let verdicts = read_texts(&mut self.verdicts, skipped_rows, count)?;
         let parse_verdict = |name: &ByteArray| VERDICTS.into_iter().find(|verdict| verdict.name().as_bytes() == name.data());
         let rows = Rows {
-            first: self.next,
+            first: self.next_row,
             digests: digests.iter().map(|text| parse_hex(text.data())).collect::<Option<_>>().ok_or_else(malformed_rows)?,
             verdicts: verdicts.iter().map(parse_verdict).collect::<Option<_>>().ok_or_else(malformed_rows)?,
             values: self.read_columns(count)?,
         };
-        self.next += count as u64;
+        self.next_row += count as u64;
         Ok(rows)
     }
 
     /// Reads only the metrics of the next `count` rows, which is much faster than whole rows.
     pub(crate) fn values(&mut self, count: usize) -> ParquetResult<Vec<Vec<Option<f64>>>> {
         let values = self.read_columns(count)?;
-        self.next += count as u64;
+        self.next_row += count as u64;
         self.skipped_rows += count;
         Ok(values)
     }
@@ -310,7 +311,7 @@ impl PartRows {
     }
 }
 
-/// Skips some values and reads the following ones.
+/// Skips `skip_count` values, then reads `count` values.
 fn read_texts(reader: &mut ColumnReaderImpl<ByteArrayType>, skip_count: usize, count: usize) -> ParquetResult<Vec<ByteArray>> {
     let mut values = Vec::with_capacity(count);
     let skipped = reader.skip_records(skip_count)?;
@@ -318,9 +319,9 @@ fn read_texts(reader: &mut ColumnReaderImpl<ByteArrayType>, skip_count: usize, c
     if skipped == skip_count && read_count == count { Ok(values) } else { Err(malformed_rows()) }
 }
 
-/// The error for a file whose checksum is right but whose rows are malformed.
+/// The error for a file whose checksum is valid but whose rows are malformed.
 fn malformed_rows() -> ParquetError {
-    ParquetError::General("the rows are not those of a sweep".to_string())
+    ParquetError::General("the rows are malformed".to_string())
 }
 
 #[cfg(test)]
@@ -372,7 +373,7 @@ mod tests {
             let mut read_back = full_reader.next(3).unwrap();
             read_back.append(full_reader.next(rows.len() - 3).unwrap());
             assert_eq!(read_back, rows);
-            assert!(full_reader.next(1).is_err(), "there are no more");
+            assert!(full_reader.next(1).is_err(), "reading past the end fails");
             let mut subset_reader = part.read(&manifest, rows.first, &[3, 1]).unwrap();
             let half = rows.len() / 2;
             let mut values = subset_reader.values(half).unwrap();
@@ -406,7 +407,7 @@ mod tests {
         let later = Manifest { quorate: "1.2.4".to_string(), ..manifest() };
         assert_eq!(
             error_for(&later, 1),
-            PartError::Foreign("it was made by quorate 1.2.3, but the sweep by version 1.2.4".to_string())
+            PartError::Foreign("the file was written by quorate 1.2.3, but the sweep was started by version 1.2.4".to_string())
         );
         let other = Manifest { plan: Digest(6), ..manifest() };
         assert!(matches!(error_for(&other, 1), PartError::Foreign(reason) if reason.contains("another sweep")));

@@ -1,4 +1,4 @@
-//! Reads the rows of a sweep in order, in blocks. At most one part is in memory.
+//! Reads the rows (runs) of a sweep in order, in blocks. At most one part (Parquet file) is in memory at a time.
 
 use super::folder::Folder;
 use super::part::{self, Part, PartError, PartRows};
@@ -9,7 +9,6 @@ use quorate_engine::outcome::Digest;
 use quorate_lab::sweep::{Manifest, Rows, format_ranges};
 use std::path::Path;
 
-/// Maximum number of rows in a block.
 const BLOCK_ROWS_MAX: u64 = 4_096;
 
 /// A complete sweep.
@@ -19,7 +18,7 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    /// Opens a folder with all parts. Damage is detected later, when they are read.
+    /// Opens the folder of a sweep, and checks that all parts exist. Damage is detected only when a part is read.
     ///
     /// # Errors
     /// If there is no sweep, a part is missing, or there is an unrelated Parquet file.
@@ -30,7 +29,7 @@ impl Results {
             return Err(CliError::System(format!("cannot read the folder {}: {error}", path.display())));
         }
         let Some(manifest) = folder.manifest()? else {
-            return Err(CliError::Input(format!("{}: it has no sweep.json, so it contains no sweep", path.display())));
+            return Err(CliError::Input(format!("{}: not a sweep: sweep.json is missing", path.display())));
         };
         let results = Results { manifest, folder };
         results.check_completeness()?;
@@ -45,7 +44,7 @@ impl Results {
             // No part has the number `u64::MAX`, so `open` always fails, and its error explains what the file is.
             let reason = match part::open(manifest, u64::MAX, bytes) {
                 Err(error) if error != PartError::Damaged => error.describe(),
-                _ => "it does not belong to this sweep".to_string(),
+                _ => "the file does not belong to this sweep".to_string(),
             };
             return Err(CliError::Input(format!("{}: {reason}; move it elsewhere", unrelated_file.display())));
         }
@@ -56,7 +55,7 @@ impl Results {
         let (count, parts, rerun_command) =
             (missing.len(), manifest.partitioning.parts(), resume_command(manifest, &folder.path));
         Err(CliError::Input(format!(
-            "{}: {count} of {parts} parts are missing: {}\nto run them here: {rerun_command}\nto list the shards that have them: {rerun_command} --missing N",
+            "{}: {count} of {parts} parts are missing: {}\nto run them here: {rerun_command}\nto list the incomplete shards: {rerun_command} --missing N",
             folder.path.display(),
             format_ranges(missing),
         )))
@@ -78,7 +77,7 @@ impl Results {
     }
 
     fn unreadable_part(&self, part: u64, error: &ParquetError) -> CliError {
-        CliError::Input(format!("{}: it cannot be read: {error}", self.folder.part_path(part).display()))
+        CliError::Input(format!("{}: cannot read the file: {error}", self.folder.part_path(part).display()))
     }
 }
 
@@ -90,7 +89,6 @@ pub(crate) struct Reader<'r> {
     part: Option<OpenPart>,
 }
 
-/// The part that is being read.
 struct OpenPart {
     part_index: u64,
     rows: PartRows,
@@ -116,7 +114,7 @@ impl Reader<'_> {
     }
 
     /// Reads up to the end of the point, of the part or of the block, whichever comes first. Opens the part if necessary, and
-    /// skips rows before the wanted one.
+    /// skips rows before `self.row`.
     fn read_block<T>(
         &mut self,
         end: u64,
@@ -160,7 +158,7 @@ impl Reader<'_> {
         match &self.part {
             Some(open) if open.digest != digest.to_string() => Err(self
                 .results
-                .unreadable_part(open.part_index, &ParquetError::General("its rows do not match its digest".to_string()))),
+                .unreadable_part(open.part_index, &ParquetError::General("the rows do not match the stored digest".to_string()))),
             _ => Ok(()),
         }
     }

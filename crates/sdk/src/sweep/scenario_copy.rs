@@ -36,7 +36,7 @@ pub(crate) fn text(folder: &Path, manifest: &Manifest) -> Option<String> {
     Some(String::from_utf8_lossy(texts.source().bytes).into_owned())
 }
 
-/// The plan of a point, if the scenario and the files that it names can be read.
+/// Parses the scenario with the settings of one point. Returns `None` if it or a referenced file can no longer be read.
 pub(crate) fn plan(registry: &Registry, folder: &Path, manifest: &Manifest, point: u64) -> Option<Plan> {
     let texts = SourceTexts::read(&scenario_path(folder, manifest)).ok()?;
     let overrides = overrides(&all_set_args(manifest, point)).ok()?;

@@ -1,5 +1,6 @@
-//! Runs the parts of a sweep on all cores. Workers claim blocks of rows in order. The worker that finishes the last block of a
-//! part encodes the part, and a dedicated thread writes it. Only a few parts are in progress at a time, which bounds memory use.
+//! Runs a sweep on all cores. Each run is a row, and a part is an output file of consecutive rows. Workers claim blocks of rows
+//! in order. The worker that finishes the last block of a part encodes the part, and a dedicated thread writes it. Only a few
+//! parts are in progress at a time, which bounds memory use.
 
 use super::folder::Folder;
 use super::part;
@@ -12,11 +13,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-/// The reason why a sweep stopped early.
 pub(crate) enum WorkError {
     /// The lowest row that failed to run, regardless of the number of threads.
     Run(u64, RunFailure),
-    Command(CliError),
+    /// An I/O or encoding error, or a panic in a worker.
+    Other(CliError),
 }
 
 /// Maximum number of encoded parts that wait to be written.
@@ -38,7 +39,7 @@ pub(crate) fn run_and_write(
         sweep,
         parts,
         rows_per_block,
-        unfinished_max: pool.current_num_threads() + 1,
+        unfinished_parts_max: pool.current_num_threads() + 1,
         state: Mutex::new(State::default()),
         state_changed: Condvar::new(),
         progress,
@@ -58,19 +59,17 @@ pub(crate) fn run_and_write(
     });
     let state = shared.state.into_inner().unwrap_or_else(PoisonError::into_inner);
     match (state.error, state.first_failure) {
-        (Some(error), _) => Err(WorkError::Command(error)),
+        (Some(error), _) => Err(WorkError::Other(error)),
         (None, Some((row, failure))) => Err(WorkError::Run(row, failure)),
         (None, None) => Ok(()),
     }
 }
 
-/// The work that the threads share.
 struct SharedWork<'a> {
     sweep: &'a Sweep,
     parts: &'a [u64],
     rows_per_block: u64,
-    /// Maximum number of unfinished parts.
-    unfinished_max: usize,
+    unfinished_parts_max: usize,
     state: Mutex<State>,
     /// Signalled when a part finishes or a failure is recorded.
     state_changed: Condvar,
@@ -121,7 +120,7 @@ impl SharedWork<'_> {
             match part::encode(&self.sweep.manifest, part, &part_rows) {
                 // If the writer has stopped, its error is already recorded.
                 Ok(bytes) => drop(sender.send((part, bytes))),
-                Err(error) => self.record_error(CliError::System(format!("cannot make part {part}: {error}"))),
+                Err(error) => self.record_error(CliError::System(format!("cannot encode part {part}: {error}"))),
             }
         }
     }
@@ -136,7 +135,7 @@ impl SharedWork<'_> {
             if state.first_failure.is_some() || state.error.is_some() {
                 return None;
             }
-            if block_index > 0 || state.unfinished.len() < self.unfinished_max {
+            if block_index > 0 || state.unfinished.len() < self.unfinished_parts_max {
                 let range = self.sweep.manifest.partitioning.rows_of(part);
                 let block_count = (range.end - range.start).div_ceil(self.rows_per_block);
                 if block_index == 0 {

@@ -1,4 +1,4 @@
-//! Draws partitions as bars, and other faults as notes.
+//! Draws faults in the space-time diagram: partitions as bars between the lanes of nodes, and other faults as notes.
 
 use super::Diagram;
 use super::labels::label_xs_along;
@@ -38,7 +38,7 @@ impl Diagram<'_> {
         self.add_label(&[(x + 5.0, self.top - 20.0), (x + 5.0, self.top - 33.0)], &shorten(text, 60), FAULT_COLOUR);
     }
 
-    /// Draws the faults that neither a node's line nor a partition's bar shows.
+    /// Draws a note for each fault that is not visible otherwise.
     pub(super) fn draw_faults(&mut self) {
         for (at, fault) in self.trace.faults.clone() {
             if !is_drawn_elsewhere(&fault) && self.is_in_excerpt(at) {

@@ -1,4 +1,4 @@
-//! Places labels in the free space that remains after everything else is drawn.
+//! Places the labels of the space-time diagram in the free space that remains after everything else is drawn.
 
 use super::{Diagram, WIDTH};
 use crate::colours::MUTED_COLOUR;
@@ -71,14 +71,14 @@ impl Diagram<'_> {
                 (left, y - 11.0, left + width, y + 3.0)
             });
             let is_free = |label_box: &(f64, f64, f64, f64)| {
-                let is_apart = |other: &(f64, f64, f64, f64)| {
+                let is_disjoint = |other: &(f64, f64, f64, f64)| {
                     label_box.2 + 6.0 < other.0 || other.2 + 6.0 < label_box.0 || label_box.3 <= other.1 || other.3 <= label_box.1
                 };
-                occupied.iter().all(is_apart)
+                occupied.iter().all(is_disjoint)
             };
             let count_crossings =
                 |label_box: &(f64, f64, f64, f64)| self.drawn_lines.iter().filter(|line| crosses(line, label_box)).count();
-            // Among the free positions, minimise a penalty in which one crossing weighs as much as eight places in the ranking.
+            // Choose the free position with the lowest penalty. One crossing costs as much as eight ranks of preference.
             let best = candidate_boxes
                 .filter(is_free)
                 .filter(|label_box| count_crossings(label_box) <= crossings_max)
@@ -92,10 +92,10 @@ impl Diagram<'_> {
         }
         for (x, y, text) in std::mem::take(&mut self.idle_labels) {
             let half_width = text_width(&text, 11) / 2.0;
-            let is_apart = |(left, top, right, bottom): &(f64, f64, f64, f64)| {
+            let is_disjoint = |(left, top, right, bottom): &(f64, f64, f64, f64)| {
                 x + half_width < *left || *right < x - half_width || y + 3.0 <= *top || *bottom <= y - 10.0
             };
-            if occupied.iter().all(is_apart) {
+            if occupied.iter().all(is_disjoint) {
                 self.svg.text((x, y), &text, MUTED_COLOUR, 11, Anchor::Middle, " font-style=\"italic\"");
             }
         }

@@ -5,7 +5,7 @@ use crate::colours::{MUTED_COLOUR, TEXT_COLOUR};
 use crate::svg::{Anchor, text_width};
 
 impl Diagram<'_> {
-    /// Draws the legend: each kind of message in the excerpt with its count. Returns the height of the whole diagram.
+    /// Lists each kind of message in the time range shown, with its count. Returns the height of the whole diagram.
     pub(super) fn draw_legend(&mut self, top: f64) -> f64 {
         let styles = self.styles();
         let (mut x, mut y) = (MARGIN, top);
@@ -14,10 +14,10 @@ impl Diagram<'_> {
         for (kind, message_kind) in self.trace.kinds.iter().enumerate() {
             let arrows_of_kind =
                 self.arrows.iter().filter(|arrow| arrow.kind == kind && arrow.ended_at >= from && arrow.sent_at <= until);
-            let (mut count, mut lost, mut copies) = (0, 0, 0);
+            let (mut count, mut lost, mut duplicates) = (0, 0, 0);
             for arrow in arrows_of_kind {
-                count += usize::from(!arrow.is_copy);
-                copies += usize::from(arrow.is_copy);
+                count += usize::from(!arrow.is_duplicate);
+                duplicates += usize::from(arrow.is_duplicate);
                 lost += usize::from(arrow.loss.is_some());
             }
             if count == 0 {
@@ -28,8 +28,8 @@ impl Diagram<'_> {
             if lost > 0 {
                 label.push_str(&format!(", {lost} lost"));
             }
-            if copies > 0 {
-                label.push_str(&format!(", {copies} duplicated"));
+            if duplicates > 0 {
+                label.push_str(&format!(", {duplicates} duplicated"));
             }
             if drawn_count > 0 { entries.push((kind, label)) } else { not_drawn.push(label) }
         }

@@ -1,4 +1,4 @@
-//! Draws the messages as arrows.
+//! Draws the messages of the space-time diagram as arrows between the lanes of nodes.
 
 use super::Diagram;
 use crate::arrows::Arrow;
@@ -35,7 +35,7 @@ impl Diagram<'_> {
                 end = (x1 + (end.0 - x1) * fraction, y1 + (y2 - y1) * fraction);
             }
             let description = describe_event(self.trace, &self.trace.events[arrow.event]);
-            self.svg.begin_titled(&format!("{} {description}", node_name(self.trace, arrow.from)));
+            self.svg.begin_tooltip_group(&format!("{} {description}", node_name(self.trace, arrow.from)));
             self.drawn_lines.push(((x1, y1), end));
             self.lines_by_kind.push((arrow.kind, ((x1, y1), end)));
             let is_faint = self.shows_states && !arrow.had_effect && arrow.loss.is_none();
@@ -44,11 +44,11 @@ impl Diagram<'_> {
             let (ux, uy) = (dx / length, dy / length);
             let arrowhead_length = if arrow.loss.is_some() { 0.0 } else { head_size * 0.7 };
             let line_end = (end.0 - arrowhead_length * ux, end.1 - arrowhead_length * uy);
-            let dashes = if arrow.is_copy { " stroke-dasharray=\"1 3\"" } else { style.dashes };
+            let dashes = if arrow.is_duplicate { " stroke-dasharray=\"1 3\"" } else { style.dashes };
             let opacity_attribute = if is_faint { " opacity=\"0.25\"" } else { "" };
             self.svg.line((x1, y1), line_end, style.colour, stroke_width, &format!("{dashes}{opacity_attribute}"));
             if arrow.loss.is_some() {
-                // Register the cross as four lines, so that label placement avoids it.
+                // Count the cross as four lines, so that labels strongly avoid it.
                 self.drawn_lines.extend([((end.0 - 5.0, end.1), (end.0 + 5.0, end.1)); 4]);
                 let half_size = head_size / 2.0;
                 let cross = format!(
@@ -61,11 +61,10 @@ impl Diagram<'_> {
             } else {
                 self.draw_arrowhead(end, (ux, uy), head_size, style, opacity_attribute);
             }
-            self.svg.end_titled();
+            self.svg.end_tooltip_group();
         }
     }
 
-    /// The arrow style of each kind of message.
     pub(super) fn styles(&self) -> Vec<ArrowStyle> {
         arrow_styles(self.trace, self.excerpt.arrow_indices.iter().map(|index| &self.arrows[*index]))
     }

@@ -1,5 +1,5 @@
 //! Draws the space-time diagram: each node has a horizontal line (its lane), time runs left to right, and each message is an
-//! arrow. Roles appear as bands, long idle periods are shortened, and the legend counts messages by kind.
+//! arrow. Roles appear as bands, long idle periods are compressed, and the legend counts messages by kind.
 
 mod faults;
 mod labels;
@@ -36,6 +36,7 @@ pub(crate) const CLIENT_LANES_MAX: usize = 4;
 
 struct Diagram<'a> {
     trace: &'a Trace,
+    /// The time range and the messages to show.
     excerpt: Excerpt,
     arrows: Vec<Arrow>,
     /// The nodes that have a lane, from top to bottom.
@@ -54,7 +55,7 @@ struct Diagram<'a> {
     shows_states: bool,
     /// The queued labels, which are drawn after everything else.
     labels: Vec<Label>,
-    /// The labels of shortened periods, as (centre x, baseline y, text). They are dropped if they overlap another label.
+    /// The labels of compressed periods, as (centre x, baseline y, text). They are dropped if they overlap another label.
     idle_labels: Vec<(f64, f64, String)>,
     /// The message lines drawn so far, which label placement avoids.
     drawn_lines: Vec<Line>,
@@ -73,7 +74,7 @@ pub fn svg(trace: &Trace, run_info: &RunInfo) -> String {
     }
 }
 
-/// Draws a trace. If `evidence` is given, `trace` is the part of the run that it selects.
+/// Draws a trace. If `evidence` is given, `trace` contains only the events that explain the violation.
 fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Option<&Evidence>) -> String {
     let is_client = |node: NodeId| node.0 >= trace.nodes;
     let has_local_clients = has_local_clients(trace, &arrows);
@@ -166,7 +167,7 @@ pub(crate) fn has_local_clients(trace: &Trace, arrows: &[Arrow]) -> bool {
     client_arrows.all(|arrow| arrow.sent_at == arrow.ended_at)
 }
 
-/// The times at which something is drawn.
+/// Returns the times at which something is drawn. `has_shared_line` is true if all clients share one line.
 pub(crate) fn drawn_times(trace: &Trace, excerpt: &Excerpt, arrows: &[Arrow], has_shared_line: bool) -> Vec<Time> {
     let mut times: Vec<Time> = vec![excerpt.from, excerpt.until];
     times.extend(excerpt.arrow_indices.iter().flat_map(|index| [arrows[*index].sent_at, arrows[*index].ended_at]));
@@ -199,7 +200,7 @@ impl Diagram<'_> {
         (self.excerpt.from..=self.excerpt.until).contains(&at)
     }
 
-    /// The title, and a subtitle that states which part of the run is shown.
+    /// Returns the title, and a subtitle that states which part of the run is shown.
     fn describe(&self, run_info: &RunInfo, evidence: Option<&Evidence>) -> (String, String) {
         let (title, run_description) = describe_run(self.trace, run_info);
         let mut sentences = vec![run_description.trim_end_matches('.').to_string()];
@@ -216,23 +217,22 @@ impl Diagram<'_> {
             sentences.push(format!("{}: {role} for up to {}", nodes.join(", "), format_rounded_duration(longest)));
         }
         let (from, until) = (self.excerpt.from, self.excerpt.until);
-        let mut scope = self.excerpt.around.map_or(String::new(), |around| {
+        let mut scope = self.excerpt.focus_name.map_or(String::new(), |focus_name| {
             let [from, until, ended] = [from, until, self.trace.ended].map(|at| format_rounded_duration(at.0));
-            format!("{from} to {until} of {ended}, around {around}")
+            format!("{from} to {until} of {ended}, around {focus_name}")
         });
         let message_count = self.arrows.iter().filter(|arrow| arrow.ended_at >= from && arrow.sent_at <= until).count();
         if let Some(evidence) = evidence {
-            let shown_count = self.arrows.iter().filter(|arrow| !arrow.is_copy).count();
-            scope.push_str(&format!("; {shown_count} of {} messages, those that led to it", evidence.message_count));
+            let shown_count = self.arrows.iter().filter(|arrow| !arrow.is_duplicate).count();
+            scope.push_str(&format!("; the {shown_count} of {} messages that led to it", evidence.message_count));
             if !evidence.uninvolved_nodes.is_empty() {
                 let node_names: Vec<String> =
                     evidence.uninvolved_nodes.iter().take(6).map(|node| node_name(self.trace, *node)).collect();
-                let ellipsis = if evidence.uninvolved_nodes.len() > node_names.len() { " and others" } else { "" };
-                scope.push_str(&format!("; without {}{ellipsis}", node_names.join(", ")));
+                let suffix = if evidence.uninvolved_nodes.len() > node_names.len() { " and others" } else { "" };
+                scope.push_str(&format!("; without {}{suffix}", node_names.join(", ")));
             }
         } else if self.excerpt.arrow_indices.len() < message_count {
-            let selection =
-                format!("{} of {message_count} messages, those that led to a change", self.excerpt.arrow_indices.len());
+            let selection = format!("the {} of {message_count} messages that led to a change", self.excerpt.arrow_indices.len());
             scope = if scope.is_empty() { selection } else { format!("{scope}; {selection}") };
         }
         if self.trace.omitted_events > 0 {
@@ -249,7 +249,7 @@ impl Diagram<'_> {
 fn wrap(text: &str, length_max: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
-        let last_line = lines.last_mut().expect("the current line");
+        let last_line = lines.last_mut().expect("there is always a current line");
         if !last_line.is_empty() && last_line.chars().count() + 1 + word.chars().count() > length_max {
             lines.push(word.to_string());
         } else {

@@ -1,4 +1,5 @@
-//! Draws the nodes' lines, their roles, and the events on them.
+//! Draws the lanes of nodes in the space-time diagram, with their roles and events. A fact is a node's statement about itself,
+//! such as "voted in term 4".
 
 use super::labels::label_xs_along;
 use super::{Diagram, MARGIN, WIDTH};

@@ -66,12 +66,12 @@ impl Diagram<'_> {
             } else {
                 format!("{request}{result}: {outcome}")
             };
-            self.svg.begin_titled(&label);
+            self.svg.begin_tooltip_group(&label);
             if !self.has_local_clients {
                 self.svg.rect((left, y - 8.0), (right - left, 16.0), "#ffffff", " rx=\"7\"");
                 let outline = format!(" fill-opacity=\"0.25\" rx=\"7\" stroke=\"{fill}\"");
                 self.svg.rect((left, y - 8.0), (right - left, 16.0), fill, &outline);
-                self.svg.end_titled();
+                self.svg.end_tooltip_group();
                 if right - left > text_width(&label, 12) + 12.0 {
                     self.svg.text(((left + right) / 2.0, y + 4.0), &label, text_colour, 12, Anchor::Middle, "");
                 } else if drawn_labels.insert((lane, label.clone())) {
@@ -88,7 +88,7 @@ impl Diagram<'_> {
             // A small triangle marks the start of the operation.
             let triangle = format!("M{left:.1} {:.1} l-{size} -{} l{} 0 z", y - 1.0, size * 1.6, size * 2.0);
             self.svg.path(&triangle, &format!(" fill=\"{fill}\" stroke=\"#ffffff\""));
-            self.svg.end_titled();
+            self.svg.end_tooltip_group();
             let above = y - height - 7.0;
             let mut positions: Vec<(f64, f64)> = label_xs_along(left + 8.0, right - left).map(|x| (x, above)).collect();
             positions.extend([(left + 8.0, y + 20.0), (left - text_width(&label, 12) - 8.0, above)]);

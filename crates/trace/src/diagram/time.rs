@@ -7,13 +7,13 @@ use crate::svg::{Anchor, text_width};
 use quorate_engine::trace::TraceEventKind;
 
 impl Diagram<'_> {
-    /// Draws the axis and marks the shortened periods.
+    /// Draws the axis and marks the compressed periods.
     pub(super) fn draw_time_axis(&mut self, bottom: f64) {
         let (top, bottom_edge) = (self.top - 24.0, bottom + 22.0);
-        for (left, right, duration) in self.axis.shortened_periods.clone() {
+        for (left, right, duration) in self.axis.compressed_periods.clone() {
             self.svg.rect((left + 2.0, top), (right - left - 4.0, bottom_edge - top), "#f5f7fa", "");
             let texts = [format!("{} later", format_rounded_duration(duration)), format_rounded_duration(duration)];
-            if let Some(text) = texts.iter().find(|words| right - left > text_width(words, 11)) {
+            if let Some(text) = texts.iter().find(|text| right - left > text_width(text, 11)) {
                 self.idle_labels.push(((left + right) / 2.0, bottom_edge - 5.0, text.clone()));
             }
         }

@@ -5,9 +5,10 @@ use crate::svg::{Anchor, Svg, escape};
 use quorate_check::describe::access_labels;
 use quorate_check::history::History;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
-/// Cycles with more transactions get the list of edges but no drawing.
+/// Cycles with more transactions than this are listed edge by edge, but not drawn.
 const TRANSACTIONS_MAX: usize = 12;
 const FONT_SIZE: u32 = 12;
 const LINE_HEIGHT: f64 = 16.0;
@@ -31,13 +32,8 @@ pub(super) fn draw(history: &History, anomaly: &Value) -> String {
     let mut html = format!("<h3>{}</h3>\n", escape(anomaly["name"].as_str().unwrap_or_default()));
     let mut transactions: Vec<i64> = anomaly["transactions"].as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
     // Deduplicate, because a transaction may belong to several cycles.
-    let mut seen = Vec::new();
-    transactions.retain(|id| {
-        !seen.contains(id) && {
-            seen.push(*id);
-            true
-        }
-    });
+    let mut seen = BTreeSet::new();
+    transactions.retain(|id| seen.insert(*id));
     let index_of = |id: &Value| transactions.iter().position(|other| Some(*other) == id.as_i64());
     let edges: Vec<Edge<'_>> = anomaly["edges"]
         .as_array()
@@ -73,9 +69,8 @@ fn draw_graph(history: &History, transactions: &[i64], edges: &[Edge<'_>]) -> St
         .collect();
     let lines_max = accesses.iter().map(Vec::len).max().unwrap_or(0);
     let box_size = (BOX_WIDTH, LINE_HEIGHT * (lines_max as f64 + 1.0) + 14.0);
-    let columns = transactions.len().div_ceil(2);
     // Up to two transactions share a single row.
-    let columns = if transactions.len() <= 2 { transactions.len() } else { columns };
+    let columns = if transactions.len() <= 2 { transactions.len() } else { transactions.len().div_ceil(2) };
     let grid_cell = |index: usize| match index < columns {
         true => (index, 0),
         false => (transactions.len() - 1 - index, 1),
@@ -132,7 +127,7 @@ fn draw_edge(
     let inside_fraction = (box_size.0 / 2.0 / dx.abs().max(0.1)).min(box_size.1 / 2.0 / dy.abs().max(0.1)).min(0.5);
     let point_at = |fraction: f64| (x1 + dx * fraction + shift.0, y1 + dy * fraction + shift.1);
     let (start, end) = (point_at(inside_fraction), point_at(1.0 - inside_fraction));
-    svg.begin_titled(edge.text);
+    svg.begin_tooltip_group(edge.text);
     let class = if edge.kind == "rw" { "edge rw" } else { "edge" };
     svg.line(start, end, "#1f2933", 1.5, &format!(" class=\"{class}\""));
     let length = (dx * dx + dy * dy).sqrt().max(0.1);
@@ -151,5 +146,5 @@ fn draw_edge(
     let (x, y) = point_at(0.5);
     let label = format!("{number} {}", edge.kind);
     svg.text((x, y - 5.0), &label, "#1f2933", FONT_SIZE, Anchor::Middle, " class=\"halo\"");
-    svg.end_titled();
+    svg.end_tooltip_group();
 }

@@ -11,10 +11,10 @@ use quorate_check::history::{History, Operation};
 use serde_json::Value;
 use std::fmt::Write;
 
-/// CSS for pages with [`section`].
+/// CSS for pages that contain the output of [`section`].
 pub const STYLE: &str = include_str!("violation.css");
 
-/// Renders a judgement as HTML. A violation that names operations also gets a picture.
+/// Renders the result of a check as HTML, with a drawing if it is a violation that names operations.
 pub fn section(history: &History, judgement: &Judgement, heading: &str) -> String {
     let name = judgement.verdict.name();
     let mut html = format!("<section class=\"finding {name}\"><h2>{}</h2>\n", escape(heading));
@@ -27,13 +27,13 @@ pub fn section(history: &History, judgement: &Judgement, heading: &str) -> Strin
     let evidence = judgement.verdict.evidence();
     if !evidence.is_empty() {
         let lines: Vec<String> = evidence.lines().map(escape).collect();
-        let _ = writeln!(html, "<details><summary>The evidence as text</summary><pre>{}</pre></details>", lines.join("\n"));
+        let _ = writeln!(html, "<details><summary>Evidence as text</summary><pre>{}</pre></details>", lines.join("\n"));
     }
     html + "</section>\n"
 }
 
-/// Returns the operation ids that the judgement's facts list under `name`.
-fn ids(facts: &serde_json::Map<String, Value>, name: &str) -> Vec<i64> {
+/// Returns the operation ids that a checker's details (`Judgement::facts`) list under `name`.
+fn operation_ids(facts: &serde_json::Map<String, Value>, name: &str) -> Vec<i64> {
     facts.get(name).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_i64).collect()
 }
 
@@ -41,7 +41,7 @@ fn find_operation(history: &History, id: i64) -> Option<&Operation> {
     history.operations.iter().find(|operation| operation.id == id)
 }
 
-/// Cuts a text to about `width` pixels, with an ellipsis. Empty if almost nothing would remain.
+/// Truncates a text to about `width` pixels, with an ellipsis. Empty if almost nothing would remain.
 fn truncate_to_width(text: &str, font_size: u32, width: f64) -> String {
     if crate::svg::text_width(text, font_size) <= width {
         return text.to_string();
@@ -62,9 +62,9 @@ mod tests {
 
     fn draw(history: &str, check: &str) -> String {
         let mut reader = Reader::new(None, 1 << 20);
-        history.lines().for_each(|line| reader.line(line.as_bytes()).expect("a line of a history"));
-        let history = reader.finish().expect("a history");
-        let judgement = (find_check(check).expect("a check").judge)(&history, &mut Budget::new(1 << 20, 1 << 30));
+        history.lines().for_each(|line| reader.line(line.as_bytes()).expect("the line is valid"));
+        let history = reader.finish().expect("the history is valid");
+        let judgement = (find_check(check).expect("the check exists").judge)(&history, &mut Budget::new(1 << 20, 1 << 30));
         section(&history, &judgement, "a < b")
     }
 
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn operations_are_bars() {
+    fn operations_are_drawn_as_bars() {
         let history = "{\"history\":\"quorate/1\",\"model\":\"register\",\"init\":null}\n\
             {\"id\":0,\"process\":0,\"op\":\"write\",\"value\":\"<1>\",\"result\":null,\"status\":\"ok\",\"invoke\":0,\"return\":10}\n\
             {\"id\":1,\"process\":1,\"op\":\"write\",\"value\":\"2\",\"result\":null,\"status\":\"ok\",\"invoke\":20,\"return\":30}\n\
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn transactions_on_a_cycle_are_a_graph() {
+    fn dependency_cycles_are_drawn_as_graphs() {
         let transaction = |id: u32, read: &str, written: &str| {
             format!(
                 "{{\"id\":{id},\"process\":{id},\"op\":\"txn\",\"value\":[[\"r\",\"{read}\",null],[\"w\",\"{written}\",1]],\

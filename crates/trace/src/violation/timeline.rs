@@ -1,6 +1,6 @@
-//! Draws operations over time: a row for each process, a bar for each operation. Long periods are shortened.
+//! Draws the operations of a violation on a timeline: a row per process, and a bar per operation. Long periods are compressed.
 
-use super::{find_operation, ids, truncate_to_width};
+use super::{find_operation, operation_ids, truncate_to_width};
 use crate::svg::{Anchor, Svg, escape, text_width};
 use quorate_check::describe::{describe_operation, operation_label};
 use quorate_check::history::{History, Operation, Value};
@@ -27,7 +27,8 @@ enum Role {
     Offending,
 }
 
-/// Draws and lists the operations of a violation. Returns an empty string if the facts name no operations.
+/// Draws and lists the operations of a violation. `facts` holds the checker's details; the result is empty if they name no
+/// operations.
 pub(super) fn draw(history: &History, facts: &Map<String, serde_json::Value>) -> String {
     let mut shown = choose_operations(history, facts);
     if shown.is_empty() {
@@ -48,9 +49,9 @@ pub(super) fn draw(history: &History, facts: &Map<String, serde_json::Value>) ->
 fn choose_operations<'a>(history: &'a History, facts: &Map<String, serde_json::Value>) -> Vec<(&'a Operation, Role)> {
     let offending_id = facts.get("unplaceable").and_then(serde_json::Value::as_i64);
     let mut involved =
-        ["minimal", "operations"].iter().map(|name| ids(facts, name)).find(|ids| !ids.is_empty()).unwrap_or_default();
+        ["minimal", "operations"].iter().map(|name| operation_ids(facts, name)).find(|ids| !ids.is_empty()).unwrap_or_default();
     if involved.is_empty() {
-        involved = ids(facts, "order").into_iter().chain(ids(facts, "open")).collect();
+        involved = operation_ids(facts, "order").into_iter().chain(operation_ids(facts, "open")).collect();
     }
     involved.extend(offending_id);
     let response_time = |operation: &Operation| operation.response.unwrap_or(i64::MAX);
@@ -74,7 +75,7 @@ fn choose_operations<'a>(history: &'a History, facts: &Map<String, serde_json::V
     shown
 }
 
-/// Maps times to horizontal positions, as sorted (time, x) pairs. Periods much longer than the average are shortened.
+/// Maps times to horizontal positions, as sorted (time, x) pairs. Periods much longer than the average are compressed.
 struct Axis(Vec<(i64, f64)>);
 
 impl Axis {
@@ -89,16 +90,16 @@ impl Axis {
         let lengths: Vec<f64> = gaps.iter().map(|gap| PERIOD_MIN + (gap / average).min(PERIOD_MAX)).collect();
         let scale = (right - left) / lengths.iter().sum::<f64>().max(PERIOD_MIN);
         let mut position = left;
-        let mut stops = vec![(times[0], left)];
+        let mut breakpoints = vec![(times[0], left)];
         for (time, length) in times[1..].iter().zip(lengths) {
             position += length * scale;
-            stops.push((*time, position));
+            breakpoints.push((*time, position));
         }
-        Axis(stops)
+        Axis(breakpoints)
     }
 
     fn x(&self, time: i64) -> f64 {
-        let index = self.0.partition_point(|(stop, _)| *stop < time);
+        let index = self.0.partition_point(|(breakpoint, _)| *breakpoint < time);
         self.0[index.min(self.0.len() - 1)].1
     }
 }
@@ -128,14 +129,14 @@ fn draw_bars(history: &History, shown: &[(&Operation, Role)], shows_keys: bool) 
         }
         .to_string();
         class += if operation.response.is_none() { " open" } else { "" };
-        svg.begin_titled(&describe_operation(history, operation, shows_keys));
+        svg.begin_tooltip_group(&describe_operation(history, operation, shows_keys));
         svg.rect((from, top), ((to - from).max(3.0), BAR_HEIGHT), "#9cc9e3", &format!(" rx=\"4\" class=\"{class}\""));
         let label = format!("{number} {}", operation_label(history, operation, shows_keys));
         let label = truncate_to_width(&label, FONT_SIZE, to - from - 8.0);
         if !label.is_empty() {
             svg.text(((from + to) / 2.0, top + 16.0), &label, "#1f2933", FONT_SIZE, Anchor::Middle, "");
         }
-        svg.end_titled();
+        svg.end_tooltip_group();
     }
     svg.element(WIDTH, processes.len() as f64 * ROW_HEIGHT, "Operations over time")
 }
