@@ -22,7 +22,11 @@ struct Kind {
 
 pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     let variants = variants(input, "messages")?;
-    let embedded = variants.clone().find_map(|variant| embedded_type(variant).transpose()).transpose()?;
+    let mut embedded_types = variants.clone().filter_map(|variant| embedded_type(variant).transpose());
+    let embedded = embedded_types.next().transpose()?;
+    if let Some(second) = embedded_types.next() {
+        return Err(Error::new_spanned(second?, "only one variant may have `#[kind(embedded)]`; wrap both in one message type"));
+    }
     // The kinds of an embedded actor come first, so this enum's own kinds are numbered after them.
     let first_own_index = match embedded {
         Some(inner) => quote! { <#inner as ::quorate::derived::Message>::KINDS.len() },

@@ -1,9 +1,9 @@
 //! The context of a handler: the inputs that an actor may read, and the effects that it may request. Effects are plain data. The
 //! simulator applies them after the handler returns (`world/apply.rs`).
 //!
-//! Some effects do not change the run, but report to the simulator's checks. The convergence check relies on [`Context::publish`]
-//! (a hash of the replica's state), [`Context::accept`] (a client's operation created an update), [`Context::holds`] (the replica
-//! has applied an update) and [`Context::supersede`] (one update overwrote another). Monitors rely on [`Context::fact`].
+//! Some effects do not change the run, but report to the simulator's checks. The convergence check relies on [`Context::report_digest`]
+//! (a hash of the replica's state), [`Context::report_accepted`] (a client's operation created an update), [`Context::report_applied`] (the replica
+//! has applied an update) and [`Context::report_superseded`] (one update overwrote another). Monitors rely on [`Context::fact`].
 
 #![warn(missing_docs)]
 
@@ -39,11 +39,11 @@ pub enum Effect<A: Actor> {
     Reply(OpId, A::Response),
     /// Refuse a client's operation: it did not and will not take effect.
     Refuse(OpId),
-    /// Report the digest (hash) of the replica's state. See [`Context::publish`].
+    /// Report the digest (hash) of the replica's state. See [`Context::report_digest`].
     Publish(u64),
     /// Exclude this node from the convergence check until it publishes again.
     Withdraw,
-    /// Report that the operation created this update, and that this replica has applied it. See [`Context::accept`].
+    /// Report that the operation created this update, and that this replica has applied it. See [`Context::report_accepted`].
     Accept(OpId, Update),
     /// `Holds(origin, first, last)`: report that this replica has applied the updates `first..=last` of `origin`.
     Holds(NodeId, u32, u32),
@@ -119,13 +119,13 @@ impl<'a, A: Actor> Context<'a, A> {
     }
 
     /// Reads the node's wall clock, in ns since the run began. With offset, drift and jumps, it may be negative or go back.
-    pub fn wall(&mut self) -> i64 {
+    pub fn wall_clock(&mut self) -> i64 {
         *self.clock_reads += 1;
         self.clock.unwrap_or(&Clock::TRUE).wall(self.now)
     }
 
     /// Reads the node's monotonic clock, in ns. It drifts, but never jumps or goes backwards, even across restarts.
-    pub fn elapsed(&mut self) -> u64 {
+    pub fn elapsed_clock(&mut self) -> u64 {
         *self.clock_reads += 1;
         self.clock.unwrap_or(&Clock::TRUE).elapsed(self.now)
     }
@@ -237,7 +237,7 @@ impl<'a, A: Actor> Context<'a, A> {
     /// Reports a digest (hash) of this replica's state to the convergence check; no message is sent. Call this whenever the
     /// replicated state changes. Replicas agree if their latest digests are equal.
     #[inline]
-    pub fn publish(&mut self, digest: u64) {
+    pub fn report_digest(&mut self, digest: u64) {
         self.effects.push(Effect::Publish(digest));
     }
 
@@ -247,19 +247,19 @@ impl<'a, A: Actor> Context<'a, A> {
     ///
     /// Reusing an update for a different operation violates [`crate::monitor::UNIQUE_UPDATES`], and only the first operation
     /// counts. A replica that could forget the update's number in a crash must therefore make that number durable first.
-    pub fn accept(&mut self, operation: OpId, update: Update) {
+    pub fn report_accepted(&mut self, operation: OpId, update: Update) {
         self.effects.push(Effect::Accept(operation, update));
     }
 
     /// Reports to the convergence check that this replica has applied `update`. Call this when an update arrives from another
-    /// replica, and again after recovery, because a crash clears these reports. `update` must have been [accepted](Self::accept).
+    /// replica, and again after recovery, because a crash clears these reports. `update` must have been [accepted](Self::report_accepted).
     #[inline]
-    pub fn holds(&mut self, update: Update) {
+    pub fn report_applied(&mut self, update: Update) {
         self.effects.push(Effect::Holds(update.origin, update.number, update.number));
     }
 
-    /// Calls [`Context::holds`] for the updates `first..=last` of `origin`.
-    pub fn holds_range(&mut self, origin: NodeId, first: u32, last: u32) {
+    /// Calls [`Context::report_applied`] for the updates `first..=last` of `origin`.
+    pub fn report_applied_range(&mut self, origin: NodeId, first: u32, last: u32) {
         if first <= last {
             self.effects.push(Effect::Holds(origin, first, last));
         }
@@ -267,7 +267,7 @@ impl<'a, A: Actor> Context<'a, A> {
 
     /// Reports that `new` overwrote `old` in this replica's state, as a later write to a register does. The convergence check
     /// then expects `new` instead of `old`. If the author of `old` had already seen `new`, `old` counts as a lost update.
-    pub fn supersede(&mut self, old: Update, new: Update) {
+    pub fn report_superseded(&mut self, old: Update, new: Update) {
         self.effects.push(Effect::Supersede(old, new));
     }
 
@@ -277,7 +277,7 @@ impl<'a, A: Actor> Context<'a, A> {
         self.effects.push(Effect::Fact(fact));
     }
 
-    /// Excludes this replica from the convergence check until its next [`Context::publish`]. Call this while it is not a member.
+    /// Excludes this replica from the convergence check until its next [`Context::report_digest`]. Call this while it is not a member.
     pub fn withdraw(&mut self) {
         self.effects.push(Effect::Withdraw);
     }

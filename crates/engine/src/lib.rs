@@ -31,6 +31,7 @@ pub mod outcome;
 pub mod partitions;
 pub mod queue;
 pub mod random;
+mod released;
 mod schedule;
 pub mod script;
 mod service;

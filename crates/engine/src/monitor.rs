@@ -47,7 +47,7 @@ pub struct PropertyViolation {
     pub evidence: String,
 }
 
-/// The only property that the engine checks itself: no two operations share an update id (see [`crate::Context::accept`]).
+/// The only property that the engine checks itself: no two operations share an update id (see [`crate::Context::report_accepted`]).
 pub const UNIQUE_UPDATES: &str = "unique-updates";
 
 /// A violation, with the event at which it was found.

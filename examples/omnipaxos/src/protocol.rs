@@ -86,7 +86,7 @@ impl Actor for Replica {
 
     fn recover(&mut self, ctx: &mut Context<'_, Replica>, records: &[Record]) {
         *self = Replica::start(ctx.node(), ctx.nodes(), ctx.options(), records);
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
         self.carry_out(ctx);
         ctx.set_timer(Tick, ctx.options().tick);
     }
@@ -182,7 +182,7 @@ impl Replica {
                 self.outbox.reply(ctx, operation, response);
             }
         }
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
     }
 
     /// Reports a fact if this node has gained or lost the leadership.

@@ -38,9 +38,12 @@ pub(crate) struct Mutant {
 /// Functions that only describe a state, or encode it.
 const DESCRIBE: &[&str] = &["summary", "describe", "fmt", "encode", "report"];
 
-/// Methods with which an actor states something to judges and reports; nothing that a protocol does depends on them.
-const STATE: &[&str] =
-    &["fact", "publish", "withdraw", "add_cause", "accept", "holds", "holds_range", "supersede", "report_held", "report_replaced"];
+/// Whether an actor calls this method only to inform judges and reports, so that no behaviour of the protocol depends on it.
+fn is_reporting_method(name: &str) -> bool {
+    let is_report =
+        |subject| ["digest", "accepted", "applied", "applied_range", "superseded", "held", "replaced"].contains(&subject);
+    name.strip_prefix("report_").is_some_and(is_report) || ["fact", "withdraw", "add_cause"].contains(&name)
+}
 
 /// Methods whose closure returns a truth value.
 const PREDICATES: &[&str] = &[
@@ -157,7 +160,7 @@ impl Finder<'_> {
                 }
             }
             Expr::Block(block) => self.unit(&block.block),
-            Expr::MethodCall(call) if STATE.contains(&call.method.to_string().as_str()) => {}
+            Expr::MethodCall(call) if is_reporting_method(&call.method.to_string()) => {}
             Expr::Binary(binary) if !is_assignment(&binary.op) => {}
             Expr::Call(_)
             | Expr::MethodCall(_)
@@ -325,7 +328,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
 
     fn visit_expr_method_call(&mut self, call: &'ast syn::ExprMethodCall) {
         let method = call.method.to_string();
-        if STATE.contains(&method.as_str()) {
+        if is_reporting_method(&method) {
             return;
         }
         if PREDICATES.contains(&method.as_str())

@@ -50,7 +50,7 @@ impl Actor for Counter {
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Counter>, _: &[()]) {
-        ctx.publish(0);
+        ctx.report_digest(0);
     }
 
     fn message(&mut self, _: &mut Context<'_, Counter>, _: NodeId, message: NoMessage) {
@@ -64,7 +64,7 @@ impl Actor for Counter {
     fn request(&mut self, ctx: &mut Context<'_, Counter>, operation: OpId, _: u64) {
         self.accepted += 1;
         ctx.fact(AcceptedCount(self.accepted));
-        ctx.accept(operation, Update { origin: ctx.node(), number: self.accepted });
+        ctx.report_accepted(operation, Update { origin: ctx.node(), number: self.accepted });
         ctx.reply(operation, ());
     }
 }

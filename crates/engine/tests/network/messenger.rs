@@ -116,7 +116,7 @@ impl Actor for Messenger {
             Command::Broadcast => ctx.broadcast(payload(PayloadKind::OneWay)),
             Command::Multicast(to) => ctx.multicast(to, payload(PayloadKind::OneWay)),
             Command::ReadClocks => {
-                let readings = Event::ClocksRead { wall: ctx.wall(), elapsed: ctx.elapsed() };
+                let readings = Event::ClocksRead { wall: ctx.wall_clock(), elapsed: ctx.elapsed_clock() };
                 ctx.fact(readings);
             }
         }

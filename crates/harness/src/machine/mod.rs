@@ -133,10 +133,10 @@ impl Machine {
         let update = Update { origin, number: operation.0 + 1 };
         let (response, changes) = self.apply_request(request, update);
         if changes.has_changed {
-            ctx.accept(*operation, update);
+            ctx.report_accepted(*operation, update);
         }
         for old in changes.superseded_updates().filter(|old| *old != update) {
-            ctx.supersede(old, update);
+            ctx.report_superseded(old, update);
         }
         self.responses.insert(*operation, response.clone());
         response
@@ -158,7 +158,7 @@ impl Machine {
     pub fn report_replaced<A: Actor>(&self, ctx: &mut Context<'_, A>, previous: &Machine) {
         let report_replacement = |(old, new): (Update, Update)| {
             if old != new {
-                ctx.supersede(old, new);
+                ctx.report_superseded(old, new);
             }
         };
         match (&self.state, &previous.state) {
@@ -173,7 +173,7 @@ impl Machine {
 
     /// Tells the simulator that the node now has this machine's updates. Call this after receiving the machine from another node.
     pub fn report_held<A: Actor>(&self, ctx: &mut Context<'_, A>) {
-        self.for_each_update(|update| ctx.holds(update));
+        self.for_each_update(|update| ctx.report_applied(update));
     }
 
     /// Calls `visit` with every update that has not been superseded.

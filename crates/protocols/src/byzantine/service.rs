@@ -64,7 +64,7 @@ impl<M: Clone> RequestService<M> {
         }
         self.outbox = Outbox::recovered(records);
         self.is_recovering = true;
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
         ctx.set_timer(Timer::Status, ctx.options().status_interval);
     }
 
@@ -130,7 +130,7 @@ impl<M: Clone> RequestService<M> {
             }
         }
         self.has_executed_since_status = true;
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
     }
 
     /// Installs a newer state, and answers the pending requests that were executed in that state.
@@ -144,7 +144,7 @@ impl<M: Clone> RequestService<M> {
                 None => _ = self.pending_requests.insert(operation, request),
             }
         }
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
     }
 
     fn reply<A: BftActor<Message = M>>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, response: Response) {

@@ -25,7 +25,7 @@ impl<T: Ord> Default for TimerQueue<T> {
 impl<T: Ord + Copy> TimerQueue<T> {
     /// Schedules `timer` to fire after `delay`, replacing any earlier setting.
     pub fn set<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: T, delay: Nanos) {
-        let deadline = ctx.elapsed().saturating_add(delay);
+        let deadline = ctx.elapsed_clock().saturating_add(delay);
         if let Some(previous_deadline) = self.deadlines.insert(timer, deadline) {
             self.by_deadline.remove(&(previous_deadline, timer));
         }
@@ -59,7 +59,7 @@ impl<T: Ord + Copy> TimerQueue<T> {
     fn arm<A: Actor<Timer = Timer>>(&self, ctx: &mut Context<'_, A>) {
         match self.by_deadline.first() {
             Some((deadline, _)) => {
-                let now = ctx.elapsed();
+                let now = ctx.elapsed_clock();
                 ctx.set_timer(Timer::Deadline, deadline.saturating_sub(now));
             }
             None => ctx.cancel_timer(Timer::Deadline),

@@ -130,7 +130,7 @@ pub struct LeaseNode {
 
 impl LeaseNode {
     fn start_election(&mut self, ctx: &mut Ctx<'_>) {
-        let now = ctx.elapsed();
+        let now = ctx.elapsed_clock();
         if !self.can_grant(ctx.node(), now) {
             self.role.become_waiting(ctx);
             return schedule_candidacy(ctx, self.outgoing_grant.expires_at - now);
@@ -151,7 +151,7 @@ impl LeaseNode {
     }
 
     fn renew(&mut self, ctx: &mut Ctx<'_>) {
-        let now = ctx.elapsed();
+        let now = ctx.elapsed_clock();
         ctx.set_timer(Timer::Heartbeat, ctx.options().timing.heartbeat_interval);
         self.request_grants(ctx, now, Message::Renew { requested_at: now });
     }
@@ -162,7 +162,7 @@ impl LeaseNode {
 
     /// Grants `holder` a lease unless another holder's grant is still valid. Returns whether the lease was granted.
     fn try_grant(&mut self, ctx: &mut Ctx<'_>, holder: NodeId, requested_at: u64) -> bool {
-        let now = ctx.elapsed();
+        let now = ctx.elapsed_clock();
         if !self.can_grant(holder, now) {
             return false;
         }
@@ -179,7 +179,7 @@ impl LeaseNode {
 
     /// Records a grant. Once a majority of the grants is valid, this node becomes the leader or extends its lease.
     fn handle_grant(&mut self, ctx: &mut Ctx<'_>, grantor: NodeId, requested_at: u64) {
-        let (options, now) = (ctx.options(), ctx.elapsed());
+        let (options, now) = (ctx.options(), ctx.elapsed_clock());
         let is_released = requested_at < self.candidate_since && options.mistake != Some(Mistake::CountsReleased);
         if !self.is_requesting_grants() || is_released {
             return;
@@ -221,7 +221,7 @@ impl LeaseNode {
 
     /// Ends a candidacy or a leadership, so that other candidates need not wait until its grants expire.
     fn release_grants(&mut self, ctx: &mut Ctx<'_>) {
-        let now = ctx.elapsed();
+        let now = ctx.elapsed_clock();
         self.role.become_waiting(ctx);
         self.handle_release(ctx.node(), now);
         ctx.broadcast(Message::Release { requested_at: now });
@@ -262,7 +262,7 @@ impl Actor for LeaseNode {
         ctx.fact(Fact::Started);
         let lease_duration = ctx.options().timing.leader_timeout;
         if ctx.restarts() > 0 && ctx.options().mistake != Some(Mistake::GrantsAfterRestart) {
-            self.outgoing_grant.expires_at = ctx.elapsed() + lease_duration;
+            self.outgoing_grant.expires_at = ctx.elapsed_clock() + lease_duration;
         }
         schedule_candidacy(ctx, lease_duration);
     }
@@ -294,7 +294,7 @@ impl Actor for LeaseNode {
 
     /// Checks the clock, because after a pause a request may be handled before the timer that ends the lease.
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        if self.role.is_leader() && ctx.elapsed() >= self.lease_expiry {
+        if self.role.is_leader() && ctx.elapsed_clock() >= self.lease_expiry {
             return ctx.refuse(operation);
         }
         self.role.handle_request(ctx, operation, request);

@@ -30,11 +30,11 @@ pub fn store<A: Actor>(ctx: &mut Context<'_, A>, entries: &mut Sorted<u32, Entry
     let old = entries.get(entry.key).copied();
     entries.insert(entry.key, entry);
     match operation {
-        Some(operation) => ctx.accept(operation, entry.update),
-        None => ctx.holds(entry.update),
+        Some(operation) => ctx.report_accepted(operation, entry.update),
+        None => ctx.report_applied(entry.update),
     }
     if let Some(old) = old {
-        ctx.supersede(old.update, entry.update);
+        ctx.report_superseded(old.update, entry.update);
     }
 }
 

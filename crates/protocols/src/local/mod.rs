@@ -124,9 +124,9 @@ impl Actor for Replica {
         for write in records {
             let (_, update) = self.apply(ctx, write);
             // Tell the convergence tracker that this replica has the update.
-            ctx.holds(update);
+            ctx.report_applied(update);
         }
-        ctx.publish(self.values.wire_digest());
+        ctx.report_digest(self.values.wire_digest());
     }
 
     fn message(&mut self, _: &mut Context<'_, Replica>, _: NodeId, message: NoMessage) {
@@ -153,11 +153,11 @@ impl Actor for Replica {
         while u64::from(self.applied_count) < durable_count {
             let Some((operation, write)) = self.unsynced_writes.pop_front() else { return };
             let (overwritten, update) = self.apply(ctx, &write);
-            ctx.accept(operation, update);
+            ctx.report_accepted(operation, update);
             if let Some(overwritten) = overwritten {
-                ctx.supersede(overwritten, update);
+                ctx.report_superseded(overwritten, update);
             }
-            ctx.publish(self.values.wire_digest());
+            ctx.report_digest(self.values.wire_digest());
             ctx.reply(operation, Response::Done);
         }
     }

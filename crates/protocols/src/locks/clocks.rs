@@ -22,8 +22,8 @@ impl Clock {
     /// Returns the current reading in nanoseconds.
     pub(super) fn read(self, ctx: &mut Ctx<'_>) -> i64 {
         match self {
-            Clock::Elapsed => ctx.elapsed().cast_signed(),
-            Clock::Wall => ctx.wall(),
+            Clock::Elapsed => ctx.elapsed_clock().cast_signed(),
+            Clock::Wall => ctx.wall_clock(),
         }
     }
 }

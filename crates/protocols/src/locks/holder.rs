@@ -95,7 +95,7 @@ impl Holder {
             self.phase = Phase::Idle;
             return ctx.cancel_timer(Timer::Holder);
         };
-        let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.lease_numbers.next(ctx) }, ctx.elapsed());
+        let (id, requested_at) = (LeaseId { holder: ctx.node(), number: self.lease_numbers.next(ctx) }, ctx.elapsed_clock());
         // A hash stands in for Redlock's random value, because exhaustive exploration would branch on every random choice.
         let lease = Lease { key, id, token: (id, requested_at).wire_digest() };
         self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: BTreeSet::new() });
@@ -121,7 +121,7 @@ impl Holder {
             return;
         }
         let lease = if is_redlock(options) { attempt.lease } else { granted };
-        let now = ctx.elapsed();
+        let now = ctx.elapsed_clock();
         let valid_until = options.usable_lease_duration()
             + if options.has_mistake(Mistake::ValidityFromGrant) { now } else { attempt.requested_at };
         if now >= valid_until {
@@ -156,7 +156,7 @@ impl Holder {
             return;
         }
         // This is the last check of the lease. A later check would not be safe either, because a pause can follow any check.
-        let elapsed = ctx.elapsed();
+        let elapsed = ctx.elapsed_clock();
         if elapsed + ctx.options().work_duration >= *valid_until {
             return self.release_and_retry(ctx);
         }
@@ -193,7 +193,7 @@ impl Holder {
             }
             Phase::Holding { lease, valid_until, step } => (*lease, *valid_until, step),
         };
-        let (operation, has_expired) = (self.pending_updates[0].operation, ctx.elapsed() >= valid_until);
+        let (operation, has_expired) = (self.pending_updates[0].operation, ctx.elapsed_clock() >= valid_until);
         match *step {
             SectionStep::Working(value) => {
                 *step = SectionStep::Writing(value);
@@ -218,7 +218,7 @@ impl Holder {
 
     fn release(&mut self, ctx: &mut Ctx<'_>) {
         if let Phase::Holding { lease, .. } = self.phase {
-            let elapsed = ctx.elapsed();
+            let elapsed = ctx.elapsed_clock();
             ctx.fact(Fact::Released { elapsed });
             self.send_to_service(ctx, Message::Release(lease));
         }

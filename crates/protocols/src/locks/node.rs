@@ -62,7 +62,7 @@ impl Actor for Node {
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         if ctx.restarts() > 0 {
-            let elapsed = ctx.elapsed();
+            let elapsed = ctx.elapsed_clock();
             ctx.fact(Fact::Restarted { elapsed });
         }
         if matches!(self.role, Role::Single(_) | Role::Resource(_)) && detect_lost_disk(ctx, records, Record::LostDisk) {

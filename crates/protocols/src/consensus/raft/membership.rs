@@ -234,7 +234,7 @@ impl Raft {
         let is_member = includes_this_server(&self.configuration);
         match is_member {
             true if !self.is_member => {
-                ctx.publish(self.machine.digest());
+                ctx.report_digest(self.machine.digest());
                 self.machine.report_held(ctx);
             }
             false if self.is_member => ctx.withdraw(),

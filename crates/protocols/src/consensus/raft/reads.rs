@@ -80,7 +80,7 @@ impl Raft {
     /// Begins a new heartbeat round. A response to it proves that the follower still recognised this leader after this moment.
     pub(super) fn begin_round(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.elapsed());
+        let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.elapsed_clock());
         leader.reads.begin_round(now);
     }
 
@@ -96,7 +96,7 @@ impl Raft {
     /// Whether the leader holds a lease. By acknowledging a round, a server promises not to vote for another candidate for the
     /// minimum election timeout. The lease counts from the start of the latest round that a quorum has acknowledged.
     fn has_lease(&mut self, ctx: Ctx<'_, '_>) -> bool {
-        let (confirmed_round, now, lease) = (self.confirmed_round(), ctx.elapsed(), ctx.options().lease_duration());
+        let (confirmed_round, now, lease) = (self.confirmed_round(), ctx.elapsed_clock(), ctx.options().lease_duration());
         let Role::Leader(leader) = &mut self.role else { return false };
         !leader.is_lease_void && leader.reads.has_lease(confirmed_round, now, lease)
     }
@@ -107,7 +107,7 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role
             && ctx.options().read_mode == ReadMode::Lease
         {
-            leader.reads.restart_lease(confirmed_round, ctx.elapsed());
+            leader.reads.restart_lease(confirmed_round, ctx.elapsed_clock());
         }
     }
 

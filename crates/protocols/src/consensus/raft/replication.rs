@@ -333,7 +333,7 @@ impl Raft {
         }
         if self.last_applied > previously_applied {
             if self.is_member {
-                ctx.publish(self.machine.digest());
+                ctx.report_digest(self.machine.digest());
             }
             // Compare the terms before a snapshot can compact the log.
             if self.log.term(self.last_applied) != self.log.term(previously_applied) {

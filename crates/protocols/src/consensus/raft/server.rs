@@ -171,7 +171,7 @@ impl Actor for Raft {
         self.adopt_configuration(ctx);
         if self.is_member {
             self.machine.report_held(ctx);
-            ctx.publish(self.machine.digest());
+            ctx.report_digest(self.machine.digest());
         }
         // A leader's lease may depend on a response that this server sent before the crash. Refuse votes until any such lease has
         // expired.
@@ -251,7 +251,7 @@ impl Raft {
     /// Starts as a new server that belongs to no configuration. Called when the disk was replaced or is corrupt, since earlier
     /// votes and entries are then lost. The generation comes from the monotonic elapsed clock, so it always increases.
     fn start_as_new_server(&mut self, ctx: Ctx<'_, '_>) {
-        self.me.generation = ctx.elapsed().max(1);
+        self.me.generation = ctx.elapsed_clock().max(1);
         self.journal.append(ctx, Record::NewGeneration(self.me.generation));
         ctx.fact(Fact::NewGeneration);
         ctx.fact(Fact::Started { generation: self.me.generation, term: 0, last_included: 0 });

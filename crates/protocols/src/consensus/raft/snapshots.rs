@@ -99,7 +99,7 @@ impl Raft {
         self.adopt_configuration(ctx);
         if self.is_member {
             self.machine.report_held(ctx);
-            ctx.publish(self.machine.digest());
+            ctx.report_digest(self.machine.digest());
         }
         for operation in self.unanswered_operations.clone().into_keys() {
             self.answer_if_applied(ctx, operation);

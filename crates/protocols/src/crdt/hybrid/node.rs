@@ -97,7 +97,7 @@ impl HybridReplica {
         // No sync is needed: a replica that loses this record learns the tallies again.
         self.log.append_counter_record(ctx, Record::Committed(self.committed.clone()));
         ctx.fact(Fact::Learned(self.committed.clone()));
-        ctx.publish(self.committed.wire_digest());
+        ctx.report_digest(self.committed.wire_digest());
         if let Some(proposed) = self.proposed_tally.filter(|proposed| *proposed <= self.own_committed_tally()) {
             self.proposed_tally = None;
             if ctx.options().mistake == Some(Mistake::ResetLoses) {
@@ -333,7 +333,7 @@ impl Actor for HybridReplica {
         self.log.record_raft_appends(self.raft.records() - replayed_records);
         // An empty handler still picks up the tallies in Raft's recovered state machine.
         self.run_raft(ctx, |_, _| {});
-        ctx.publish(self.committed.wire_digest());
+        ctx.report_digest(self.committed.wire_digest());
         ctx.set_timer(Timer::Sync, ctx.options().sync_interval);
     }
 

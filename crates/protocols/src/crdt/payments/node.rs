@@ -74,7 +74,7 @@ impl PaymentNode {
     /// Handles a payment at the ledger node. Logs a charge unless the payment's id is known, and responds once the log is
     /// durable.
     fn handle_payment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, account: u32, amount: u32, requester: Requester) {
-        let now = ctx.elapsed();
+        let now = ctx.elapsed_clock();
         let is_duplicate = ctx.options().effective_id_lifetime().is_some_and(|lifetime| {
             self.recent_payments.expire(now, lifetime);
             self.recent_payments.ids.contains(&operation)
@@ -99,7 +99,7 @@ impl PaymentNode {
             if let Some(charge) = new_charge {
                 self.append_to_ledger(ctx, charge);
                 ctx.fact(Fact::Charged(charge));
-                ctx.publish(self.digest);
+                ctx.report_digest(self.digest);
             }
             completed.push((operation, requester));
         }
@@ -110,7 +110,7 @@ impl PaymentNode {
         self.ledger.push(charge);
         self.digest = extend_digest(self.digest, &charge);
         // Tell the simulator which update this request produced, so that it can track convergence.
-        ctx.accept(charge.operation, Update { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
+        ctx.report_accepted(charge.operation, Update { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
     }
 
     fn handle_request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request, requester: Requester) {
@@ -178,7 +178,7 @@ impl Actor for PaymentNode {
             self.recent_payments.insert(charge);
         }
         ctx.fact(Fact::Recovered(self.ledger.clone()));
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {

@@ -61,7 +61,7 @@ impl Replica {
     /// operation.
     pub(super) fn mark_applied(&mut self, ctx: &mut Ctx<'_>, dot: Dot) {
         self.version_vector.extend_to(dot);
-        ctx.holds(dot.to_update_id());
+        ctx.report_applied(dot.to_update_id());
     }
 
     /// Like [`Replica::mark_applied`], for all operations in `operations`.
@@ -70,7 +70,7 @@ impl Replica {
             let first_new = self.version_vector.count(origin) + 1;
             if first_new <= count {
                 let update_number = |number| origin.dot(number).to_update_id().number;
-                ctx.holds_range(origin.node, update_number(first_new), update_number(count));
+                ctx.report_applied_range(origin.node, update_number(first_new), update_number(count));
             }
         }
         self.version_vector.merge(operations);
@@ -80,7 +80,7 @@ impl Replica {
     pub(super) fn publish_state(&mut self, ctx: &mut Ctx<'_>) {
         self.snapshot = None;
         let digest = self.state.digest();
-        ctx.publish(digest);
+        ctx.report_digest(digest);
         ctx.fact(Fact::StateChanged {
             version_vector_hash: self.version_vector.wire_digest(),
             operation_count: self.version_vector.operation_count(),
@@ -324,7 +324,7 @@ impl Replica {
             Record::OwnOperation(request_id, envelope) => {
                 // A logged operation takes effect even if the replica crashed before acknowledging it.
                 if let Some(request_id) = request_id {
-                    ctx.accept(*request_id, envelope.dot.to_update_id());
+                    ctx.report_accepted(*request_id, envelope.dot.to_update_id());
                 }
                 ctx.fact(Fact::Replayed(Rc::clone(envelope), *request_id));
                 envelope

@@ -61,7 +61,7 @@ impl Replica {
             return Err("the replica has run out of operation ids");
         }
         let (dot, config) = (self.origin.dot(number), &ctx.options().config);
-        let wall_clock = if config.clock == Clock::Lamport { 0 } else { ctx.wall() };
+        let wall_clock = if config.clock == Clock::Lamport { 0 } else { ctx.wall_clock() };
         let mut context = PrepareContext { dot, wall_clock, draw_below: &mut |bound| ctx.choose(bound) };
         let prepared = self.state.prepare(config, request, &mut context)?;
         let envelope = Rc::new(Envelope { dot, causal_past: self.version_vector.clone(), operation: prepared });
@@ -80,7 +80,7 @@ impl Replica {
     pub(super) fn complete_operation(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
         let options = ctx.options();
         if let Some(request_id) = request_id {
-            ctx.accept(request_id, envelope.dot.to_update_id());
+            ctx.report_accepted(request_id, envelope.dot.to_update_id());
         }
         ctx.fact(Fact::TookEffect(Rc::clone(&envelope), request_id));
         let delta = (options.replication == Replication::Delta)

@@ -46,7 +46,7 @@ impl Node {
         while let Some((entry, sender)) = self.waiting.pop_durable(&self.journal) {
             if !self.delivered.contains_key(&entry.id) {
                 self.deliver(ctx, entry);
-                ctx.publish(self.digest);
+                ctx.report_digest(self.digest);
                 self.forward(ctx, entry, sender);
             }
             match sender {
@@ -59,7 +59,7 @@ impl Node {
     fn deliver(&mut self, ctx: &mut Ctx<'_>, entry: Entry) {
         self.delivered.insert(entry.id, entry);
         self.digest = self.digest.wrapping_add(entry.wire_digest());
-        ctx.accept(entry.operation, entry.id);
+        ctx.report_accepted(entry.operation, entry.id);
     }
 
     fn forward(&mut self, ctx: &mut Ctx<'_>, entry: Entry, sender: Sender) {
@@ -115,7 +115,7 @@ impl Actor for Node {
                 }
             }
         }
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {

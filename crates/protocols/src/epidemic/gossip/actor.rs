@@ -46,7 +46,7 @@ impl Replica {
 
     /// Replaces the state, and reports its digest to the simulator, which compares digests to detect convergence.
     fn replace_state(&mut self, ctx: &mut Ctx<'_>, next: SharedContent<Store>) {
-        ctx.publish(next.digest());
+        ctx.report_digest(next.digest());
         self.state = Some(next);
     }
 
@@ -136,11 +136,11 @@ impl Actor for Replica {
             self.write_count += 1;
             let update = Update { origin: ctx.node(), number: self.write_count };
             // A logged write takes effect even if the replica crashed before acknowledging it.
-            ctx.accept(write.operation, update);
+            ctx.report_accepted(write.operation, update);
             store = store.replay(ctx, write, update);
         }
         if records.is_empty() {
-            ctx.publish(store.wire_digest());
+            ctx.report_digest(store.wire_digest());
         } else {
             Store::EMPTY.emit_merge_facts(ctx, &store);
             self.replace_state(ctx, SharedContent::new(store));
@@ -189,7 +189,7 @@ impl Actor for Replica {
         let PendingWrite { write, mut waiting } = *pending;
         self.write_count += 1;
         let update = Update { origin: ctx.node(), number: self.write_count };
-        ctx.accept(write.operation, update);
+        ctx.report_accepted(write.operation, update);
         let next = self.store().apply_durable(ctx, &write, update);
         self.replace_state(ctx, SharedContent::new(next));
         ctx.reply(write.operation, Response::Done);

@@ -1,5 +1,5 @@
 //! A last-writer-wins key-value store. Each entry has a version, which consists of a timestamp and the write's id as tie-breaker.
-//! The store also reports its changes: to the engine's convergence tracking (`holds`, `supersede`), and to the monitor (`fact`).
+//! The store also reports its changes: to the engine's convergence tracking (applied and superseded updates), and to the monitor (`fact`).
 
 use super::actor::Ctx;
 use super::monitor::Fact;
@@ -58,9 +58,9 @@ impl Store {
     pub(super) fn prepare_write(&self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, value: u64) -> Write {
         let latest_timestamp = self.entries().map(|(_, entry)| entry.timestamp).max().unwrap_or(0);
         let timestamp = match (ctx.options().mistake, ctx.options().version) {
-            (Some(Mistake::WallClock), _) => ctx.wall(),
+            (Some(Mistake::WallClock), _) => ctx.wall_clock(),
             (_, VersionClock::Lamport) => latest_timestamp.saturating_add(1),
-            (_, VersionClock::Hybrid) => ctx.wall().max(latest_timestamp.saturating_add(1)),
+            (_, VersionClock::Hybrid) => ctx.wall_clock().max(latest_timestamp.saturating_add(1)),
         };
         Write { operation, key, value, timestamp, overwritten: self.get(key).map(|entry| entry.update) }
     }
@@ -84,7 +84,7 @@ impl Store {
         if current != update {
             emit_replaced_fact(ctx, update, current);
         } else if let Some(old) = previous {
-            ctx.supersede(old, update);
+            ctx.report_superseded(old, update);
             if previous != write.overwritten {
                 ctx.fact(Fact::Replaced { old, new: update });
             }
@@ -96,7 +96,7 @@ impl Store {
     pub(super) fn replay(&self, ctx: &mut Ctx<'_>, write: &Write, update: Update) -> Store {
         ctx.fact(Fact::Wrote { update, overwritten: write.overwritten });
         if let Some(overwritten) = write.overwritten {
-            ctx.supersede(overwritten, update);
+            ctx.report_superseded(overwritten, update);
         }
         self.apply(ctx.options(), write, update)
     }
@@ -114,7 +114,7 @@ impl Store {
     pub(super) fn emit_merge_facts(&self, ctx: &mut Ctx<'_>, next: &Store) {
         for (_, previous, current) in self.entries.join(&next.entries) {
             match (previous, current) {
-                (None, Some(current)) => ctx.holds(current.update),
+                (None, Some(current)) => ctx.report_applied(current.update),
                 (Some(previous), Some(current)) if previous.update != current.update => {
                     emit_replaced_fact(ctx, previous.update, current.update)
                 }
@@ -129,7 +129,7 @@ impl Store {
             if let (Some(theirs), Some(kept)) = (theirs, kept)
                 && theirs.update != kept.update
             {
-                ctx.supersede(theirs.update, kept.update);
+                ctx.report_superseded(theirs.update, kept.update);
             }
         }
     }
@@ -148,6 +148,6 @@ impl Store {
 }
 
 fn emit_replaced_fact(ctx: &mut Ctx<'_>, old: Update, new: Update) {
-    ctx.supersede(old, new);
+    ctx.report_superseded(old, new);
     ctx.fact(Fact::Replaced { old, new });
 }

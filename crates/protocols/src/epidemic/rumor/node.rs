@@ -89,7 +89,7 @@ impl Node {
         newest::store(ctx, &mut self.known, rumor, operation);
         self.hot_rumors.insert(rumor.key, HotRumor { is_fresh: true, ..HotRumor::default() });
         ctx.fact(Fact::Heard(rumor));
-        ctx.publish(self.known.wire_digest());
+        ctx.report_digest(self.known.wire_digest());
         if let Some(operation) = operation {
             ctx.reply(operation, Response::Done);
         }
@@ -131,7 +131,7 @@ impl Node {
             self.log_and_sync_rumor(ctx, LoggedRumor { operation: None, rumor });
         } else if let Some(own) = self.get(rumor.key).filter(|known| known.update != rumor.update) {
             // The received rumor is stale: tell the engine that the local rumor supersedes it.
-            ctx.supersede(rumor.update, own.update);
+            ctx.report_superseded(rumor.update, own.update);
         }
     }
 
@@ -209,7 +209,7 @@ impl Node {
         match options.start {
             Start::Together => {
                 // Cycles begin at multiples of the interval.
-                let time_into_cycle = ctx.elapsed() % options.interval;
+                let time_into_cycle = ctx.elapsed_clock() % options.interval;
                 ctx.set_timer(Cycle, options.interval - time_into_cycle);
             }
             Start::Spread if is_cycle_start => ctx.set_timer(Cycle, options.interval),
@@ -264,7 +264,7 @@ impl Actor for Node {
         if ctx.restarts() > 0 {
             ctx.fact(Fact::Restarted { known: self.known().copied().collect(), disk_is_new: ctx.disk_is_new() });
         }
-        ctx.publish(self.known.wire_digest());
+        ctx.report_digest(self.known.wire_digest());
         self.schedule_cycle(ctx, false);
     }
 

@@ -148,7 +148,7 @@ impl Process {
                     let envelope = self.logged_messages[&id].clone();
                     ctx.fact(Fact::Delivered { id, channel: envelope.channel });
                     self.record_delivery(ctx, &envelope);
-                    ctx.publish(self.digest);
+                    ctx.report_digest(self.digest);
                     self.reply_if_waiting(ctx, envelope.operation);
                 }
                 AfterSync::Reply(operation) => self.reply_if_waiting(ctx, operation),
@@ -171,7 +171,7 @@ impl Process {
     pub(super) fn record_delivery(&mut self, ctx: &mut Ctx<'_>, envelope: &Envelope) {
         self.delivered.push(envelope.id);
         self.digest = extend_digest(self.digest, envelope);
-        ctx.accept(envelope.operation, envelope.id);
+        ctx.report_accepted(envelope.operation, envelope.id);
     }
 
     /// Broadcasts a message. Over lossy links, also retransmits it until all processes have it.

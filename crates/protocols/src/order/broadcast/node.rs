@@ -185,7 +185,7 @@ impl Actor for Process {
         }
         self.log = Log::recovered(records.len());
         self.restore(ctx, records);
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
         if ctx.options().relay == Relay::Lazy {
             ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
         }

@@ -135,7 +135,7 @@ impl Node {
     /// With `snowflake`: issues ids until no client is waiting, or until the node must wait for its clock or disk.
     fn issue_from_clock(&mut self, ctx: &mut Ctx<'_>) {
         while !self.waiting_clients.is_empty() {
-            let wall_ns = ctx.wall();
+            let wall_ns = ctx.wall_clock();
             let now_ms = snowflake::to_timestamp_ms(wall_ns);
             let ahead_ms = ctx.options().reserve_ahead / MILLISECOND;
             // Raise the high-water mark well before it is reached, so that clients rarely wait for the disk.
@@ -145,7 +145,7 @@ impl Node {
             match self.generator.next_id(ctx.options(), &self.high_water_mark, ctx.node().0, now_ms) {
                 Ok(id) => {
                     if let Some(since) = self.clock_behind_since.take() {
-                        let waited = ctx.elapsed().saturating_sub(since);
+                        let waited = ctx.elapsed_clock().saturating_sub(since);
                         ctx.fact(Fact::Waited(waited));
                     }
                     ctx.fact(Fact::Issued(id));
@@ -156,7 +156,7 @@ impl Node {
                 Err(WaitReason::Disk) => return,
                 Err(WaitReason::Clock(millisecond)) => {
                     if self.clock_behind_since.is_none() {
-                        self.clock_behind_since = Some(ctx.elapsed());
+                        self.clock_behind_since = Some(ctx.elapsed_clock());
                     }
                     ctx.set_timer(Timer::ClockCatchUp, snowflake::nanos_until(wall_ns, millisecond));
                     return;

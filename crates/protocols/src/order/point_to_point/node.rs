@@ -125,7 +125,7 @@ impl Node {
             self.delivered_values.push(envelope.value);
             return ctx.fact(Fact::Delivered { id: envelope.id, to: ctx.node() });
         }
-        let now = ctx.elapsed();
+        let now = ctx.elapsed_clock();
         let dedup_window = self.dedup_windows.entry(from).or_default();
         let is_duplicate = options.dedup_ttl().is_some_and(|dedup_ttl| {
             dedup_window.expire(now, dedup_ttl);

@@ -29,7 +29,7 @@ impl Process {
     /// Starts to broadcast one of this process's messages once it is durable. With a moving sequencer the message is sent
     /// to all processes now; otherwise it waits for the token.
     pub(super) fn start_broadcast(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
-        ctx.accept(envelope.operation, envelope.id);
+        ctx.report_accepted(envelope.operation, envelope.id);
         ctx.fact(Fact::Broadcast(envelope.id));
         self.undelivered.insert(envelope.id, envelope);
         if ctx.options().sequencing == SequencingMode::MovingSequencer {
@@ -119,7 +119,7 @@ impl Process {
         ctx.add_cause(envelope.operation);
         self.record_delivery(ctx, envelope);
         ctx.fact(Fact::Delivered { number, id: envelope.id });
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
         if envelope.id.origin == ctx.node() {
             ctx.reply(envelope.operation, Response::Delivered);
         }
@@ -130,7 +130,7 @@ impl Process {
         self.delivered.push(envelope);
         self.digest = extend_digest(self.digest, &envelope);
         self.undelivered.remove(&envelope.id);
-        ctx.holds(envelope.id);
+        ctx.report_applied(envelope.id);
     }
 }
 

@@ -147,13 +147,13 @@ impl Process {
     fn reannounce_after_restart(&self, ctx: &mut Ctx<'_>) {
         for (operation, number) in &self.message_number_by_operation {
             let id = MessageId { origin: ctx.node(), number: *number };
-            ctx.accept(*operation, id);
+            ctx.report_accepted(*operation, id);
             ctx.fact(Fact::Broadcast(id));
         }
         for (envelope, number) in self.delivered.iter().zip(1..) {
             ctx.fact(Fact::RecoveredDelivery { number, id: envelope.id });
         }
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
         if ctx.options().sequencing == SequencingMode::MovingSequencer {
             self.undelivered.values().for_each(|envelope| ctx.broadcast(Message::DataRetransmission(*envelope)));
         }

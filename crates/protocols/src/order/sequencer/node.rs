@@ -144,7 +144,7 @@ impl Process {
                 AfterSync::Submit(envelope, operation) => {
                     ctx.add_cause(operation);
                     if ctx.options().placement.all_nodes_deliver() {
-                        ctx.accept(operation, envelope.id);
+                        ctx.report_accepted(operation, envelope.id);
                     }
                     ctx.fact(Fact::Broadcast(envelope));
                     self.own_undelivered.insert(envelope.id, OwnMessage { envelope, was_sent_recently: true });
@@ -183,7 +183,7 @@ impl Process {
             ctx.fact(Fact::Delivered { number, envelope });
             self.own_undelivered.remove(&envelope.id);
             if ctx.options().placement.all_nodes_deliver() {
-                ctx.holds(envelope.id);
+                ctx.report_applied(envelope.id);
             }
             if let Some(operation) = self.operation_by_message.remove(&envelope.id) {
                 self.message_by_operation.remove(&operation);
@@ -191,7 +191,7 @@ impl Process {
             }
         }
         if ctx.options().placement.all_nodes_deliver() {
-            ctx.publish(self.digest);
+            ctx.report_digest(self.digest);
         }
     }
 

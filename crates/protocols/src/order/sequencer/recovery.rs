@@ -22,11 +22,11 @@ impl Process {
         for OwnMessage { envelope, .. } in self.own_undelivered.values() {
             ctx.fact(Fact::Broadcast(*envelope));
             if tracks_convergence {
-                ctx.holds(envelope.id);
+                ctx.report_applied(envelope.id);
             }
         }
         if tracks_convergence {
-            ctx.publish(self.digest);
+            ctx.report_digest(self.digest);
         }
     }
 
@@ -64,7 +64,7 @@ impl Process {
             self.own_undelivered.remove(&envelope.id);
             ctx.fact(Fact::RecoveredDelivery { number, envelope });
             if ctx.options().placement.all_nodes_deliver() {
-                ctx.holds(envelope.id);
+                ctx.report_applied(envelope.id);
             }
         }
     }

@@ -84,7 +84,7 @@ impl Process {
         *count += 1;
         *digest = (*digest, envelope).wire_digest();
         let number = *count;
-        ctx.accept(envelope.operation(), envelope.id);
+        ctx.report_accepted(envelope.operation(), envelope.id);
         number
     }
 
@@ -154,7 +154,7 @@ impl Process {
                 AfterSync::Deliver(envelope) => {
                     let number = self.apply_delivery(ctx, envelope);
                     ctx.fact(Fact::Delivered { id: envelope.id, channel: envelope.channel, number });
-                    ctx.publish(self.combined_digest());
+                    ctx.report_digest(self.combined_digest());
                     self.reply_if_waiting(ctx, envelope.operation());
                 }
                 AfterSync::Reply(operation) => self.reply_if_waiting(ctx, operation),
@@ -233,7 +233,7 @@ impl Actor for Process {
         self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
         ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
         self.log.record_raft_appends(self.raft.records() - raft_records.len() as u64);
-        ctx.publish(self.combined_digest());
+        ctx.report_digest(self.combined_digest());
         // The empty handler only triggers delivery of the entries that Raft has applied but that have no `Delivered` record yet.
         self.with_raft(ctx, |_, _| {});
         self.run_durable_actions(ctx);

@@ -53,7 +53,7 @@ impl Worker {
             self.apply_durable_result(ctx, *item);
         }
         ctx.fact(Fact::WorkerStarted(records.iter().map(|item| item.id).collect()));
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
     }
 
     pub(super) fn sum(&self, key: u32) -> u64 {
@@ -134,7 +134,7 @@ impl Worker {
             ctx.fact(Fact::Processed(item.id));
         }
         if self.durable_results.len() > durable_count_before {
-            ctx.publish(self.digest);
+            ctx.report_digest(self.digest);
         }
         while let Some((to, reply)) = self.deferred_replies.pop_durable(&self.journal) {
             ctx.send(to, reply);
@@ -151,7 +151,7 @@ impl Worker {
         *result_count += 1;
         // For the convergence check, a job is one update, which takes effect once all its items are processed.
         if *result_count == ctx.options().items_per_job {
-            ctx.accept(job, Update { origin: WORKER, number: job.0 + 1 });
+            ctx.report_accepted(job, Update { origin: WORKER, number: job.0 + 1 });
         }
     }
 }

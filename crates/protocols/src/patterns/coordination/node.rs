@@ -67,7 +67,7 @@ impl Node {
         *self.sums.entry(key).or_default() += u64::from(amount);
         self.digest = self.digest.wrapping_add(state.update.wire_digest());
         // Operation ids are the same at all nodes, so attribute every update to node 0.
-        ctx.accept(operation, Update { origin: NodeId(0), number: operation.0 + 1 });
+        ctx.report_accepted(operation, Update { origin: NodeId(0), number: operation.0 + 1 });
         ctx.fact(Fact::Stored(operation));
     }
 
@@ -183,7 +183,7 @@ impl Actor for Node {
                 }
             }
         }
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
         if ctx.options().mistake == Some(Mistake::DoesNotResume) {
             return;
         }
@@ -230,7 +230,7 @@ impl Actor for Node {
         self.journal.synced(upto);
         while let Some(operation) = self.unsynced_updates.pop_durable(&self.journal) {
             self.apply_durable_update(ctx, operation);
-            ctx.publish(self.digest);
+            ctx.report_digest(self.digest);
             self.send_due_messages(ctx, operation);
         }
         if !self.unsynced_updates.is_empty() {

@@ -100,7 +100,7 @@ impl Node {
         let digest = self.registers.wire_digest();
         if digest != self.digest {
             self.digest = digest;
-            ctx.publish(digest);
+            ctx.report_digest(digest);
         }
         // One full-state broadcast covers all the new entries.
         if has_update_to_forward && ctx.options().on_update == OnUpdate::FullState {
@@ -141,7 +141,7 @@ impl Node {
                 self.append_entry(ctx, PendingEntry { record, from: Some(from), should_forward: policy.should_forward });
             } else if let Some(stored) = self.registers.get(entry.key).filter(|stored| stored.timestamp() > entry.timestamp()) {
                 // Tell the simulator that a newer entry has replaced this one.
-                ctx.supersede(entry.update, stored.update);
+                ctx.report_superseded(entry.update, stored.update);
             }
         }
         if self.pending_entries.len() > pending_count_before {
@@ -214,7 +214,7 @@ impl Actor for Node {
             ctx.fact(Fact::Restarted { entries: self.entries().copied().collect(), disk_is_new: ctx.disk_is_new() });
         }
         self.digest = self.registers.wire_digest();
-        ctx.publish(self.digest);
+        ctx.report_digest(self.digest);
         if ctx.options().announce_to != AnnounceTo::Nothing {
             // Spread the announcements of all nodes over the interval.
             ctx.set_timer_within(AnnounceVersion, 0, ctx.options().announce_interval - 1);

@@ -48,7 +48,7 @@ impl Replica {
             self.damage_record = self.journal.append(ctx, record);
             self.journal.force(ctx);
         }
-        ctx.publish(self.machine().digest());
+        ctx.report_digest(self.machine().digest());
         ctx.set_timer(Timer::Heartbeat, options.heartbeat_interval);
         if options.view_server.is_some() {
             self.send_report(ctx);

@@ -164,7 +164,7 @@ impl Replica {
         self.log.mark_all_unapplied();
         self.apply_committed(ctx);
         self.machine.report_replaced(ctx, &old_machine);
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
     }
 
     /// Applies the committed entries and replies to their waiting clients. Returns whether any client was answered.
@@ -181,7 +181,7 @@ impl Replica {
             }
         }
         if self.applied > applied_before {
-            ctx.publish(self.machine.digest());
+            ctx.report_digest(self.machine.digest());
         }
         has_answered
     }

@@ -118,7 +118,7 @@ impl RegisterNode {
         }
         if self.applied_operations.len() > applied_before {
             ctx.fact(Fact::Acknowledged { writes: self.applied_operations.len() as u32 });
-            ctx.publish(self.state_machine.digest());
+            ctx.report_digest(self.state_machine.digest());
         }
     }
 }
@@ -175,7 +175,7 @@ impl Actor for RegisterNode {
                 }
             }
         }
-        ctx.publish(self.state_machine.digest());
+        ctx.report_digest(self.state_machine.digest());
         ctx.fact(Fact::Serving { writes: self.applied_operations.len() as u32 });
     }
 

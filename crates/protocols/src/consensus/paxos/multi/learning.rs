@@ -63,7 +63,7 @@ impl MultiPaxos {
     /// learned again.
     pub(super) fn record_chosen_upto(&mut self, ctx: Ctx<'_, '_>) {
         self.journal.append(ctx, Record::ChosenUpto(self.chosen_upto));
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
         let snapshot_interval = ctx.options().snapshot_every;
         if snapshot_interval > 0 && self.chosen_upto - self.snapshot_end() >= snapshot_interval {
             let snapshot = SharedContent::new(Snapshot { last: self.chosen_upto, machine: self.machine.clone() });
@@ -200,7 +200,7 @@ impl MultiPaxos {
         self.replace_log_prefix(snapshot);
         self.machine.report_replaced(ctx, &old_machine);
         self.machine.report_held(ctx);
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
         self.answer_clients_from_snapshot(ctx);
     }
 

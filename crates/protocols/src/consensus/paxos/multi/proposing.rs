@@ -122,7 +122,7 @@ impl MultiPaxos {
     }
 
     fn send_heartbeat_round(&mut self, ctx: Ctx<'_, '_>) {
-        let now = (ctx.options().reads == ReadMode::Lease).then(|| ctx.elapsed());
+        let now = (ctx.options().reads == ReadMode::Lease).then(|| ctx.elapsed_clock());
         let Role::Leader(leader) = &mut self.role else { return };
         let round = leader.reads.begin_round(now);
         ctx.broadcast(Message::Heartbeat { ballot: leader.ballot, round, commit: self.chosen_upto });
@@ -149,7 +149,7 @@ impl MultiPaxos {
 
     /// Answers reads in order, stopping at the first that neither a heartbeat round nor the lease confirms.
     fn answer_ready_reads(&mut self, ctx: Ctx<'_, '_>) {
-        let now = (ctx.options().reads == ReadMode::Lease).then(|| ctx.elapsed());
+        let now = (ctx.options().reads == ReadMode::Lease).then(|| ctx.elapsed_clock());
         let Role::Leader(leader) = &mut self.role else { return };
         let confirmed_round = leader.confirmed_round();
         let has_lease = now.is_some_and(|now| leader.reads.has_lease(confirmed_round, now, ctx.options().lease_duration()));

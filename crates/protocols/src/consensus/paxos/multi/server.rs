@@ -152,7 +152,7 @@ impl Actor for MultiPaxos {
             self.machine.report_held(ctx);
         }
         self.apply_while(ctx, |slot, _| slot <= chosen_upto);
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
         // Before the crash, this server may have granted a lease. Refuse other candidates until any such lease has expired.
         if ctx.options().reads == ReadMode::Lease {
             self.has_recent_leader_contact = true;
@@ -282,7 +282,7 @@ impl MultiPaxos {
 
     /// Returns the wall-clock time if the scenario enables the deliberate bug [`Mistake::StateTtl`].
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
-        (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall())
+        (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }
 
     /// Runs `action` once everything logged so far is durable.

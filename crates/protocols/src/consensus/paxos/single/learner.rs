@@ -22,7 +22,7 @@ impl Paxos {
         self.learned_keys.push((record_number, key));
         self.machine.apply(ctx, &command, NodeId(0));
         self.chosen_values.insert(key, command);
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
         for (operation, request) in self.waiting_clients.remove(&key).into_iter().flatten() {
             self.answer_client(ctx, operation, &request);
         }

@@ -146,7 +146,7 @@ impl Actor for Paxos {
                 }
             }
         }
-        ctx.publish(self.machine.digest());
+        ctx.report_digest(self.machine.digest());
         self.schedule_catch_up(ctx);
     }
 
@@ -257,7 +257,7 @@ impl Paxos {
 
     /// Returns the wall-clock time if the scenario enables the deliberate bug [`Mistake::StateTtl`].
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
-        (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall())
+        (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }
 
     /// Runs `action` once everything logged so far is durable.
