@@ -2,8 +2,8 @@
 //! total, whatever the order of the transfers. The check needs no search and finds most violations of snapshot isolation.
 //!
 //! The expected total comes from the initial balances (`init`), or else from the first read. In a register history, the accounts
-//! are the keys of `init`, and a transaction counts as a full read if it reads every account before its first write. Each balance
-//! costs one budget step.
+//! are the keys of `init`, and a transaction counts as a full read if it reads every account before its first write. The check
+//! charges the budget one step per balance.
 
 use crate::Verdict;
 use crate::budget::{Budget, Exhausted};
@@ -36,7 +36,7 @@ fn check_reads(history: &History, overdraft: Overdraft, budget: &mut Budget<'_>)
     let initial = match initial_balances(history) {
         Ok(initial) => initial,
         Err(_) if history.operations.is_empty() => return Ok(Verdict::Ok.into()),
-        Err(text) => return Ok(Verdict::Unknown(text).into()),
+        Err(reason) => return Ok(Verdict::Unknown(reason).into()),
     };
     let mut total = initial.as_ref().map(|balances| balances.iter().map(|(_, balance)| i128::from(*balance)).sum::<i128>());
     let mut accounts: Option<Vec<Value>> = initial.map(|balances| balances.iter().map(|(account, _)| *account).collect());
@@ -49,12 +49,13 @@ fn check_reads(history: &History, overdraft: Overdraft, budget: &mut Budget<'_>)
         let expected_accounts = accounts.get_or_insert_with(|| balances.iter().map(|(account, _)| *account).collect());
         let expected_total = *total.get_or_insert(read_total);
         let anomaly = find_anomaly(history, &balances, expected_accounts, overdraft).or_else(|| {
-            let text = || format!("the total is {read_total}, but it must be {expected_total}");
+            let text = || format!("the total is {read_total}, expected {expected_total}");
             (read_total != expected_total).then(|| ("wrong total", text()))
         });
-        if let Some((name, text)) = anomaly {
-            let text = format!("{name}: in the read of operation {} (process {}) {text}", operation.id, operation.process);
-            return Ok(Judgement::violation(text, &[operation.id]).with_fact("fault", name));
+        if let Some((kind, details)) = anomaly {
+            let evidence =
+                format!("{kind}: in the read of operation {} (process {}), {details}", operation.id, operation.process);
+            return Ok(Judgement::violation(evidence, &[operation.id]).with_fact("fault", kind));
         }
     }
     let verdict = match read_count {
@@ -71,7 +72,7 @@ fn initial_balances(history: &History) -> Result<Option<Vec<(Value, i64)>>, Stri
     let Init::Keyed(pairs) = &history.init else {
         return match history.model {
             Model::Bank => Ok(None),
-            _ => Err("the accounts are not known: \"init\" has no balances".to_string()),
+            _ => Err("the accounts are unknown: list their initial balances in \"init\"".to_string()),
         };
     };
     let balance = |(account, value): &(Value, Value)| match history.names.scalar(*value) {
@@ -118,15 +119,15 @@ fn find_anomaly(
     let describe = |account: &Value| history.names.describe(*account);
     let is_read = |account: &Value| balances.binary_search_by_key(account, |(read, _)| *read).is_ok();
     if let Some(account) = accounts.iter().find(|account| !is_read(account)) {
-        return Some(("missing account", format!("the account {} is missing", describe(account))));
+        return Some(("missing account", format!("account {} is missing", describe(account))));
     }
     balances.iter().find_map(|(account, balance)| match balance {
         _ if accounts.binary_search(account).is_err() => {
-            Some(("unknown account", format!("there is an account {}, which did not exist", describe(account))))
+            Some(("unknown account", format!("account {} should not exist", describe(account))))
         }
-        None => Some(("missing balance", format!("the account {} has no balance", describe(account)))),
+        None => Some(("missing balance", format!("account {} has no balance", describe(account)))),
         Some(balance @ ..0) if overdraft == Overdraft::Forbidden => {
-            Some(("overdrawn", format!("the account {} has a balance of {balance}", describe(account))))
+            Some(("overdrawn", format!("account {} has a balance of {balance}", describe(account))))
         }
         Some(_) => None,
     })
@@ -150,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn totals_are_compared() {
+    fn reads_must_show_all_accounts_and_the_same_total() {
         let init = "{\"a\":5,\"b\":5}";
         check(init, &["{\"a\":10,\"b\":0}", "{\"a\":3,\"b\":7}"], Overdraft::Forbidden, "ok");
         check("null", &["{\"a\":10,\"b\":0}", "{\"a\":3,\"b\":7}"], Overdraft::Forbidden, "ok");
@@ -159,7 +160,7 @@ mod tests {
             init,
             &["{\"a\":3,\"b\":6}"],
             Overdraft::Allowed,
-            "violation: wrong total: in the read of operation 0 (process 0) the total is 9",
+            "violation: wrong total: in the read of operation 0 (process 0), the total is 9",
         );
         check(
             "null",
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn transactions_that_read_all_registers_are_reads() {
+    fn only_transactions_that_read_all_accounts_are_checked() {
         let history = |result: &str| {
             let value = result.replace(['5', '6'], "null").replace("\"w\",\"a\",null", "\"w\",\"a\",6");
             read_history(&format!(

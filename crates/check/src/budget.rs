@@ -10,29 +10,37 @@ pub struct Budget<'a> {
     bytes_max: u64,
     /// Memory in use outside of the checker, such as the history. It counts against `bytes_max`.
     other_bytes: u64,
-    is_late: &'a dyn Fn() -> bool,
+    /// Returns true once the deadline has passed.
+    is_past_deadline: &'a dyn Fn() -> bool,
+    /// The step count at which `spend` next checks the deadline.
     next_clock_check: u64,
 }
 
-/// The number of steps between two checks of the clock.
 const STEPS_PER_CLOCK_CHECK: u64 = 1 << 14;
 
-/// The steps that checkers charge for sorting `count` items.
+/// The number of steps that checkers charge for sorting `count` items.
 pub(crate) fn sorting_steps(count: usize) -> u64 {
     let count = count as u64;
     count * u64::from(64 - count.leading_zeros())
 }
 
 impl<'a> Budget<'a> {
-    /// Limits steps and memory. Each checker defines its steps; most take well under a microsecond.
+    /// Limits steps and memory. Each checker defines what counts as a step; most steps take well under a microsecond.
     pub fn new(steps_max: u64, bytes_max: u64) -> Budget<'a> {
-        Budget { steps_max, steps: 0, bytes_max, other_bytes: 0, is_late: &|| false, next_clock_check: STEPS_PER_CLOCK_CHECK }
+        Budget {
+            steps_max,
+            steps: 0,
+            bytes_max,
+            other_bytes: 0,
+            is_past_deadline: &|| false,
+            next_clock_check: STEPS_PER_CLOCK_CHECK,
+        }
     }
 
-    /// Adds a deadline: the budget is exhausted once `is_late` returns true. A slow machine may then turn a verdict into
+    /// Adds a deadline: the budget is exhausted once `is_past_deadline` returns true. A slow machine may then turn a verdict into
     /// *unknown*, but never into a wrong verdict.
-    pub fn with_deadline(self, is_late: &'a dyn Fn() -> bool) -> Budget<'a> {
-        Budget { is_late, ..self }
+    pub fn with_deadline(self, is_past_deadline: &'a dyn Fn() -> bool) -> Budget<'a> {
+        Budget { is_past_deadline, ..self }
     }
 
     /// Counts memory that is in use outside of the checker against the limit.
@@ -54,7 +62,7 @@ impl<'a> Budget<'a> {
             return Err(Exhausted::Steps(self.steps_max));
         }
         if self.steps >= self.next_clock_check {
-            if (self.is_late)() {
+            if (self.is_past_deadline)() {
                 return Err(Exhausted::Time { steps: self.steps });
             }
             self.next_clock_check = self.steps.saturating_add(STEPS_PER_CLOCK_CHECK);
@@ -64,7 +72,7 @@ impl<'a> Budget<'a> {
 
     /// Checks the deadline. Call this before slow work that is not charged in steps.
     pub fn check_time(&self) -> Result<(), Exhausted> {
-        if (self.is_late)() { Err(Exhausted::Time { steps: self.steps }) } else { Ok(()) }
+        if (self.is_past_deadline)() { Err(Exhausted::Time { steps: self.steps }) } else { Ok(()) }
     }
 
     pub fn check_memory(&self, bytes: u64) -> Result<(), Exhausted> {
@@ -92,9 +100,9 @@ pub enum Exhausted {
 impl fmt::Display for Exhausted {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Exhausted::Steps(steps) => write!(f, "the {steps} steps allowed are used up"),
-            Exhausted::Memory(bytes) => write!(f, "the {bytes} bytes of memory allowed are used up"),
-            Exhausted::Time { steps } => write!(f, "the time allowed was used up after {steps} steps"),
+            Exhausted::Steps(steps) => write!(f, "the step limit of {steps} was exceeded"),
+            Exhausted::Memory(bytes) => write!(f, "the memory limit of {bytes} bytes was exceeded"),
+            Exhausted::Time { steps } => write!(f, "the time limit was exceeded after {steps} steps"),
         }
     }
 }
@@ -105,7 +113,7 @@ mod tests {
     use std::cell::Cell;
 
     #[test]
-    fn a_budget_ends_at_its_limits() {
+    fn exceeding_any_limit_exhausts_the_budget() {
         let mut budget = Budget::new(10, 100);
         assert_eq!(budget.spend(10), Ok(()));
         assert_eq!(budget.steps_left(), 0);
@@ -113,11 +121,11 @@ mod tests {
         assert_eq!(budget.check_memory(100), Ok(()));
         assert_eq!(budget.check_memory(101), Err(Exhausted::Memory(100)));
         let clock_checks = Cell::new(0);
-        let is_late = || {
+        let is_past_deadline = || {
             clock_checks.set(clock_checks.get() + 1);
             clock_checks.get() == 2
         };
-        let mut budget = Budget::new(u64::MAX, 0).with_deadline(&is_late);
+        let mut budget = Budget::new(u64::MAX, 0).with_deadline(&is_past_deadline);
         let first_error = (0..).find_map(|step| budget.spend(1).err().map(|exhausted| (step, exhausted)));
         assert_eq!(first_error, Some((2 * STEPS_PER_CLOCK_CHECK - 1, Exhausted::Time { steps: 2 * STEPS_PER_CLOCK_CHECK })));
     }

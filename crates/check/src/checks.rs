@@ -31,7 +31,7 @@ type Judge = fn(&History, &mut Budget<'_>) -> Judgement;
 pub struct Judgement {
     /// The verdict, with human-readable evidence.
     pub verdict: Verdict,
-    /// Machine-readable evidence. Each check defines its own facts.
+    /// Machine-readable evidence as named JSON values. Each check documents the facts that it reports.
     pub facts: Map<String, Json>,
 }
 
@@ -82,17 +82,17 @@ macro_rules! isolation_check {
 pub const CHECKS: &[Check] = &[
     check(
         "linearizable",
-        "one order of the operations explains all answers and respects real time",
+        "some order of the operations explains all responses and respects real time",
         linearizable::MODELS,
         linearizable::judge,
     ),
     check(
         "sequential",
-        "one order of the operations explains all answers and respects the order of each process",
+        "some order of the operations explains all responses and respects each process's order",
         linearizable::MODELS,
         linearizable::judge_sequential,
     ),
-    isolation_check!(ReadUncommitted, "PL-1: the writes of committed transactions have one order"),
+    isolation_check!(ReadUncommitted, "PL-1: the writes of committed transactions are totally ordered"),
     isolation_check!(ReadCommitted, "PL-2: reads return only final writes of committed transactions"),
     isolation_check!(ReadAtomic, "read committed, and the writes of a transaction become visible together"),
     isolation_check!(CursorStability, "read committed, and no update is lost"),
@@ -104,14 +104,14 @@ pub const CHECKS: &[Check] = &[
     isolation_check!(SnapshotIsolation, "each transaction reads a snapshot, and concurrent transactions write different keys"),
     isolation_check!(
         StrongSessionSnapshotIsolation,
-        "snapshot isolation, and each snapshot contains the earlier transactions of the process"
+        "snapshot isolation, and each snapshot includes the process's earlier transactions"
     ),
     isolation_check!(
         StrongSnapshotIsolation,
-        "snapshot isolation, and each snapshot contains all transactions that ended before"
+        "snapshot isolation, and each snapshot includes all transactions already completed"
     ),
     isolation_check!(Serializable, "PL-3: a serial order explains all reads"),
-    isolation_check!(StrongSessionSerializable, "serializable in an order that respects the order of each process"),
+    isolation_check!(StrongSessionSerializable, "serializable in an order that respects each process's order"),
     isolation_check!(StrictSerializable, "serializable in an order that respects real time"),
     check("read-your-writes", "reads see all earlier writes of their session", sessions::MODELS, |history, budget| {
         sessions::judge(history, &[Guarantee::ReadYourWrites], budget)
@@ -124,13 +124,13 @@ pub const CHECKS: &[Check] = &[
     ),
     check(
         "monotonic-writes",
-        "reads that see a write also see the earlier writes of its session, in order",
+        "reads that see a write also see the writer's earlier writes, in order",
         sessions::MODELS,
         |history, budget| sessions::judge(history, &[Guarantee::MonotonicWrites], budget),
     ),
     check(
         "writes-follow-reads",
-        "reads that see a write also see what its session had seen before it",
+        "reads that see a write also see all that the writer had read before",
         sessions::MODELS,
         |history, budget| sessions::judge(history, &[Guarantee::WritesFollowReads], budget),
     ),
@@ -146,61 +146,61 @@ pub const CHECKS: &[Check] = &[
     ),
     check(
         "causal-memory",
-        "causal, and each process sees the writes to a key in one order",
+        "causal, and each process keeps to one order of the writes to a key",
         causal::MODELS,
         |history, budget| causal::judge(history, CausalModel::Memory, budget),
     ),
     check("unique", "no id is generated twice", &[Model::UniqueIds], unique::judge),
-    check("echo", "each answer repeats its request", &[Model::Echo], echo::judge),
+    check("echo", "each response equals its request", &[Model::Echo], echo::judge),
     check(
         "nothing-lost",
-        "the last reads contain all elements that were added, and no others",
+        "the final reads contain all elements that were added, and no others",
         membership::MODELS,
         membership::nothing_lost,
     ),
     check(
         "nothing-stale",
-        "nothing is lost, and every read contains all elements added before it",
+        "nothing is lost, and every read contains all elements added before it began",
         &[Model::Set],
         membership::nothing_stale,
     ),
     check(
         "counter-bounds",
-        "every read lies between the least and the greatest possible sum at that time",
+        "every read lies between the lowest and highest sum possible at that time",
         &[Model::Counter],
         counter_bounds::judge,
     ),
     check(
         "mutual-exclusion",
-        "no two processes certainly hold the lock at the same time",
+        "no two processes provably hold the lock at the same time",
         &[Model::Mutex, Model::OwnedMutex],
         exclusion::judge_history,
     ),
     check(
         "final-reads",
-        "the last read of each process returns what all changes add up to",
+        "the final read of each process returns the result of all updates",
         final_reads::MODELS,
         final_reads::judge,
     ),
     check(
         "unordered-queue",
-        "each element comes out at most as often as it went in, in any order",
+        "each element is dequeued at most as often as it was enqueued, in any order",
         queues::MODELS,
         queues::judge_unordered,
     ),
     check(
         "total-queue",
-        "each acknowledged element comes out, perhaps twice, and no others do",
+        "every acknowledged element is dequeued at least once, and none is made up",
         queues::MODELS,
         queues::judge_total,
     ),
-    check("bank", "every read of all accounts shows the same total, and none is overdrawn", bank::MODELS, |history, budget| {
+    check("bank", "every read of all accounts shows the same total, and no negative balance", bank::MODELS, |history, budget| {
         bank::judge(history, Overdraft::Forbidden, budget)
     }),
     check("bank-total", "every read of all accounts shows the same total", bank::MODELS, |history, budget| {
         bank::judge(history, Overdraft::Allowed, budget)
     }),
-    check("log", "consumers get all messages of a log once, in the order of their offsets", log::MODELS, log::judge),
+    check("log", "consumers receive every message of a log once, in offset order", log::MODELS, log::judge),
     check("long-fork", "no two reads disagree on the order of two writes", snapshots::MODELS, snapshots::judge_long_fork),
     check(
         "causal-reverse",
@@ -208,7 +208,12 @@ pub const CHECKS: &[Check] = &[
         snapshots::MODELS,
         snapshots::judge_causal_reverse,
     ),
-    check("monotonic", "values that only grow are seen in one order, also by each process", monotonic::MODELS, monotonic::judge),
+    check(
+        "monotonic",
+        "some order of the operations, consistent with each process, never shows a value decreasing",
+        monotonic::MODELS,
+        monotonic::judge,
+    ),
 ];
 
 pub fn find_check(name: &str) -> Option<&'static Check> {
@@ -249,13 +254,13 @@ mod tests {
     #[expect(clippy::disallowed_methods, reason = "the caller chooses the histories")]
     fn external_histories_get_the_expected_verdicts() {
         let Ok(folder) = std::env::var("QUORATE_HISTORIES") else {
-            return eprintln!("skipped: QUORATE_HISTORIES names no folder");
+            return eprintln!("skipped: QUORATE_HISTORIES is not set");
         };
         let expected = std::fs::read_to_string(format!("{folder}/EXPECTED.jsonl")).expect("the expected verdicts");
         assert!(!expected.is_empty());
         for line in expected.lines() {
             let entry: Json = serde_json::from_str(line).expect("JSON");
-            let [file, check, expected] = ["file", "check", "expect"].map(|name| entry[name].as_str().expect("a text"));
+            let [file, check, expected] = ["file", "check", "expect"].map(|name| entry[name].as_str().expect("a string"));
             let history = read_history(&std::fs::read_to_string(format!("{folder}/{file}")).expect(file));
             let verdict = (find_check(check).expect(check).judge)(&history, &mut Budget::new(50_000_000, 1 << 30)).verdict;
             assert_eq!(verdict.name(), expected, "{file}, {check}: {}", verdict.evidence());

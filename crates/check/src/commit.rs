@@ -14,10 +14,11 @@
 use crate::Verdict;
 use std::collections::BTreeMap;
 
-/// An action of a process in a transaction.
+/// A vote or decision of a process in a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Event {
     pub process: u32,
+    /// Increases with each restart of the process.
     pub incarnation: u32,
     pub time_ns: u64,
     pub action: Action,
@@ -110,7 +111,7 @@ fn check_decision<'a>(
     }
     if let Some((first_decision, first_event)) = earliest_decision.filter(|(earlier, _)| *earlier != commit) {
         return Some(format!(
-            "AC1: n{} decided to {} at {}, n{process} to {decision} at {time_ns}",
+            "AC1: n{} decided to {} at {}, but n{process} decided to {decision} at {time_ns}",
             first_event.process,
             describe_decision(first_decision),
             first_event.time_ns
@@ -119,9 +120,10 @@ fn check_decision<'a>(
     if !commit {
         return None;
     }
-    let missing_vote = transaction.participants.iter().find(|participant| votes.get(participant).is_none_or(|(yes, _)| !yes))?;
-    let vote_description = if votes.contains_key(missing_vote) { "had voted no" } else { "had not voted" };
-    Some(format!("AC3: n{process} decided to commit at {time_ns}, but n{missing_vote} {vote_description}"))
+    let without_yes_vote =
+        transaction.participants.iter().find(|participant| votes.get(participant).is_none_or(|(yes, _)| !yes))?;
+    let vote_description = if votes.contains_key(without_yes_vote) { "had voted no" } else { "had not voted" };
+    Some(format!("AC3: n{process} decided to commit at {time_ns}, but n{without_yes_vote} {vote_description}"))
 }
 
 /// Checks AC4 and AC5 after the last event.
@@ -146,7 +148,9 @@ fn check_end(
     match (undecided.is_empty(), transaction.settled) {
         (true, _) => Verdict::Ok,
         (false, true) => Verdict::Violation(format!("{name}: AC5: {undecided} never decided")),
-        (false, false) => Verdict::Unknown(format!("{name}: {undecided} had not decided when the run ended before it settled")),
+        (false, false) => {
+            Verdict::Unknown(format!("{name}: {undecided} had not decided when the run ended, but the run had not settled"))
+        }
     }
 }
 
@@ -214,8 +218,8 @@ mod tests {
     }
 
     #[test]
-    fn violations_are_named() {
-        check("1y 2y 0c 1c 2a", "failures", "violation: t7: AC1: n0 decided to commit at 3, n2 to abort at 5");
+    fn violations_name_the_broken_condition() {
+        check("1y 2y 0c 1c 2a", "failures", "violation: t7: AC1: n0 decided to commit at 3, but n2 decided to abort at 5");
         let expected = "violation: t7: AC2: n0 decided to commit at 3 and to abort at ";
         check("1y 2y 0c 0a", "failures", &format!("{expected}4"));
         check("1y 2y 0c 0r 0a", "failures", &format!("{expected}5, after a restart"));

@@ -22,8 +22,9 @@ pub struct FinalValue {
 /// The maximum number of distinct sums of unacknowledged additions. Beyond that only the least and the greatest sum are checked.
 const SUMS_MAX: usize = 1 << 16;
 
-/// Checks that every final value is the sum of all acknowledged additions and a subset of the unacknowledged ones. If the
-/// replicas have not `settled`, they may lack additions, so only a value outside the range of all subset sums is a violation.
+/// Checks that every final value is the sum of all acknowledged additions and a subset of the unacknowledged ones. `settled`
+/// means that the replicas had time to converge. Without it, they may lack any addition, so only a value outside the range of
+/// all subset sums is a violation.
 pub fn judge(additions: &[Addition], final_values: &[FinalValue], settled: bool) -> Verdict {
     if final_values.is_empty() {
         return Verdict::Unknown("no replica was up at the end".to_string());
@@ -31,15 +32,15 @@ pub fn judge(additions: &[Addition], final_values: &[FinalValue], settled: bool)
     // Replicas use 64-bit counters, which may overflow if the absolute amounts sum to more than `i64::MAX`.
     let total_amount: u128 = additions.iter().map(|addition| u128::from(addition.amount.unsigned_abs())).sum();
     if total_amount > i64::MAX as u128 {
-        return Verdict::Unknown(format!("the additions add up to {total_amount}, which a 64-bit counter cannot hold"));
+        return Verdict::Unknown(format!("the absolute amounts sum to {total_amount}, which may overflow a 64-bit counter"));
     }
     if !settled {
         let amounts: Vec<i128> = additions.iter().map(|addition| i128::from(addition.amount)).collect();
         let (low, high) = sum_bounds(&amounts);
         return match final_values.iter().find(|read| !(low..=high).contains(&i128::from(read.value))) {
-            Some(FinalValue { replica, value }) => {
-                Verdict::Violation(format!("n{replica} reads {value}, but all sums of the additions lie within {low}..={high}"))
-            }
+            Some(FinalValue { replica, value }) => Verdict::Violation(format!(
+                "n{replica} reads {value}, but the additions can only sum to between {low} and {high}"
+            )),
             None => Verdict::Unknown("the replicas had not settled at the end".to_string()),
         };
     }
@@ -62,7 +63,10 @@ pub fn judge(additions: &[Addition], final_values: &[FinalValue], settled: bool)
     }
     match sums.count() {
         Some(_) => Verdict::Ok,
-        None => Verdict::Unknown(format!("{} unacknowledged additions have more than {SUMS_MAX} sums", unacknowledged.len())),
+        None => Verdict::Unknown(format!(
+            "{} unacknowledged additions have over {SUMS_MAX} possible sums, too many to check",
+            unacknowledged.len()
+        )),
     }
 }
 
@@ -146,7 +150,7 @@ mod tests {
         check(&[5, 3], &[], &[8, 13], SETTLED, "violation: n1 reads 13, but the acknowledged additions sum to 8");
         check(&[5, 3], &[], &[5, 5], SETTLED, "violation: n0 reads 5");
         check(&[5], &[7, -1], &[6], SETTLED, "violation: n0 reads 6");
-        check(&[5, 3], &[], &[9, 8], UNSETTLED, "violation: n0 reads 9, but all sums of the additions lie within 0..=8");
+        check(&[5, 3], &[], &[9, 8], UNSETTLED, "violation: n0 reads 9, but the additions can only sum to between 0 and 8");
         check(&[5, -3], &[], &[-4], UNSETTLED, "violation: n0 reads -4");
         check(&[], &[], &[], SETTLED, "unknown");
     }

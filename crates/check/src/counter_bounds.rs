@@ -77,11 +77,11 @@ fn check_bounds(history: &History, budget: &mut Budget<'_>) -> Result<Judgement,
         let (least, greatest) =
             (initial_value + certain_positive + possible_negative, initial_value + possible_positive + certain_negative);
         if !(least..=greatest).contains(&i128::from(*value)) {
-            let text = format!(
-                "operation {} (process {}) read {value}, but the possible sums at that time lie within {least}..={greatest}",
+            let evidence = format!(
+                "operation {} (process {}) read {value}, but the counter was between {least} and {greatest} at that time",
                 read.id, read.process
             );
-            return Ok(Judgement::violation(text, &[read.id])
+            return Ok(Judgement::violation(evidence, &[read.id])
                 .with_fact("value", *value)
                 .with_fact("least", least.to_string())
                 .with_fact("most", greatest.to_string()));
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn reads_outside_the_bounds_are_violations() {
-        check(0, &["1-2 add 5", "3-4 read 4"], "violation: operation 1 (process 1) read 4, but the possible sums at");
+        check(0, &["1-2 add 5", "3-4 read 4"], "violation: operation 1 (process 1) read 4, but the counter was between 5 and 5");
         check(0, &["1-2 add 5", "3-4 read 6"], "violation");
         check(0, &["3-4 add 5", "1-2 read 5"], "violation: operation 1 (process 1) read 5");
         check(0, &["1-99! add 5", "100-101 read 5"], "violation");
@@ -167,10 +167,10 @@ mod tests {
                 sum += amounts[index].unwrap_or(0);
                 values[index] = sum;
             }
-            let is_truthful = random.one_in(2);
+            let has_correct_reads = random.one_in(2);
             let mut builder = HistoryBuilder::new(Model::Counter);
             for ((slot, amount), value) in slots.iter().zip(&amounts).zip(&values) {
-                let error = if is_truthful { 0 } else { random.within(-3, 3) };
+                let error = if has_correct_reads { 0 } else { random.within(-3, 3) };
                 let (call, answer) = match amount {
                     Some(amount) => (Call::Increment(*amount), Answer::Done),
                     None => (Call::Read, Answer::Number(value + error)),
@@ -180,7 +180,7 @@ mod tests {
             }
             let history = builder.finish();
             let expected = is_within_possible_sums(&history);
-            assert!(expected || !is_truthful, "seed {seed}: a correct history is no violation");
+            assert!(expected || !has_correct_reads, "seed {seed}: the oracle rejects a correct history");
             let verdict = judge(&history, &mut unlimited_budget()).verdict;
             assert_eq!(verdict == Verdict::Ok, expected, "seed {seed}: {verdict:?}");
             counts[usize::from(expected)] += 1;

@@ -2,28 +2,23 @@
 
 use crate::history::{Access, Act, Answer, Call, History, Model, Operation, ReadResult, TimeUnit, Value, read_results, write};
 
-/// Describes an operation with its times: `process 4's read 5 (2.1s to 2.3s)`.
+/// Describes an operation with its invocation and response times: `process 4's read of 5 (2.1s to 2.3s)`.
 pub fn describe_operation(history: &History, operation: &Operation, with_key: bool) -> String {
-    let end_time = match operation.response {
-        Some(response) => format!("to {}", describe_time(history, response)),
-        None => "unanswered".to_string(),
-    };
-    let label = operation_label(history, operation, with_key);
-    format!("process {}'s {label} ({} {end_time})", operation.process, describe_time(history, operation.invoke))
-}
-
-/// Like [`describe_operation`], but with `(from 2.1s)` if there is no response.
-pub(crate) fn describe_pending(history: &History, operation: &Operation, with_key: bool) -> String {
+    let mut label = operation_label(history, operation, with_key);
+    // In a sentence, `read 5` could be mistaken for the fifth read.
+    if let (Call::Write(_) | Call::Append(_) | Call::Insert(_), _) | (Call::Read | Call::Take, Some(_)) =
+        (&operation.call, operation.answer())
+    {
+        label = label.replacen(' ', " of ", 1);
+    }
+    let (process, invoke) = (operation.process, describe_time(history, operation.invoke));
     match operation.response {
-        Some(_) => describe_operation(history, operation, with_key),
-        None => {
-            let label = operation_label(history, operation, with_key);
-            format!("process {}'s {label} (from {})", operation.process, describe_time(history, operation.invoke))
-        }
+        Some(response) => format!("process {process}'s {label} ({invoke} to {})", describe_time(history, response)),
+        None => format!("process {process}'s {label} (from {invoke}, no response)"),
     }
 }
 
-/// Describes the request and its answer, if any: `read 5`.
+/// Describes the request and its answer, if any: `read 5`. `with_key` appends the key: `read 5 at x`.
 pub fn operation_label(history: &History, operation: &Operation, with_key: bool) -> String {
     let (name, answer) = (write::name(history.model, &operation.call), operation.answer());
     let describe = |value: &Value| describe_value(history, *value);
@@ -59,7 +54,7 @@ pub fn operation_label(history: &History, operation: &Operation, with_key: bool)
             let messages = messages.iter().map(|message| format!("{}:{}", describe(&message.key), describe(&message.value)));
             format!(" {}", messages.collect::<Vec<_>>().join(" "))
         }
-        Some(Answer::Flag(flag)) => if *flag { " yes" } else { " no" }.to_string(),
+        Some(Answer::Flag(flag)) => format!(": {flag}"),
         _ => String::new(),
     };
     format!("{request}{answer}{key_suffix}")
@@ -95,6 +90,7 @@ fn describe_value(history: &History, value: Value) -> String {
     shorten(&history.names.describe(value))
 }
 
+/// Describes the last few values of a list.
 fn describe_list(history: &History, values: &[Value]) -> String {
     const ELEMENTS_MAX: usize = 6;
     let skipped_count = values.len().saturating_sub(ELEMENTS_MAX);

@@ -18,7 +18,7 @@ pub struct Write {
     pub acknowledged: Option<u64>,
 }
 
-/// Checks a log, given as the numbers of its writes.
+/// Checks the final log, given as the [`Write::number`] of each entry.
 pub fn judge(writes: &[Write], log: &[u32]) -> Verdict {
     let by_number: BTreeMap<u32, &Write> = writes.iter().map(|write| (write.number, write)).collect();
     // Maps each write to its 1-based position in the log.
@@ -29,7 +29,7 @@ pub fn judge(writes: &[Write], log: &[u32]) -> Verdict {
     for (number, entry) in log.iter().zip(1..) {
         let Some(write) = by_number.get(number) else {
             return Verdict::Violation(format!(
-                "entry {entry} of the log is write {number}, which was never requested, or was refused"
+                "entry {entry} of the log is write {number}, which was never requested or was refused"
             ));
         };
         if let Some(first_entry) = positions.insert(*number, entry) {
@@ -50,7 +50,7 @@ pub fn judge(writes: &[Write], log: &[u32]) -> Verdict {
     }
     match &lost_writes(writes, log)[..] {
         [] => Verdict::Ok,
-        lost => Verdict::Violation(format!("acknowledged and lost: {}", list_first(lost, |write| write.name.clone()))),
+        lost => Verdict::Violation(format!("acknowledged but lost: {}", list_first(lost, |write| write.name.clone()))),
     }
 }
 
@@ -87,8 +87,8 @@ mod tests {
 
     #[test]
     fn violations_are_found() {
-        check(&[1, 3], "violation: acknowledged and lost: w2");
-        check(&[], "violation: acknowledged and lost: w1, w2, w3");
+        check(&[1, 3], "violation: acknowledged but lost: w2");
+        check(&[], "violation: acknowledged but lost: w1, w2, w3");
         check(&[2, 1, 3], "violation: w1 was acknowledged before w2 was requested, but follows it");
         check(&[4, 1, 3, 2], "violation: w1 was acknowledged before w4");
         check(&[1, 2, 3, 1], "violation: w1 took effect twice: entries 1 and 4");

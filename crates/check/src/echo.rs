@@ -19,8 +19,8 @@ fn check_answers(history: &History, budget: &mut Budget<'_>) -> Result<Judgement
         let (Call::Echo(sent), Some(Answer::Value(returned))) = (&operation.call, operation.answer()) else { continue };
         if sent != returned {
             let [sent, returned] = [sent, returned].map(|value| history.names.describe(*value));
-            let text = format!("operation {} (process {}) sent {sent} and got {returned}", operation.id, operation.process);
-            return Ok(Judgement::violation(text, &[operation.id]));
+            let evidence = format!("operation {} (process {}) sent {sent} and got {returned}", operation.id, operation.process);
+            return Ok(Judgement::violation(evidence, &[operation.id]));
         }
         acknowledged_count += 1;
     }

@@ -32,14 +32,14 @@ pub fn judge(replicas: &[Replica], updates: &[AcknowledgedUpdate]) -> Verdict {
     let mut evidence: Vec<String> = describe_disagreement(replicas).into_iter().collect();
     let lost_updates: Vec<&AcknowledgedUpdate> = updates.iter().filter(|update| update.lost).collect();
     if !lost_updates.is_empty() {
-        evidence.push(format!("an older state replaced acknowledged {}", list_names(&lost_updates)));
+        evidence.push(format!("acknowledged but overwritten by an older state: {}", list_names(&lost_updates)));
     }
     let incomplete_updates: Vec<&AcknowledgedUpdate> =
         updates.iter().filter(|update| !update.lost && update.holders < live_count).collect();
     if let Some(rarest_update) = incomplete_updates.iter().min_by_key(|update| update.holders) {
         let holders = rarest_update.holders;
         evidence.push(format!(
-            "acknowledged {} missing at some live replicas ({} is at {holders} of {live_count})",
+            "acknowledged but missing at some live replicas: {} (only {holders} of {live_count} have {})",
             list_names(&incomplete_updates),
             rarest_update.name
         ));
@@ -47,7 +47,7 @@ pub fn judge(replicas: &[Replica], updates: &[AcknowledgedUpdate]) -> Verdict {
     if evidence.is_empty() { Verdict::Ok } else { Verdict::Violation(evidence.join("; ")) }
 }
 
-/// Groups the replicas by state, the largest group first. `None` if all states are equal.
+/// Lists the replicas grouped by state, largest group first. Returns `None` if all states are equal.
 fn describe_disagreement(replicas: &[Replica]) -> Option<String> {
     let mut by_digest: BTreeMap<u64, Vec<u32>> = BTreeMap::new();
     for replica in replicas {
@@ -102,9 +102,9 @@ mod tests {
     fn violations_are_found() {
         check(&[7, 8, 7], &[(3, KEPT)], "violation: 3 live replicas are in 2 different states: n0, n2 | n1");
         // The replicas agree on a state without the update.
-        check(&[7, 7, 7], &[(1, KEPT)], "violation: acknowledged u1 missing at some live replicas (u1 is at 1 of 3)");
+        check(&[7, 7, 7], &[(1, KEPT)], "violation: acknowledged but missing at some live replicas: u1 (only 1 of 3 have u1)");
         // The replicas agree on the old state after all had the new one.
-        check(&[7, 7, 7], &[(3, LOST)], "violation: an older state replaced acknowledged u1");
+        check(&[7, 7, 7], &[(3, LOST)], "violation: acknowledged but overwritten by an older state: u1");
         check(&[], &[], "unknown: no replica was up");
     }
 }

@@ -53,12 +53,12 @@ pub fn judge_sections(sections: &[Section]) -> Verdict {
     match find_overlap(intervals.collect()) {
         None => Verdict::Ok,
         Some((first, second)) => Verdict::Violation(format!(
-            "{} entered at {} while {} was inside, which had entered at {} and {}",
+            "holder {} entered the critical section at {}, but holder {} had entered at {} and {}",
             second.holder,
             second.from,
             first.holder,
             first.from,
-            if first.to == i128::MAX { "has not left".to_string() } else { format!("left at {}", first.to) }
+            if first.to == i128::MAX { "never left".to_string() } else { format!("left only at {}", first.to) }
         )),
     }
 }
@@ -71,15 +71,18 @@ pub fn judge_fencing(accesses: &[Access]) -> Verdict {
     for access in accesses {
         let first_holder = *holder_by_token.entry(access.token).or_insert(access.holder);
         if first_holder != access.holder {
-            return Verdict::Violation(format!("{first_holder} and {} both have the token {}", access.holder, access.token));
+            return Verdict::Violation(format!(
+                "holders {first_holder} and {} both have fencing token {}",
+                access.holder, access.token
+            ));
         }
         if !access.accepted {
             continue;
         }
-        if let Some(newest) = latest_accepted.filter(|newest| newest.token > access.token) {
+        if let Some(latest) = latest_accepted.filter(|latest| latest.token > access.token) {
             return Verdict::Violation(format!(
-                "the access of {} at {} with the token {} was accepted after that of {} at {} with the newer token {}",
-                access.holder, access.time_ns, access.token, newest.holder, newest.time_ns, newest.token
+                "the resource accepted stale token {} from holder {} at {}, after token {} from holder {} at {}",
+                access.token, access.holder, access.time_ns, latest.token, latest.holder, latest.time_ns
             ));
         }
         latest_accepted = Some(access);
@@ -103,21 +106,21 @@ fn check_holds(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, 
         return Ok(Judgement::from(Verdict::Ok).with_fact("holds", interval_count));
     };
     let release_note =
-        if first.to == i128::MAX { "was not released".to_string() } else { format!("was not released before {}", first.to) };
+        if first.to == i128::MAX { "was never released".to_string() } else { format!("was not released before {}", first.to) };
     let second_id = history.operations[second.id].id;
     if first.from == i128::MIN {
-        let text = format!(
-            "operation {second_id} (process {}) acquired at {} a lock that was held initially and {release_note}",
+        let evidence = format!(
+            "operation {second_id} (process {}) acquired the lock by {}, but it was held initially and {release_note}",
             second.holder, second.from
         );
-        return Ok(Judgement::violation(text, &[second_id]));
+        return Ok(Judgement::violation(evidence, &[second_id]));
     }
     let first_id = history.operations[first.id].id;
-    let text = format!(
+    let evidence = format!(
         "operation {second_id} (process {}) acquired the lock by {}, but operation {first_id} (process {}) had acquired it by {} and it {release_note}",
         second.holder, second.from, first.holder, first.from
     );
-    Ok(Judgement::violation(text, &[first_id, second_id]))
+    Ok(Judgement::violation(evidence, &[first_id, second_id]))
 }
 
 /// An interval in which a holder is certainly in the critical section.
@@ -165,7 +168,7 @@ fn hold_intervals(history: &History, budget: &mut Budget<'_>) -> Result<Vec<Hold
         match (&operation.call, operation.response) {
             (Call::Acquire, Some(response)) => {
                 let interval = HoldInterval { holder: process.into(), from: response.into(), to: i128::MAX, id: index };
-                // A client that acquires again without a release held the lock all the time.
+                // If a client acquires again without a release, its earlier hold never ends.
                 holds.extend(unreleased.insert(process, Hold { interval, requested, release: None }));
             }
             (Call::Release, response) => {

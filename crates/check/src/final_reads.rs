@@ -28,8 +28,8 @@ fn check_final_reads(history: &History, budget: &mut Budget<'_>) -> Result<Judge
     budget.spend(sorting_steps(history.operations.len()))?;
     let reads = find_final_reads(history);
     if reads.is_empty() && !history.operations.is_empty() {
-        let text = "no process ended with a read that began after all changes had ended";
-        return Ok(Verdict::Unknown(text.to_string()).into());
+        let reason = "there is no final read: no read began after all acknowledged updates had completed";
+        return Ok(Verdict::Unknown(reason.to_string()).into());
     }
     let judgement = match history.model {
         Model::Counter => check_sums(history, &reads, budget)?,
@@ -38,7 +38,7 @@ fn check_final_reads(history: &History, budget: &mut Budget<'_>) -> Result<Judge
     Ok(judgement.with_fact("final_reads", reads.len()))
 }
 
-/// The last read of each process that began after all acknowledged changes, by process.
+/// Returns the final read of each process that has one, sorted by process.
 fn find_final_reads(history: &History) -> Vec<&Operation> {
     let changes = history.operations.iter().filter(|operation| operation.call != Call::Read && operation.is_ok());
     let last_change_end = changes.filter_map(|change| change.response).max().unwrap_or(i64::MIN);
@@ -56,10 +56,10 @@ fn check_sums(history: &History, reads: &[&Operation], budget: &mut Budget<'_>) 
     const SUMS_PER_STEP: usize = 16;
     let initial = if let Init::Number(number) = history.init { i128::from(number) } else { 0 };
     // Sum the acknowledged amounts, and collect the amounts with an unknown outcome in invocation order.
-    let (mut sum, mut uncertain_amounts, mut uncertain_invokes) = (initial, Vec::new(), Vec::new());
+    let (mut acknowledged_sum, mut uncertain_amounts, mut uncertain_invokes) = (initial, Vec::new(), Vec::new());
     for operation in &history.operations {
         match operation.call {
-            Call::Increment(amount) if operation.is_ok() => sum += i128::from(amount),
+            Call::Increment(amount) if operation.is_ok() => acknowledged_sum += i128::from(amount),
             Call::Increment(amount) if operation.is_possible() => {
                 uncertain_amounts.push(i128::from(amount));
                 uncertain_invokes.push(operation.invoke);
@@ -78,21 +78,24 @@ fn check_sums(history: &History, reads: &[&Operation], budget: &mut Budget<'_>) 
             sums.add(uncertain_amounts[requested_count]);
             requested_count += 1;
         }
-        if !sums.may_contain(i128::from(*value) - sum) {
+        if !sums.may_contain(i128::from(*value) - acknowledged_sum) {
             let uncertain_note = match requested_count {
                 0 => String::new(),
-                count => format!(", and those with an unknown outcome ({count}) do not explain the difference"),
+                count => format!(", and the additions with an unknown outcome ({count}) do not explain the difference"),
             };
-            let text = format!(
-                "the final read of process {} (operation {}) returned {value}, but the acknowledged additions lead to {sum}{uncertain_note}",
+            let evidence = format!(
+                "the final read of process {} (operation {}) returned {value}, but the acknowledged additions result in {acknowledged_sum}{uncertain_note}",
                 read.process, read.id
             );
-            return Ok(Judgement::violation(text, &[read.id]));
+            return Ok(Judgement::violation(evidence, &[read.id]));
         }
     }
     Ok(match sums.count() {
         Some(_) => Verdict::Ok.into(),
-        None => Verdict::Unknown(format!("{requested_count} additions with an unknown outcome have too many sums")).into(),
+        None => {
+            Verdict::Unknown(format!("{requested_count} additions with an unknown outcome have too many possible sums to check"))
+                .into()
+        }
     })
 }
 
@@ -213,7 +216,7 @@ mod tests {
     fn only_final_reads_count() {
         check(Model::Set, &[], "ok");
         check(Model::Set, &["0 1-2 add 1", "1 3-4 read", "1 5-6 read 1"], "ok");
-        check(Model::Set, &["0 1-2 add 1", "1 2-4 read"], "unknown: no process ended with a read");
+        check(Model::Set, &["0 1-2 add 1", "1 2-4 read"], "unknown: there is no final read");
         check(
             Model::Set,
             &["0 1-2 add 1", "1 3-4 read 1", "1 5-6 read"],
@@ -240,14 +243,14 @@ mod tests {
     }
 
     #[test]
-    fn the_sums_of_uncertain_additions_take_steps() {
+    fn subset_sums_of_uncertain_additions_are_charged_to_the_budget() {
         let mut builder = HistoryBuilder::new(Model::Counter);
         for time in (0..2_000).step_by(2) {
             builder.push(time, Value::NULL, Call::Increment(time % 7), Outcome::Unknown, time, time);
             builder.push(time + 1, Value::NULL, Call::Read, Outcome::Ok(Answer::Number(0)), time + 1, time + 1);
         }
         let history = builder.finish();
-        assert_verdict(&judge(&history, &mut Budget::new(50_000, 1 << 30)).verdict, "unknown: the 50000 steps allowed");
+        assert_verdict(&judge(&history, &mut Budget::new(50_000, 1 << 30)).verdict, "unknown: the step limit of 50000");
         assert_verdict(&judge(&history, &mut Budget::new(200_000, 1 << 30)).verdict, "ok");
     }
 

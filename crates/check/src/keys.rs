@@ -26,12 +26,12 @@ pub(crate) fn check_each_key(
     for (key, operations) in by_key {
         key_history.operations = operations;
         let judgement = judge(&key_history, budget).unwrap_or_else(Judgement::from);
-        let name_key = |text: &str| format!("key {}: {text}", history.names.describe(key));
+        let with_key_prefix = |text: &str| format!("key {}: {text}", history.names.describe(key));
         match &judgement.verdict {
             Verdict::Ok => {}
-            Verdict::Violation(text) => return Judgement { verdict: Verdict::Violation(name_key(text)), ..judgement },
+            Verdict::Violation(text) => return Judgement { verdict: Verdict::Violation(with_key_prefix(text)), ..judgement },
             Verdict::Unknown(text) | Verdict::NotJudged(text) => {
-                let verdict = Verdict::Unknown(name_key(text));
+                let verdict = Verdict::Unknown(with_key_prefix(text));
                 undecided.get_or_insert(Judgement { verdict, ..judgement });
             }
         }

@@ -22,7 +22,7 @@ pub struct LeadershipBelief {
     pub leader: u32,
     /// The start, in ns of simulated time (not of the node's clock).
     pub from: u64,
-    /// The end, or `None` if it had not ended.
+    /// The end, in ns, or `None` if the node still believed it when the run ended.
     pub until: Option<u64>,
 }
 
@@ -33,7 +33,7 @@ pub fn judge_terms(elections: &[Election]) -> Verdict {
         let first_election = leaders.entry(election.term).or_insert(election);
         if first_election.leader != election.leader {
             return Verdict::Violation(format!(
-                "term {} has two leaders: n{} from {} and n{} from {}",
+                "term {} has two leaders: n{} (elected at {}) and n{} (elected at {})",
                 election.term, first_election.leader, first_election.time_ns, election.leader, election.time_ns
             ));
         }
@@ -59,12 +59,12 @@ pub fn judge_leases(beliefs: &[LeadershipBelief]) -> Verdict {
     match find_overlap(intervals) {
         None => Verdict::Ok,
         Some((first, second)) => Verdict::Violation(format!(
-            "n{} believed from {} on that it was the leader, while n{} had believed so from {} on {}",
+            "two leaders at once: n{} considered itself leader from {}, but so did n{} from {} {}",
             second.holder,
             second.from,
             first.holder,
             first.from,
-            if first.to == i128::MAX { "and still did".to_string() } else { format!("until {}", first.to) }
+            if first.to == i128::MAX { "until the end".to_string() } else { format!("until {}", first.to) }
         )),
     }
 }
@@ -100,14 +100,14 @@ mod tests {
 
     #[test]
     fn violations_are_found() {
-        check_terms(&[(1, 0), (2, 1), (2, 0)], "violation: term 2 has two leaders: n1 from 2 and n0 from 3");
+        check_terms(&[(1, 0), (2, 1), (2, 0)], "violation: term 2 has two leaders: n1 (elected at 2) and n0 (elected at 3)");
         check_leases(
             &[(0, 0, Some(5)), (1, 4, Some(9))],
-            "violation: n1 believed from 4 on that it was the leader, while n0 had believed so from 0 on until 5",
+            "violation: two leaders at once: n1 considered itself leader from 4, but so did n0 from 0 until 5",
         );
         check_leases(
             &[(0, 0, None), (1, 4, Some(9))],
-            "violation: n1 believed from 4 on that it was the leader, while n0 had believed so from 0 on and still did",
+            "violation: two leaders at once: n1 considered itself leader from 4, but so did n0 from 0 until the end",
         );
         check_leases(&[(0, 0, Some(4)), (0, 4, Some(9)), (1, 4, Some(5))], "violation");
     }

@@ -52,11 +52,11 @@ pub mod visible;
 pub enum Verdict {
     /// The property holds.
     Ok,
-    /// The property is violated. Holds the evidence.
+    /// The property is violated. The string is the evidence.
     Violation(String),
-    /// The budget ran out, or there was nothing to check. Holds the reason.
+    /// The budget ran out, or there was nothing to check. The string is the reason.
     Unknown(String),
-    /// The protocol does not promise the property under the faults of this run, so the run does not fail. Holds the reason.
+    /// The protocol does not promise the property under the faults of this run, so the run does not fail. The string says why.
     NotJudged(String),
 }
 
@@ -82,6 +82,11 @@ impl Verdict {
 
 /// The maximum number of items listed in a violation message.
 const LISTED_MAX: usize = 5;
+
+/// Formats a count with a noun that has a regular plural: `1 update`, `2 updates`.
+fn pluralize(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
 
 /// Lists the first few items for evidence: `a, b, c, d, e and 2 more`.
 fn list_first<T>(items: &[T], describe: impl Fn(&T) -> String) -> String {

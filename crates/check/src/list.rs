@@ -2,8 +2,8 @@
 //! and Zawirski, "Specification and complexity of collaborative text editing", PODC 2016):
 //!
 //! - **content**: a replica's list contains exactly the elements that its delivered edits inserted and did not delete, each once;
-//! - **intention**: right after its own edit, a replica has the new elements at the requested position;
-//! - **one order**: there is a total order of all elements, including deleted ones, that every list respects.
+//! - **intention**: right after its own edit, a replica shows the new elements at the requested position;
+//! - **total order**: there is a total order of all elements, including deleted ones, that every list respects.
 //!
 //! These properties imply that replicas with the same edits have the same list. [`crate::strong_eventual`] checks delivery and
 //! equal states. [`ListMonitor::count_interleaving`] also counts interleaving anomalies, which the specification allows but users
@@ -31,7 +31,7 @@ pub struct Change {
     pub next: Option<u64>,
     /// The deleted elements, starting at the position.
     pub deleted: Vec<u64>,
-    /// The inserted elements, each with a unique number.
+    /// The inserted elements, each identified by a unique number.
     pub inserted: Vec<u64>,
 }
 
@@ -98,7 +98,7 @@ impl ListMonitor {
             Some(list) => match apply_changes(list, changes) {
                 Some(list) => Some(ExpectedList::Whole(list)),
                 None => {
-                    let text = format!("n{replica} was asked to change a position that its list does not have");
+                    let text = format!("n{replica} edited a position that does not exist in its list");
                     self.violation.get_or_insert(text);
                     return;
                 }
@@ -144,7 +144,7 @@ impl ListMonitor {
         state.list = Some(list.to_vec());
         state.expected = None;
         if let Some(text) = violation {
-            self.violation = Some(format!("n{replica} in list {list_number} {text}"));
+            self.violation = Some(format!("list {list_number} of n{replica} {text}"));
             return false;
         }
         for pair in list.windows(2) {
@@ -188,7 +188,7 @@ impl ListMonitor {
             }
         }
         let describe = |(before, after, ListReference { replica, list }): &(u64, u64, ListReference)| {
-            format!("{before} stands before {after} in list {list} of n{replica}")
+            format!("{before} precedes {after} in list {list} of n{replica}")
         };
         statements.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
@@ -200,17 +200,17 @@ impl Replica {
         let mut seen_elements = BTreeSet::new();
         for element in list {
             if !seen_elements.insert(*element) {
-                return Some(format!("shows element {element} twice"));
+                return Some(format!("contains element {element} twice"));
             }
             if !self.inserted.contains(element) {
-                return Some(format!("shows element {element}, which no edit that it delivered inserted"));
+                return Some(format!("contains element {element}, but the replica has not delivered its insertion"));
             }
             if self.deleted.contains(element) {
-                return Some(format!("shows element {element}, which an edit that it delivered deleted"));
+                return Some(format!("contains element {element}, but the replica has delivered its deletion"));
             }
         }
         let missing = self.inserted.iter().find(|element| !seen_elements.contains(element) && !self.deleted.contains(element));
-        missing.map(|element| format!("does not show element {element}, which was inserted and not deleted"))
+        missing.map(|element| format!("is missing element {element}, which was inserted and not deleted"))
     }
 
     /// Finds an element that is not where the replica's own edit put it.
@@ -218,13 +218,13 @@ impl Replica {
         match self.expected.as_ref()? {
             ExpectedList::Whole(expected) => {
                 let (index, (actual, expected_element)) =
-                    list.iter().zip(expected).enumerate().find(|(_, (shown, put))| shown != put)?;
-                Some(format!("has element {actual} at index {index} right after its edit, which put {expected_element} there"))
+                    list.iter().zip(expected).enumerate().find(|(_, (actual, wanted))| actual != wanted)?;
+                Some(format!("has element {actual} at index {index}, but the replica has just put {expected_element} there"))
             }
             ExpectedList::Part(from, inserted) => {
                 let (element, index) =
                     inserted.iter().zip(*from as usize..).find(|(element, position)| list.get(*position) != Some(element))?;
-                Some(format!("does not have element {element} at index {index} right after its edit, which put it there"))
+                Some(format!("lacks element {element} at index {index}, where the replica has just inserted it"))
             }
         }
     }
@@ -250,7 +250,7 @@ const CYCLES_SEARCHED_MAX: usize = 200;
 fn find_cycle(pairs: &BTreeMap<(u64, u64), ListReference>) -> Option<Vec<u64>> {
     let elements: BTreeSet<u64> = pairs.keys().flat_map(|(before, after)| [*before, *after]).collect();
     let elements: Vec<u64> = elements.into_iter().collect();
-    let number_of = |element: &u64| elements.binary_search(element).expect("an element of some pair");
+    let number_of = |element: &u64| elements.binary_search(element).expect("all elements of the pairs were collected");
     let mut successors: Vec<Vec<u32>> = vec![Vec::new(); elements.len()];
     let mut predecessor_counts = vec![0; elements.len()];
     for (before, after) in pairs.keys() {

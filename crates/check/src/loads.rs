@@ -1,10 +1,11 @@
-//! History generators kept for compatibility with version 0.1; each seed still gives the same history. Unless an error is
+//! History generators kept for compatibility with version 0.1; each seed still gives the same operations. Unless an error is
 //! planted, the histories are correct by construction, because each operation takes effect between its invocation and its
 //! response.
 
 use crate::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
+use crate::test_random::TestRandom;
 pub use crate::test_random::TestRandom as Chance;
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ struct Span {
 
 /// Generates closed-loop clients: each process invokes an operation soon after its previous one returned. The result is sorted by
 /// effect time.
-fn random_spans(random: &mut Chance, processes: u64, operations: usize) -> Vec<Span> {
+fn random_spans(random: &mut TestRandom, processes: u64, operations: usize) -> Vec<Span> {
     let mut idle_from: Vec<i64> = (0..processes).map(|_| random.below(1_000).cast_signed()).collect();
     let mut spans = Vec::with_capacity(operations);
     for _ in 0..operations {
@@ -50,20 +51,20 @@ fn history(model: Model, names: ValueTable, timed_operations: Vec<TimedOperation
     for (operation, id) in operations.iter_mut().zip(0..) {
         operation.id = id;
     }
-    let source = "made to measure with".to_string();
+    let source = "generated for benchmarks".to_string();
     History { model, init: Init::Default, source, time: TimeUnit::Unspecified, operations, names }
 }
 
 /// Generates concurrent reads, writes and compare-and-sets of five values on one register. If `has_stale_read`, one of the last
 /// reads returns a value that was certainly overwritten.
 pub fn cas_register(clients: u64, operations: usize, has_stale_read: bool, seed: u64) -> History {
-    let mut random = Chance::new(seed);
+    let mut random = TestRandom::new(seed);
     let mut names = ValueTable::default();
     let values: Vec<Value> = (0..5).map(|value| names.int(value)).collect();
     let mut current = Value::NULL;
     let mut timed_operations = Vec::with_capacity(operations);
     for span in random_spans(&mut random, clients, operations) {
-        let random_value = |random: &mut Chance| values[random.below(5) as usize];
+        let random_value = |random: &mut TestRandom| values[random.below(5) as usize];
         let (call, answer) = match random.below(3) {
             0 => (Call::Read, Answer::Value(current)),
             1 => {
@@ -82,12 +83,13 @@ pub fn cas_register(clients: u64, operations: usize, has_stale_read: bool, seed:
     if has_stale_read {
         let reads = (0..timed_operations.len()).rev().filter(|index| timed_operations[*index].2 == Call::Read);
         let stale = reads.filter_map(|index| Some((index, find_overwritten_value(&timed_operations, index, &values)?))).nth(3);
-        let (index, value) = stale.expect("such a read in a history that is long enough");
+        let (index, value) = stale.expect("the history is too short to plant a stale read");
         timed_operations[index].3 = Answer::Value(value);
     }
     history(Model::CasRegister, names, timed_operations)
 }
 
+/// An operation as (times, key, call, answer).
 type TimedOperation = (Span, Value, Call, Answer);
 
 /// Finds a value that the read cannot return, because another write falls strictly between all writes of the value and the read.
@@ -131,7 +133,7 @@ pub fn hard_and_wrong(clients: i64) -> History {
 pub fn list_append(transactions: usize, seed: u64) -> History {
     const KEYS: u64 = 10;
     const APPENDS_MAX: usize = 32;
-    let mut random = Chance::new(seed);
+    let mut random = TestRandom::new(seed);
     let mut names = ValueTable::default();
     let mut active_keys: Vec<i64> = (0..KEYS.cast_signed()).collect();
     let mut next_key = KEYS.cast_signed();
@@ -173,7 +175,7 @@ mod tests {
         for history in [cas_register(10, 500, false, 1), cas_register(10, 500, true, 1), hard_and_wrong(8), list_append(500, 1)] {
             let mut reader = Reader::new(None, u64::MAX);
             for line in write::text(&history).lines() {
-                reader.line(line.as_bytes()).expect("a line of a history");
+                reader.line(line.as_bytes()).expect("generated lines are valid");
             }
             assert_eq!(reader.finish().map(|read| write::text(&read)), Ok(write::text(&history)));
         }

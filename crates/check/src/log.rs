@@ -155,7 +155,7 @@ impl<'a> Logs<'a> {
                 && message.first_send.is_none_or(|send| Some(send.invoke) > poll.response)
             {
                 let text = format!(
-                    "operation {} (process {}) polled {value} from log {key}, which nobody had sent",
+                    "operation {} (process {}) polled {value} from log {key}, but no process had sent it",
                     poll.id, poll.process
                 );
                 return Some(Anomaly { name: "phantom", text, operations: vec![poll] });
@@ -164,7 +164,7 @@ impl<'a> Logs<'a> {
                 return None;
             }
             let offsets: Vec<String> = occurrences.iter().map(|(offset, _)| offset.to_string()).collect();
-            let text = format!("{value} is at the offsets {} of log {key}", offsets.join(" and "));
+            let text = format!("{value} appears at offsets {} of log {key}", offsets.join(" and "));
             Some(Anomaly {
                 name: "duplicate",
                 text,
@@ -179,10 +179,10 @@ impl<'a> Logs<'a> {
             let (Call::Send(_), Some(Answer::Number(offset))) = (&operation.call, operation.answer()) else { return None };
             let (previous_offset, previous) = latest.insert((operation.process, operation.key), (*offset, operation))?;
             let text = format!(
-                "process {} sent operation {} to log {} and got offset {previous_offset}, then operation {} and got offset {offset}",
+                "process {}'s send to log {} in operation {} got offset {previous_offset}, but its later send in operation {} got offset {offset}",
                 operation.process,
-                previous.id,
                 self.describe(operation.key),
+                previous.id,
                 operation.id
             );
             (previous_offset >= *offset).then(|| Anomaly { name: "reordered send", text, operations: vec![previous, operation] })
@@ -206,7 +206,7 @@ impl<'a> Logs<'a> {
                     }
                     let anomaly = messages.iter().find_map(|message| {
                         let (offset, previous) = positions.latest.insert(message.key, (message.offset, operation))?;
-                        self.compare_offsets(message, operation, offset, previous)
+                        self.find_offset_anomaly(message, operation, offset, previous)
                     });
                     if anomaly.is_some() {
                         return anomaly;
@@ -219,7 +219,7 @@ impl<'a> Logs<'a> {
     }
 
     /// Returns an anomaly unless `message` directly follows `offset`, which the operation `previous` polled.
-    fn compare_offsets(
+    fn find_offset_anomaly(
         &self,
         message: &Message,
         operation: &'a Operation,
@@ -233,8 +233,8 @@ impl<'a> Logs<'a> {
             Some(distance) => {
                 let skipped = self.offsets.range((message.key, offset + 1)..).next();
                 let value = skipped.map_or_else(String::new, |(_, observations)| self.describe(observations[0].0));
-                let others = if distance > 2 { format!(" and {} more messages", distance - 2) } else { String::new() };
-                ("skipped message", format!(" without {value}{others} in between"))
+                let others = if distance > 2 { format!(" and {} more", distance - 2) } else { String::new() };
+                ("skipped message", format!(", skipping {value}{others}"))
             }
         };
         let text = format!(
@@ -267,11 +267,11 @@ impl<'a> Logs<'a> {
             let offset = if let Some(Answer::Number(offset)) = send.answer() { Some(*offset) } else { None };
             if let Some((last_offset, poll)) = last_polls.get(key).filter(|(last, _)| offset.is_some_and(|offset| offset < *last))
             {
-                let text = format!("{sent}, and nobody polled it, although operation {} polled offset {last_offset}", poll.id);
+                let text = format!("{sent}, but it was never polled, although operation {} polled offset {last_offset}", poll.id);
                 return Some(Anomaly { name: "lost", text, operations: vec![send, poll] });
             }
             let poll = empty_polls.get(key).filter(|poll| send.response.is_some_and(|response| response < poll.invoke))?;
-            let text = format!("{sent}, and nobody polled it, although operation {} found no more messages later", poll.id);
+            let text = format!("{sent}, but it was never polled, and a later poll (operation {}) came back empty", poll.id);
             Some(Anomaly { name: "lost", text, operations: vec![send, poll] })
         })
     }

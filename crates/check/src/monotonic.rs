@@ -14,11 +14,11 @@ use std::collections::BTreeMap;
 
 pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::MultiRegister, Model::RwRegister];
 
-/// Checks that one order of the operations explains all values and respects program order. A violation reports the fact
+/// Checks that some order of the operations explains all values and respects program order. A violation reports the fact
 /// `operations` (the operations on a cycle).
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
-        return Judgement::unsupported_model("growing values", history.model);
+        return Judgement::unsupported_model("monotonicity", history.model);
     }
     check_order(history, budget).unwrap_or_else(Judgement::from)
 }
@@ -36,7 +36,7 @@ fn check_order(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, 
         }
     }
     if let Some(value) = non_numeric_value {
-        let text = format!("{} is not a number, so the values do not show an order", history.names.describe(value));
+        let text = format!("{} is not a number, so the values cannot be ordered", history.names.describe(value));
         return Ok(Verdict::Unknown(text).into());
     }
     let ranges = merge_into_ranges(observations);
@@ -129,12 +129,12 @@ fn order_graph(history: &History, ranges: &[ValueRange]) -> Vec<Vec<u32>> {
         let first_node = graph.len() as u32;
         // Chain the auxiliary nodes in ascending order of value.
         graph.extend((1..=2 * values.len() as u32).map(|next| vec![first_node + next]));
-        graph.last_mut().expect("a key has a value").clear();
-        let before = |value| first_node + 2 * values.binary_search(&value).expect("all values were collected") as u32;
+        graph.last_mut().expect("every key has at least one value").clear();
+        let node_before = |value| first_node + 2 * values.binary_search(&value).expect("all values were collected") as u32;
         for range in ranges {
             let (entry, exit) = match range.low == range.high {
-                true => (before(range.low), before(range.low) + 1),
-                false => (before(range.low) + 1, before(range.high)),
+                true => (node_before(range.low), node_before(range.low) + 1),
+                false => (node_before(range.low) + 1, node_before(range.high)),
             };
             graph[entry as usize].push(range.operation);
             graph[range.operation as usize].push(exit);
@@ -196,7 +196,8 @@ fn describe_overlap(history: &History, first: ValueRange, second: ValueRange) ->
         };
         format!("{} saw {values}", describe_operation(history, range.operation))
     };
-    let text = format!("the values{key} have no order: {}, {}", describe(first), describe(second));
+    let text =
+        format!("the values{key} are not monotonic: {}, but {}, so neither can come first", describe(first), describe(second));
     Judgement::violation(text, &[first.operation, second.operation].map(|index| history.operations[index as usize].id))
 }
 
@@ -214,9 +215,13 @@ fn describe_cycle(history: &History, ranges: &[ValueRange], cycle: &[u32]) -> Ju
         sentences.push(match increase {
             Some((low, high)) => {
                 let key = if low.key == Value::NULL { String::new() } else { format!(" of {}", history.names.describe(low.key)) };
-                format!("{second} saw {}{key} after {first} saw {}", describe_value(high.high), describe_value(low.low))
+                format!(
+                    "{second} must follow {first}, because it saw a greater value{key} ({} after {})",
+                    describe_value(high.high),
+                    describe_value(low.low)
+                )
             }
-            None => format!("{second} came after {first} in its process"),
+            None => format!("{second} follows {first} in program order"),
         });
     }
     let ids: Vec<i64> = cycle.iter().map(|index| history.operations[*index as usize].id).collect();
@@ -233,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn growing_values_pass() {
+    fn increasing_values_pass() {
         check("", "ok");
         check("wx1 wx2 rx2 / rx rx1 rx2", "ok");
         check("(rx,wx1) (rx1,wx2) / (rx1,ry) / (rx2,ry1)", "ok");
@@ -243,13 +248,13 @@ mod tests {
     fn contradictions_are_found() {
         check(
             "rx2 rx1",
-            "violation: the values are not monotonic: operation 1 (process 0) came after operation 0 (process 0) in its process; \
-             operation 0 (process 0) saw 2 of x after operation 1 (process 0) saw 1",
+            "violation: the values are not monotonic: operation 1 (process 0) follows operation 0 (process 0) in program order; \
+             operation 0 (process 0) must follow operation 1 (process 0), because it saw a greater value of x (2 after 1)",
         );
         check("(rx1,ry2) / (rx2,ry1)", "violation: the values are not monotonic: ");
         check(
             "(rx1,wx3) / (rx2)",
-            "violation: the values of x have no order: operation 0 (process 0) saw 1 and 3, operation 1 (process 1) saw 2",
+            "violation: the values of x are not monotonic: operation 0 (process 0) saw 1 and 3, but operation 1 (process 1) saw 2, so",
         );
     }
 

@@ -6,18 +6,18 @@
 //! - `total-queue`: every acknowledged element is dequeued, and only enqueued elements are. Duplicates are allowed (at-least-once
 //!   delivery). A run must drain the queue at its end. A dequeue with an unknown outcome may have taken any element.
 
-use crate::Verdict;
 use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{Answer, Call, History, Model, Operation, Value};
 use crate::keys::check_each_key;
+use crate::{Verdict, pluralize};
 use std::collections::BTreeMap;
 
 pub const MODELS: &[Model] = &[Model::Queue, Model::Stack];
 
 /// Checks `unordered-queue`. Reports the same facts as [`judge_total`].
 pub fn judge_unordered(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, budget, find_excess)
+    judge(history, budget, find_excess_removal)
 }
 
 /// Checks `total-queue`. Reports the facts `inserted` (acknowledged insertions), `taken` (removals), `lost` (acknowledged
@@ -51,7 +51,9 @@ fn judge(
 struct Element<'a> {
     /// The number of copies in the initial queue.
     initial_count: usize,
+    /// The acknowledged insertions.
     certain_insertions: Vec<&'a Operation>,
+    /// The insertions with an unknown outcome.
     uncertain_insertions: Vec<&'a Operation>,
     removals: Vec<&'a Operation>,
 }
@@ -103,11 +105,11 @@ impl<'a> Elements<'a> {
 }
 
 fn describe_removal(history: &History, removal: &Operation, value: Value) -> String {
-    format!("operation {} (process {}) took out {}", removal.id, removal.process, history.names.describe(value))
+    format!("operation {} (process {}) removed {}", removal.id, removal.process, history.names.describe(value))
 }
 
 /// Finds a removal that cannot be matched with a distinct insertion invoked before the removal returned.
-fn find_excess(history: &History, elements: &Elements<'_>) -> Option<Judgement> {
+fn find_excess_removal(history: &History, elements: &Elements<'_>) -> Option<Judgement> {
     elements.by_value.iter().find_map(|(value, element)| {
         let mut insertions: Vec<&Operation> =
             element.certain_insertions.iter().chain(&element.uncertain_insertions).copied().collect();
@@ -118,9 +120,9 @@ fn find_excess(history: &History, elements: &Elements<'_>) -> Option<Judgement> 
         })?;
         let begun_count = insertions.iter().filter(|insertion| Some(insertion.invoke) <= removal.response).count();
         let reason = match element.initial_count + begun_count {
-            0 => "which no operation had put in".to_string(),
-            1 => "which was put in only once, for the second time".to_string(),
-            count => format!("which was put in {count} times but taken out {} times", index + 1),
+            0 => "which had not been inserted".to_string(),
+            1 => "which was inserted once but removed twice".to_string(),
+            count => format!("which was inserted {count} times but removed {} times", index + 1),
         };
         let operations: Vec<i64> = element.removals[..=index].iter().map(|removal| removal.id).collect();
         let text = format!("{}, {reason}", describe_removal(history, removal, *value));
@@ -137,7 +139,7 @@ fn find_lost_or_unexpected(history: &History, elements: &Elements<'_>) -> Option
             element.initial_count == 0 && first_insertion.is_none_or(|invoke| Some(invoke) > removal.response)
         };
         if let Some(removal) = element.removals.iter().find(is_unexpected) {
-            let text = format!("{}, which no operation had put in", describe_removal(history, removal, *value));
+            let text = format!("{}, which had not been inserted", describe_removal(history, removal, *value));
             return Some(Judgement::violation(text, &[removal.id]));
         }
     }
@@ -148,17 +150,19 @@ fn find_lost_or_unexpected(history: &History, elements: &Elements<'_>) -> Option
     let (value, element) = elements.by_value.iter().find(|(_, element)| element.lost_count() > 0)?;
     let name = history.names.describe(*value);
     let mut text = match element.certain_insertions.last() {
-        Some(insertion) => format!("{name} never came out: operation {} (process {}) put it in", insertion.id, insertion.process),
-        None => format!("{name} never came out: it was in the queue initially"),
+        Some(insertion) => format!(
+            "{name} was lost: operation {} (process {}) inserted it, but it was never removed",
+            insertion.id, insertion.process
+        ),
+        None => format!("{name} was lost: it was in the queue initially, but was never removed"),
     };
     if element.removals.len() + element.lost_count() > 1 {
-        text = format!("{name} came out {} times less than it was put in", element.lost_count());
+        text =
+            format!("{name} was lost: it has {} without a matching removal", pluralize(element.lost_count() as u64, "insertion"));
     }
     if elements.uncertain_removals > 0 {
-        text += &format!(
-            "; {lost_count} elements are missing, and only {} removals have an unknown outcome",
-            elements.uncertain_removals
-        );
+        let removals = pluralize(elements.uncertain_removals as u64, "removal");
+        text += &format!("; {lost_count} elements are missing, more than the {removals} with an unknown outcome can explain");
     }
     let operations: Vec<i64> = element.certain_insertions.iter().map(|insertion| insertion.id).collect();
     Some(Judgement::violation(text, &operations))
@@ -182,15 +186,15 @@ mod tests {
     }
 
     #[test]
-    fn elements_are_counted() {
+    fn lost_duplicate_and_unexpected_elements_are_found() {
         check(&[], "ok", "ok");
         check(&["1-2 in 1", "1-2 in 2", "3-4 out 2", "5-6 out 1", "7-8 out"], "ok", "ok");
-        check(&["1-2 in 1", "3-4 out"], "ok", "violation: 1 never came out: operation 0 (process 0) put it in");
+        check(&["1-2 in 1", "3-4 out"], "ok", "violation: 1 was lost: operation 0 (process 0) inserted it");
         check(&["1-? in 1", "3-4 out"], "ok", "ok");
         check(&["1-2 in 1", "3-? out"], "ok", "ok");
-        let twice = "violation: operation 2 (process 2) took out 1, which was put in only once, for the second time";
+        let twice = "violation: operation 2 (process 2) removed 1, which was inserted once but removed twice";
         check(&["1-2 in 1", "3-4 out 1", "5-6 out 1"], twice, "ok");
-        let unexpected = "violation: operation 0 (process 0) took out 1, which no operation had put in";
+        let unexpected = "violation: operation 0 (process 0) removed 1, which had not been inserted";
         check(&["3-4 out 1"], unexpected, unexpected);
         check(&["3-4 out 1", "5-6 in 1"], unexpected, unexpected);
         check(&["1-2! in 1", "3-4 out 1"], "violation: operation 1", "violation: operation 1");
@@ -212,8 +216,8 @@ mod tests {
     /// ones.
     fn is_complete(history: &History, removals: &[(&Operation, Value)]) -> bool {
         let is_possible = |(removal, value): &(&Operation, Value)| {
-            let puts_in = |other: &Operation| other.is_possible() && other.call == Call::Insert(*value);
-            history.operations.iter().any(|other| puts_in(other) && Some(other.invoke) <= removal.response)
+            let inserts_value = |other: &Operation| other.is_possible() && other.call == Call::Insert(*value);
+            history.operations.iter().any(|other| inserts_value(other) && Some(other.invoke) <= removal.response)
         };
         let mut missing: Vec<Value> = Vec::new();
         for operation in history.operations.iter().filter(|operation| operation.is_ok()) {

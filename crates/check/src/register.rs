@@ -23,14 +23,15 @@ pub struct FinalValue {
     pub value: u64,
 }
 
-/// Checks that every final value was written, and not overwritten (directly or transitively) by an acknowledged write. Replicas
-/// that have not `settled` may still hold overwritten values, so then only a value that was never written is a violation.
+/// Checks that every final value was written, and not overwritten (directly or transitively) by an acknowledged write. `settled`
+/// means that the replicas had time to converge. Without it, they may still hold overwritten values, so only a value that was
+/// never written is a violation.
 pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Verdict {
     let by_value: BTreeMap<(u32, u64), &Write> = writes.iter().map(|write| ((write.key, write.value), write)).collect();
     for final_value in final_values {
         if !by_value.contains_key(&(final_value.key, final_value.value)) {
             return Verdict::Violation(format!(
-                "n{} reads {} under key {}, which was never written there",
+                "n{} reads {} for key {}, but that value was never written to the key",
                 final_value.replica, final_value.value, final_value.key
             ));
         }
@@ -52,7 +53,7 @@ pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Ve
     for final_value in final_values {
         if let Some(newer_value) = overwritten.get(&(final_value.key, final_value.value)) {
             return Verdict::Violation(format!(
-                "n{} reads {} under key {}, but the acknowledged write of {newer_value} overwrote it",
+                "n{} reads {} for key {}, but the acknowledged write of {newer_value} overwrote it",
                 final_value.replica, final_value.value, final_value.key
             ));
         }
@@ -95,7 +96,7 @@ mod tests {
 
     #[test]
     fn violations_are_found() {
-        check(&[(1, None, ACKED)], &[9], SETTLED, "violation: n0 reads 9 under key 1, which was never written there");
+        check(&[(1, None, ACKED)], &[9], SETTLED, "violation: n0 reads 9 for key 1, but that value was never written to the key");
         check(&[(1, None, ACKED), (2, Some(1), ACKED)], &[1, 1], SETTLED, "violation: n0 reads 1");
         // Write 3 overwrites write 1 transitively, through the unacknowledged write 2.
         check(&[(1, None, ACKED), (2, Some(1), UNACKED), (3, Some(2), ACKED)], &[1], SETTLED, "violation");

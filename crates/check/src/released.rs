@@ -41,7 +41,7 @@ pub fn writes_follow_reads(history: &History, budget: &mut Budget<'_>) -> Judgem
 
 #[doc(hidden)]
 impl CausalModel {
-    #[expect(non_upper_case_globals, reason = "it stands for a variant")]
+    #[expect(non_upper_case_globals, reason = "an alias of an enum variant")]
     pub const Plain: CausalModel = CausalModel::Consistency;
 }
 

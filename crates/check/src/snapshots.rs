@@ -43,9 +43,9 @@ fn judge(history: &History, budget: &mut Budget<'_>, find_violation: FindViolati
     let check_store = |history: &History, budget: &mut Budget<'_>| {
         let observations = Observations::new(history, budget)?;
         Ok(find_violation(&observations, budget)?.unwrap_or_else(|| match observations.unchecked {
-            Some(name) => {
-                let name = history.names.describe(name);
-                Verdict::Unknown(format!("{name} may have returned to its initial state and is not checked")).into()
+            Some(item) => {
+                let item = history.names.describe(item);
+                Verdict::Unknown(format!("{item} may have returned to its initial state, so it was not checked")).into()
             }
             None => Verdict::Ok.into(),
         }))
@@ -74,6 +74,7 @@ struct Snapshot<'a> {
     missed: Option<Vec<Value>>,
 }
 
+/// The writes and reads of a history. An *item* is a key or a set element.
 struct Observations<'a> {
     history: &'a History,
     writes: BTreeMap<Value, Write<'a>>,
@@ -89,8 +90,8 @@ impl<'a> Observations<'a> {
         // Keys and elements that may return to their initial state.
         let mut unchecked: Vec<Value> = history.initial_elements().to_vec();
         for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
-            let mut add_write = |name: Value| {
-                let write = writes.entry(name).or_insert(Write { first: operation, first_acknowledged: None });
+            let mut add_write = |item: Value| {
+                let write = writes.entry(item).or_insert(Write { first: operation, first_acknowledged: None });
                 if operation.is_ok() && write.first_acknowledged.is_none_or(|other| operation.response < other.response) {
                     write.first_acknowledged = Some(operation);
                 }
@@ -122,20 +123,20 @@ impl<'a> Observations<'a> {
                 (Call::Transaction(_), Some(_)) => transaction_snapshot(history, read),
                 _ => continue,
             };
-            for names in std::iter::once(&mut snapshot.seen).chain(&mut snapshot.missed) {
-                budget.spend(1 + names.len() as u64)?;
-                names.sort_unstable();
-                names.dedup();
-                names.retain(|name| writes.contains_key(name) && unchecked.binary_search(name).is_err());
+            for items in std::iter::once(&mut snapshot.seen).chain(&mut snapshot.missed) {
+                budget.spend(1 + items.len() as u64)?;
+                items.sort_unstable();
+                items.dedup();
+                items.retain(|item| writes.contains_key(item) && unchecked.binary_search(item).is_err());
             }
             snapshots.push(snapshot);
         }
-        writes.retain(|name, _| unchecked.binary_search(name).is_err());
+        writes.retain(|item, _| unchecked.binary_search(item).is_err());
         Ok(Observations { history, writes, snapshots, unchecked: unchecked.first().copied() })
     }
 
-    fn describe(&self, name: Value) -> String {
-        self.history.names.describe(name)
+    fn describe(&self, item: Value) -> String {
+        self.history.names.describe(item)
     }
 }
 
@@ -169,7 +170,7 @@ fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result
     for pair in full_reads.windows(2) {
         budget.spend(pair[1].seen.len() as u64)?;
         let only_in = |one: &Snapshot<'_>, other: &Snapshot<'_>| {
-            one.seen.iter().copied().find(|name| other.seen.binary_search(name).is_err())
+            one.seen.iter().copied().find(|item| other.seen.binary_search(item).is_err())
         };
         if let (Some(first), Some(second)) = (only_in(pair[0], pair[1]), only_in(pair[1], pair[0])) {
             return Ok(Some(describe_fork(observations, (pair[0].read, first), (pair[1].read, second))));
@@ -197,34 +198,34 @@ fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result
 fn describe_fork(observations: &Observations<'_>, first: (&Operation, Value), second: (&Operation, Value)) -> Judgement {
     let describe = |(read, seen): (&Operation, Value), missed: Value| {
         let (seen, missed) = (observations.describe(seen), observations.describe(missed));
-        format!("operation {} (process {}) saw {seen} without {missed}", read.id, read.process)
+        format!("operation {} (process {}) saw {seen} but not {missed}", read.id, read.process)
     };
-    let text = format!("{}, but {}", describe(first, second.1), describe(second, first.1));
+    let text = format!("{}, while {}", describe(first, second.1), describe(second, first.1));
     Judgement::violation(text, &[first.0.id, second.0.id])
 }
 
 /// Finds a read that missed a write although it saw a later one.
 fn find_causal_reverse(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result<Option<Judgement>, Exhausted> {
     let mut by_response: Vec<(i64, Value)> =
-        observations.writes.iter().filter_map(|(name, write)| Some((write.first_acknowledged?.response?, *name))).collect();
+        observations.writes.iter().filter_map(|(item, write)| Some((write.first_acknowledged?.response?, *item))).collect();
     by_response.sort_unstable();
     for snapshot in &observations.snapshots {
         budget.spend(1 + snapshot.seen.len() as u64)?;
-        let Some(latest) = snapshot.seen.iter().max_by_key(|name| observations.writes[name].first.invoke) else { continue };
+        let Some(latest) = snapshot.seen.iter().max_by_key(|item| observations.writes[item].first.invoke) else { continue };
         let latest_write = observations.writes[latest].first;
         let ended_before = &by_response[..by_response.partition_point(|(response, _)| *response < latest_write.invoke)];
-        let has_ended_before = |name: &Value| {
-            let first_acknowledged = observations.writes[name].first_acknowledged;
+        let has_ended_before = |item: &Value| {
+            let first_acknowledged = observations.writes[item].first_acknowledged;
             first_acknowledged.is_some_and(|write| write.response.is_some_and(|response| response < latest_write.invoke))
         };
         let missed = match &snapshot.missed {
             Some(missed) => missed.iter().copied().find(has_ended_before),
             // Compare counts first, and scan all earlier writes only if one is missing.
-            None if snapshot.seen.iter().filter(|name| has_ended_before(name)).count() == ended_before.len() => None,
-            None => ended_before.iter().map(|(_, name)| *name).find(|name| snapshot.seen.binary_search(name).is_err()),
+            None if snapshot.seen.iter().filter(|item| has_ended_before(item)).count() == ended_before.len() => None,
+            None => ended_before.iter().map(|(_, item)| *item).find(|item| snapshot.seen.binary_search(item).is_err()),
         };
         if let Some(missed) = missed {
-            let missed_write = observations.writes[&missed].first_acknowledged.expect("the write has ended");
+            let missed_write = observations.writes[&missed].first_acknowledged.expect("the missed write was acknowledged");
             let text = format!(
                 "operation {} (process {}) saw {}, but not {}, although operation {} had written it before operation {} wrote {}",
                 snapshot.read.id,

@@ -1,18 +1,19 @@
 //! Measures how stale reads were, and checks their staleness against a bound: in time, as Δ-atomicity (Golab, Li and Shah,
 //! "Analyzing consistency properties for fun and profit", PODC 2011), and in versions, as k-atomicity (Aiyer, Alvisi and Bazzi,
-//! DISC 2005). Requires registers under keys, with each value written only once to its key. The accesses of transactions count
+//! DISC 2005). Applies to registers in which no value is written twice to the same key. The accesses of transactions count
 //! separately.
 //!
 //! The result is a **lower bound**, because it counts only what the clients' observations prove. A write is *known* from the
 //! earliest response that acknowledged it or returned its value. A write to the same key that was invoked after that time is
-//! *newer*, and every write is newer than the initial value. A read is stale if a write newer than its source was known when the
-//! read began. Its staleness has two measures: the time since the first newer write became known, and the number of newer writes.
-//! Concurrent writes never count as newer than one another, even if reads or compare-and-sets reveal their order, so a read may
-//! have been staler than reported. Versions are assumed to follow the real-time order of the writes.
+//! *newer*, and every write is newer than the initial value. A read is stale if a write newer than the one it read from was known
+//! when the read began. Its staleness has two measures: the time since the first newer write became known, and the number of
+//! newer writes. Concurrent writes never count as newer than one another, even if reads or compare-and-sets reveal their order,
+//! so a read may have been staler than reported. Versions are assumed to follow the real-time order of the writes.
 
 use crate::budget::{Budget, Exhausted, sorting_steps};
 use crate::checks::Judgement;
 use crate::history::{History, Model, Value};
+use crate::pluralize;
 use crate::traces::{AccessTrace, Source};
 use std::collections::BTreeMap;
 
@@ -21,8 +22,9 @@ pub const MODELS: &[Model] = &[Model::Register, Model::CasRegister, Model::Multi
 /// The staleness of a history's reads, as lower bounds.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Staleness {
-    /// The number of measured reads. Reads with ambiguous sources are excluded.
+    /// The number of measured reads. A read is excluded if several writes wrote its value.
     pub reads: u64,
+    /// The number of stale reads.
     pub stale: u64,
     /// The read that was stale for the longest time.
     pub by_time: Option<StaleRead>,
@@ -39,15 +41,16 @@ pub struct StaleRead {
     pub time: u64,
     /// The number of newer writes that had certainly taken effect when the read began.
     pub versions: u64,
+    /// Describes the read, for evidence.
     pub description: String,
 }
 
 /// The maximum permitted staleness. A field of `None` sets no limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Bound {
-    /// The longest time, in the history's unit.
+    /// The maximum staleness in the history's unit of time.
     pub time_max: Option<u64>,
-    /// The highest number of missed versions.
+    /// The maximum number of missed versions.
     pub versions_max: Option<u64>,
 }
 
@@ -69,8 +72,10 @@ pub fn judge(history: &History, bound: &Bound, budget: &mut Budget<'_>) -> Judge
     let judgement = match stale_too_long.or(missed_too_many) {
         Some(stale) => {
             let text = format!(
-                "{}, but that value had been replaced for at least {}, by at least {} newer writes",
-                stale.description, stale.time, stale.versions
+                "{}, but that value was stale by at least {} and {}",
+                stale.description,
+                pluralize(stale.time, "time unit"),
+                pluralize(stale.versions, "version")
             );
             Judgement::violation(text, &[stale.read])
         }
@@ -254,7 +259,7 @@ mod tests {
     #[test]
     fn stale_reads_are_measured() {
         let expected =
-            "violation: operation 2 (process 2 read 1), but that value had been replaced for at least 6, by at least 1 newer";
+            "violation: operation 2 (process 2 read 1), but that value was stale by at least 6 time units and 1 version";
         check(&["1-2 w1", "3-4 w2", "10-11 r1"], 6, 1, expected);
         check(&["1-2 w1", "3-4 w2", "4-5 w3", "6-7 w4", "8-9 r2"], 1, 1, "ok");
         check(&["1-2 w1", "3-4 w2", "5-6 w3", "8-9 r1"], 4, 2, "violation: operation 3");
@@ -267,7 +272,7 @@ mod tests {
         };
         check_unbounded(&["1-2 r7"], unlimited_budget(), "violation: operation 0 (process 0 read 7) saw");
         check_unbounded(&["1-2 w7", "3-4 w7", "5-6 r7"], unlimited_budget(), "unknown: operation 2");
-        check_unbounded(&["1-2 w7"], Budget::new(2, 0), "unknown: the 2 steps");
+        check_unbounded(&["1-2 w7"], Budget::new(2, 0), "unknown: the step limit of 2");
     }
 
     /// Generates a register history whose reads lag behind. Also returns the true staleness of each operation as (time,
@@ -304,10 +309,10 @@ mod tests {
     fn expected_staleness(history: &History) -> Vec<(u64, u64)> {
         let operations = &history.operations;
         let effect_time_of = |value: Value| {
-            let showing_operations = operations
+            let revealing_operations = operations
                 .iter()
                 .filter(|operation| operation.call == Call::Write(value) || operation.answer() == Some(&Answer::Value(value)));
-            showing_operations.filter_map(|operation| operation.response).min()
+            revealing_operations.filter_map(|operation| operation.response).min()
         };
         let staleness_of = |read: &Operation| {
             let Some(Answer::Value(seen)) = read.answer() else { return (0, 0) };
@@ -339,7 +344,7 @@ mod tests {
                     "seed {seed}: a lower bound must not exceed the true staleness"
                 );
             }
-            let staleness = measure(&history, &mut unlimited_budget()).expect("budget");
+            let staleness = measure(&history, &mut unlimited_budget()).expect("the budget is unlimited");
             let expected_of = |stale: &Option<StaleRead>| stale.as_ref().map_or((0, 0), |stale| expected[stale.read as usize]);
             let time_max = expected.iter().map(|(time, _)| *time).max().unwrap_or(0);
             let versions_max = expected.iter().map(|(_, versions)| *versions).max().unwrap_or(0);
@@ -349,7 +354,7 @@ mod tests {
             assert_eq!(
                 (expected_of(by_time).0, expected_of(by_versions).1),
                 (time_max, versions_max),
-                "seed {seed}: the worst read is named"
+                "seed {seed}: the stalest read must be reported"
             );
             assert_eq!(staleness.stale, expected.iter().filter(|(_, versions)| *versions > 0).count() as u64, "seed {seed}");
             counts[usize::from(staleness.stale == 0)] += 1;

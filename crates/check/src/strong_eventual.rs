@@ -12,11 +12,11 @@
 //! sets. The caller must report a delivery before the state that reflects it. Whether a state reflects its updates is checked
 //! only by comparison with other replicas and by the outcome.
 
-use crate::{Verdict, list_first};
+use crate::{Verdict, list_first, pluralize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-/// Checks the deliveries and states that replicas report. Stores each replica's delivered updates, and a few words for each
+/// Checks the deliveries and states that replicas report. Stores each replica's delivered updates, and one digest for each
 /// distinct set of updates.
 #[derive(Clone, Debug, Default)]
 pub struct ConvergenceMonitor {
@@ -70,15 +70,15 @@ impl ConvergenceMonitor {
         if first_observed.digest == digest {
             return true;
         }
-        let count = delivered.updates.len();
+        let updates = pluralize(delivered.updates.len() as u64, "update");
         self.violation = Some(if first_observed.replica == replica {
             format!(
-                "n{replica} has had the same {count} updates since step {}, and is in another state at step {}",
+                "the state of n{replica} changed between steps {} and {}, although it had delivered the same {updates}",
                 first_observed.step, self.steps
             )
         } else {
             format!(
-                "n{replica} at step {} has the same {count} updates as n{} had at step {}, and is in another state",
+                "n{replica} at step {} and n{} at step {} had delivered the same {updates}, but their states differ",
                 self.steps, first_observed.replica, first_observed.step
             )
         });
@@ -90,8 +90,8 @@ impl ConvergenceMonitor {
         self.steps
     }
 
-    /// Checks that replicas with equal updates always had equal states. If the run has `settled`, also checks that each `live`
-    /// replica delivered every acknowledged update, and every update that another live replica delivered.
+    /// Checks that replicas with equal updates always had equal states. If the replicas had time to converge (`settled`), also
+    /// checks that each `live` replica delivered every acknowledged update, and every update that another live replica delivered.
     pub fn judge(&self, live: &[u32], acknowledged: &[u64], settled: bool) -> Verdict {
         if let Some(text) = &self.violation {
             return Verdict::Violation(text.clone());
@@ -140,7 +140,7 @@ pub fn judge_outcome<V: Eq + Display>(outcomes: &[FinalValue<V>], allowed: impl 
     }
     if let Some(different) = outcomes.iter().find(|other| other.value != first_outcome.value) {
         return Verdict::Violation(format!(
-            "n{} ended with {}, n{} with {}",
+            "n{} ended with {}, but n{} with {}",
             first_outcome.replica, first_outcome.value, different.replica, different.value
         ));
     }
@@ -148,7 +148,10 @@ pub fn judge_outcome<V: Eq + Display>(outcomes: &[FinalValue<V>], allowed: impl 
         return Verdict::Ok;
     }
     let count = outcomes.len();
-    Verdict::Violation(format!("all {count} replicas ended with {}, which no order of the updates allows", first_outcome.value))
+    Verdict::Violation(format!(
+        "all {count} replicas ended with {}, which no order of the updates can produce",
+        first_outcome.value
+    ))
 }
 
 fn list_updates(updates: &[u64]) -> String {
@@ -205,13 +208,13 @@ mod tests {
     }
 
     #[test]
-    fn violations_are_named() {
-        let expected = "violation: n1 at step 2 has the same 1 updates as n0 had at step 1, and is in another state";
+    fn divergence_and_missing_deliveries_are_violations() {
+        let expected = "violation: n1 at step 2 and n0 at step 1 had delivered the same 1 update, but their states differ";
         check("a+1 a=5 b+1 b=6", &[], UNSETTLED, expected);
         // The replicas agree in the end, but not in between.
         check("a+12 a=5 b+21 b=6 a+3 a=7 b+3 b=7", &[], SETTLED, "violation: n1 at step 2");
         // A repeated delivery changed the state.
-        let expected = "violation: n0 has had the same 1 updates since step 1, and is in another state at step 2";
+        let expected = "violation: the state of n0 changed between steps 1 and 2, although it had delivered the same 1 update";
         check("a+1 a=5 a+1 a=6", &[], UNSETTLED, expected);
         check("a+1 a=5 b=0", &[1], SETTLED, "violation: n1 never delivered the acknowledged update 1");
         check("a+1 a=5 b=0", &[], SETTLED, "violation: n1 never delivered update 1, which other replicas did");
@@ -229,7 +232,7 @@ mod tests {
             assert_verdict(&judge_outcome(&outcomes, |value| [3, 5].contains(value), settled), expected);
         };
         check(&[3, 3], SETTLED, "ok");
-        check(&[3, 5], SETTLED, "violation: n0 ended with 3, n1 with 5");
+        check(&[3, 5], SETTLED, "violation: n0 ended with 3, but n1 with 5");
         check(&[4, 4], SETTLED, "violation: all 2 replicas ended with 4, which no order");
         check(&[4, 5], UNSETTLED, "unknown");
         check(&[], SETTLED, "unknown");

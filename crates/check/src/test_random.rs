@@ -17,8 +17,8 @@ impl TestRandom {
         (word ^ word >> 31) % bound
     }
 
-    /// True with probability 1 / `times`.
-    pub fn one_in(&mut self, times: u64) -> bool {
-        self.below(times) == 0
+    /// True with probability 1 / `n`.
+    pub fn one_in(&mut self, n: u64) -> bool {
+        self.below(n) == 0
     }
 }

@@ -57,9 +57,9 @@ impl Random {
         low + self.below((high - low + 1) as u64) as i64
     }
 
-    /// True with probability 1 / `times`.
-    pub(crate) fn one_in(&mut self, times: u64) -> bool {
-        self.below(times) == 0
+    /// True with probability 1 / `n`.
+    pub(crate) fn one_in(&mut self, n: u64) -> bool {
+        self.below(n) == 0
     }
 
     pub(crate) fn pick<'a, T>(&mut self, items: &'a [T]) -> &'a T {
@@ -206,7 +206,7 @@ fn parse_operation(builder: &mut HistoryBuilder, word: &str) -> (Value, Call, An
         b'r' => (key, Call::Read, Answer::Value(values.first().copied().unwrap_or(Value::NULL))),
         b'c' => (key, Call::Cas { expected: values[0], new: values[1] }, Answer::Flag(true)),
         b'f' => (key, Call::Cas { expected: values[0], new: values[1] }, Answer::Flag(false)),
-        _ => panic!("{word:?} is no operation"),
+        _ => panic!("{word:?} is not an operation"),
     }
 }
 
@@ -251,8 +251,8 @@ pub(crate) fn random_steps(random: &mut Random, lengths: &[usize], keys: u64) ->
         write_counts[step.key as usize] += 1;
         step.value = write_counts[step.key as usize];
     }
-    let is_consistent = random.one_in(2);
-    if is_consistent {
+    let is_from_sequential_store = random.one_in(2);
+    if is_from_sequential_store {
         let mut store = [0u32; 4];
         // The index of each session's next step.
         let mut next_steps: Vec<usize> = lengths
@@ -273,7 +273,7 @@ pub(crate) fn random_steps(random: &mut Random, lengths: &[usize], keys: u64) ->
         }
     }
     let reads: Vec<usize> = (0..steps.len()).filter(|index| !steps[*index].is_write).collect();
-    let reads_to_change: Vec<usize> = match (is_consistent, reads.is_empty()) {
+    let reads_to_corrupt: Vec<usize> = match (is_from_sequential_store, reads.is_empty()) {
         (_, true) => Vec::new(),
         (false, false) => reads,
         (true, false) => {
@@ -286,7 +286,7 @@ pub(crate) fn random_steps(random: &mut Random, lengths: &[usize], keys: u64) ->
     };
     // Reads of null cause violations too easily, so half of the histories avoid them.
     let avoid_empty_reads = random.one_in(2);
-    for read in reads_to_change {
+    for read in reads_to_corrupt {
         let greatest_value = u64::from(write_counts[steps[read].key as usize]);
         let least_value = u64::from(avoid_empty_reads && greatest_value > 0);
         steps[read].value = (least_value + random.below(greatest_value + 1 - least_value)) as u32;
@@ -294,7 +294,7 @@ pub(crate) fn random_steps(random: &mut Random, lengths: &[usize], keys: u64) ->
     steps
 }
 
-/// The process and times of a random operation, for which a test chooses the request. Each process runs one operation at a time.
+/// The process and timing of a random operation; the test supplies the request. Each process runs one operation at a time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Slot {
     pub(crate) process: i64,

@@ -20,15 +20,15 @@ fn check_ids(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, Ex
         budget.spend(1)?;
         let (Call::Generate, Some(Answer::Value(id))) = (&operation.call, operation.answer()) else { continue };
         if let Some(first) = operations_by_id.insert(*id, operation) {
-            let text = format!(
-                "operations {} (process {}) and {} (process {}) both got {}",
+            let evidence = format!(
+                "operations {} (process {}) and {} (process {}) both got the id {}",
                 first.id,
                 first.process,
                 operation.id,
                 operation.process,
                 history.names.describe(*id)
             );
-            return Ok(Judgement::violation(text, &[first.id, operation.id]));
+            return Ok(Judgement::violation(evidence, &[first.id, operation.id]));
         }
     }
     Ok(Judgement::from(Verdict::Ok).with_fact("acknowledged", operations_by_id.len()))
@@ -66,10 +66,10 @@ mod tests {
 
     #[test]
     fn duplicates_are_found() {
-        check(&[Some(3), None, Some(1), Some(3)], "violation: operations 0 (process 0) and 3 (process 3) both got 3");
+        check(&[Some(3), None, Some(1), Some(3)], "violation: operations 0 (process 0) and 3 (process 3) both got the id 3");
         let judgement = judge(&history(&[Some(1), Some(1)]), &mut unlimited_budget());
         assert_eq!(judgement.facts["operations"], json!([0, 1]));
-        assert_verdict(&judge(&history(&[Some(1), Some(1)]), &mut Budget::new(1, 0)).verdict, "unknown: the 1 steps");
+        assert_verdict(&judge(&history(&[Some(1), Some(1)]), &mut Budget::new(1, 0)).verdict, "unknown: the step limit of 1");
     }
 
     /// Returns the number of violations and of correct histories.

@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::Verdict;
+use crate::{Verdict, pluralize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -24,7 +24,7 @@ pub struct Event {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum EventKind {
-    /// Added an amount to a number, or an element to a set.
+    /// Adds an amount to a counter, or an element to a set.
     Add {
         /// The counter's key, or the set element.
         key: u32,
@@ -34,23 +34,25 @@ pub enum EventKind {
     Remove {
         key: u32,
     },
-    /// Reset a counter by cancelling the additions that this operation had seen.
+    /// Resets a counter by cancelling the additions that this operation had seen.
     Clear {
         key: u32,
     },
     Write {
         key: u32,
         value: u64,
+        /// The write's timestamp.
         stamp: i64,
         /// The values that the client had read, if it supplied them. The write then replaces only these values, instead of all
         /// values that its replica had seen.
         replaced: Option<Vec<u64>>,
     },
-    /// Moved a node of a tree below another.
+    /// Makes a tree node a child of `parent`.
     Move {
-        /// The node, which is not the root (0).
+        /// The moved node; never the root, which is node 0.
         node: u32,
         parent: u32,
+        /// The move's timestamp.
         stamp: i64,
     },
     /// An operation without a visible effect.
@@ -76,13 +78,13 @@ pub enum Specification {
     AddWins,
     /// The elements that were added, and whose every removal was seen by some addition.
     RemoveWins,
-    /// The value of each key with the greatest (timestamp, origin, number).
+    /// For each key, the value of the write with the greatest (timestamp, origin, number).
     LastWriter,
-    /// The value of each key with the smallest (timestamp, origin, number).
+    /// For each key, the value of the write with the smallest (timestamp, origin, number).
     FirstWriter,
     /// The last-writer-wins value over all keys, read as a signed number; 0 before the first write.
     LastSum,
-    /// The values of each key that no other write had seen.
+    /// For each key, the values of the writes that no other write had seen.
     MultiValue,
     /// The result of all moves in the order of (timestamp, origin, number), without those that would create a cycle.
     Tree,
@@ -284,10 +286,10 @@ pub fn judge(specification: Specification, events: &[Event], observations: &[Obs
         let whole_value = &expected_values[&observation.visible[..]];
         let expected = observation.key.map_or_else(|| whole_value.clone(), |key| whole_value.of_key(key));
         if expected != observation.value {
-            let key_note = observation.key.map_or_else(String::new, |key| format!(" under {key}"));
-            let count: u64 = observation.visible.iter().map(|(_, count)| u64::from(*count)).sum();
+            let key_note = observation.key.map_or_else(String::new, |key| format!(" for key {key}"));
+            let operations = pluralize(observation.visible.iter().map(|(_, count)| u64::from(*count)).sum(), "operation");
             return Verdict::Violation(format!(
-                "n{} had the value {}{key_note}, but the {count} operations that it had delivered result in {expected}",
+                "n{} had the value {}{key_note}, but the {operations} that it had delivered should give {expected}",
                 observation.replica, observation.value
             ));
         }

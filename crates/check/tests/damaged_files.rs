@@ -70,7 +70,7 @@ const FRAGMENTS: &str = "\n|\"|{|}|[|]|,|:|null|true|-1|9223372036854775808|1e40
 #[derive(Clone, Debug)]
 enum Damage {
     /// Truncates the file at a position.
-    Cut(usize),
+    Truncate(usize),
     /// Removes bytes, given as (position, count).
     Remove(usize, usize),
     Insert(usize, &'static str),
@@ -84,7 +84,7 @@ fn damage() -> impl Strategy<Value = Damage> {
     let index = 0..2_000usize;
     let fragments: Vec<&str> = FRAGMENTS.split('|').collect();
     prop_oneof![
-        index.clone().prop_map(Damage::Cut),
+        index.clone().prop_map(Damage::Truncate),
         (index.clone(), 1..20usize).prop_map(|(position, count)| Damage::Remove(position, count)),
         (index.clone(), prop::sample::select(fragments)).prop_map(|(position, fragment)| Damage::Insert(position, fragment)),
         (index.clone(), any::<u8>()).prop_map(|(position, byte)| Damage::ReplaceByte(position, byte)),
@@ -96,7 +96,7 @@ fn damage() -> impl Strategy<Value = Damage> {
 fn apply_damage(mut file: Vec<u8>, damage: &Damage) -> Vec<u8> {
     let wrap_position = |position: usize| position % (file.len() + 1);
     match *damage {
-        Damage::Cut(position) => file.truncate(wrap_position(position)),
+        Damage::Truncate(position) => file.truncate(wrap_position(position)),
         Damage::Remove(position, count) => {
             let (from, to) = (wrap_position(position), (wrap_position(position) + count).min(file.len()));
             file.drain(from..to);
@@ -132,7 +132,7 @@ fn read(file: &[u8], model: Option<Model>) -> Option<History> {
         match reader.line(line) {
             Ok(()) => {}
             Err(ReadError::Malformed(malformed)) => {
-                // A blank line is an error only if another line follows, and is reported then.
+                // A blank line is an error only if another line follows, so it is reported while a later line is read.
                 let columns = if malformed.line == line_number { 1..=line.len() + 1 } else { 1..=1 };
                 assert!(malformed.line <= line_number && columns.contains(&malformed.column), "{malformed}");
                 assert!(!malformed.message.is_empty());

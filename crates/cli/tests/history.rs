@@ -55,9 +55,9 @@ fn verdicts_set_the_exit_status() {
         + &read(9, 10, 11, 8)
         + &read(10, 12, 13, 7);
     check(&check_text(&ambiguous_history, &[]), 0, &[]);
-    check(&check_text(&ambiguous_history, &["--steps", "3"]), 3, &["unknown", "the 3 steps allowed are used up"]);
-    check(&check_text(&ambiguous_history, &["--memory", "1KB"]), 3, &["unknown", "bytes of memory allowed are used up"]);
-    check(&check_text(&ambiguous_history, &["--budget", "0s"]), 3, &["unknown", "the time allowed was used up"]);
+    check(&check_text(&ambiguous_history, &["--steps", "3"]), 3, &["unknown", "the step limit of 3 was exceeded"]);
+    check(&check_text(&ambiguous_history, &["--memory", "1KB"]), 3, &["unknown", "bytes was exceeded"]);
+    check(&check_text(&ambiguous_history, &["--budget", "0s"]), 3, &["unknown", "the time limit was exceeded"]);
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn violations_are_drawn_on_a_page() {
     let ended = folder.run(&["history", "check", &stale, "--html", "stale.html"]);
     check(&ended, 1, &["violation", "linearizable"]);
     let page = folder.read("stale.html");
-    assert!(page.contains("class=\"bar wrong\"") && page.contains("<li class=\"wrong\">process 2&#39;s read 1"), "{page}");
+    assert!(page.contains("class=\"bar wrong\"") && page.contains("<li class=\"wrong\">process 2&#39;s read of 1"), "{page}");
     check(&folder.run(&["history", "check", &skew, &stale, "--html", "both.html"]), 1, &["2 violated"]);
     let page = folder.read("both.html");
     assert!(page.contains("class=\"edge rw\"") && page.contains("class=\"bar wrong\""), "{page}");
@@ -175,7 +175,7 @@ fn an_endless_pipe_gives_the_verdict_unknown() {
     writer.join().unwrap();
     assert_eq!(output.status.code(), Some(3));
     let output = String::from_utf8(output.stdout).unwrap();
-    assert!(output.contains("the 4000000 bytes of memory allowed are used up"), "{output}");
+    assert!(output.contains("the memory limit of 4000000 bytes was exceeded"), "{output}");
 }
 
 #[test]

@@ -165,7 +165,7 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
             // The corruption hit the last record, which recovery cannot tell from a torn write, and so discards.
             truncated_runs += 1;
             let lost = verdict(&report, "nothing-lost");
-            assert!(lost.starts_with("violation: acknowledged and lost: client 0's Write(19, 20)"), "seed {seed}: {lost}");
+            assert!(lost.starts_with("violation: acknowledged but lost: client 0's Write(19, 20)"), "seed {seed}: {lost}");
         }
     }
     println!("said so in {refusing_runs} seeds, took the last record for torn in {truncated_runs}");

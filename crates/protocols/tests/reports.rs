@@ -110,7 +110,7 @@ fn reports_describe_the_effects_of_a_lasting_partition() {
     let report = run("gossip", &setup, &[update(2_000, 0, 1)], "right").expect("the job must be valid");
     let text = verdict(&report, "converges");
     assert!(text.starts_with("violation: 5 live replicas are in 2 different states: n2, n3, n4 | n0, n1"), "{text}");
-    assert!(text.contains("n0#1 (operation 0 Write(1, 1)) missing at some live replicas (n0#1"), "{text}");
+    assert!(text.contains("missing at some live replicas: ") && text.contains("n0#1 (operation 0 Write(1, 1)) (only "), "{text}");
     let report = run("g-counter", &setup, &[update(2_000, 0, 1)], "right").expect("the job must be valid");
     assert_eq!(verdict(&report, "specified"), "ok: ", "every read matches the operations of its replica");
     assert_eq!(verdict(&report, "nothing-lost"), "violation: n2 lacks n0#1, which was acknowledged to a client");

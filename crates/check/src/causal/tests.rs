@@ -82,9 +82,10 @@ fn the_evidence_gives_a_reason_for_each_step() {
         "violation: CyclicHB: the reads of process 1 require a cyclic order of writes: operation 1 (process 1 wrote 2 to x) precedes operation 2 \
          (process 1 read 1 from x), which saw operation 0 (process 0 wrote 1 to x), so 1 comes before 0; operation 0",
     );
-    for (mut budget, expected) in
-        [(Budget::new(2, 1 << 20), "unknown: the 2 steps"), (Budget::new(1 << 20, 2), "unknown: the 2 bytes")]
-    {
+    for (mut budget, expected) in [
+        (Budget::new(2, 1 << 20), "unknown: the step limit of 2"),
+        (Budget::new(1 << 20, 2), "unknown: the memory limit of 2 bytes"),
+    ] {
         assert_verdict(&judge(&history, CausalModel::Consistency, &mut budget).verdict, expected);
     }
 }

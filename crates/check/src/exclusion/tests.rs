@@ -1,3 +1,5 @@
+//! Tests the mutual exclusion checks on examples, and against brute-force oracles on random histories.
+
 use super::*;
 use crate::history::{Answer, Operation, Outcome, Value};
 use crate::testing::{
@@ -52,13 +54,13 @@ fn two_holders_are_a_violation() {
     check_lock(
         HELD,
         &["1 2-3 +"],
-        "violation: operation 0 (process 1) acquired at 3 a lock that was held initially and was not released",
+        "violation: operation 0 (process 1) acquired the lock by 3, but it was held initially and was never released",
     );
     // The zero-length hold of process 1 lies within the hold of process 0.
     check_lock(FREE, &["0 1-2 +", "1 4-5 +", "1 5-6 -", "0 9-9 -"], "violation");
     let history = history(FREE, &["0 1-2 +", "1 3-4 +"]);
     assert_eq!(judge_history(&history, &mut unlimited_budget()).facts["operations"], json!([0, 1]));
-    assert_verdict(&judge_history(&history, &mut Budget::new(1, 0)).verdict, "unknown: the 1 steps");
+    assert_verdict(&judge_history(&history, &mut Budget::new(1, 0)).verdict, "unknown: the step limit of 1");
 }
 
 fn check_sections(sections: &[(u64, u64, Option<u64>)], expected: &str) {
@@ -78,19 +80,22 @@ fn overlapping_sections_and_old_tokens_are_violations() {
     check_sections(&[(1, 0, Some(5)), (2, 5, Some(9)), (1, 9, None)], "ok");
     check_sections(
         &[(2, 4, Some(9)), (1, 0, Some(5))],
-        "violation: 2 entered at 4 while 1 was inside, which had entered at 0 and left at 5",
+        "violation: holder 2 entered the critical section at 4, but holder 1 had entered at 0 and left only at 5",
     );
     check_sections(
         &[(1, 0, None), (2, 50, Some(51))],
-        "violation: 2 entered at 50 while 1 was inside, which had entered at 0 and has not left",
+        "violation: holder 2 entered the critical section at 50, but holder 1 had entered at 0 and never left",
     );
-    check_sections(&[(1, 0, Some(50)), (2, 3, Some(4)), (3, 20, Some(21))], "violation: 2 entered at 3");
+    check_sections(
+        &[(1, 0, Some(50)), (2, 3, Some(4)), (3, 20, Some(21))],
+        "violation: holder 2 entered the critical section at 3",
+    );
     check_fencing(&[(1, 33, ACCEPTED), (1, 33, ACCEPTED), (2, 34, ACCEPTED), (1, 33, REJECTED)], "ok");
     check_fencing(
         &[(1, 33, ACCEPTED), (2, 34, ACCEPTED), (1, 33, ACCEPTED)],
-        "violation: the access of 1 at 12 with the token 33 was accepted after that of 2 at 11 with the newer token 34",
+        "violation: the resource accepted stale token 33 from holder 1 at 12, after token 34 from holder 2 at 11",
     );
-    check_fencing(&[(1, 33, ACCEPTED), (2, 33, REJECTED)], "violation: 1 and 2 both have the token 33");
+    check_fencing(&[(1, 33, ACCEPTED), (2, 33, REJECTED)], "violation: holders 1 and 2 both have fencing token 33");
     // A newer token that was rejected does not matter.
     check_fencing(&[(2, 34, REJECTED), (1, 33, ACCEPTED)], "ok");
 }
@@ -135,7 +140,8 @@ fn can_be_disjoint(history: &History) -> Option<bool> {
     for operation in history.operations.iter().filter(|operation| operation.is_possible()) {
         let is_own = |other: &&Operation| other.process == operation.process && other.is_possible();
         let own_operations: Vec<&Operation> = history.operations.iter().filter(is_own).collect();
-        let position = own_operations.iter().position(|own| own.id == operation.id).expect("an own operation");
+        let position =
+            own_operations.iter().position(|own| own.id == operation.id).expect("the operation belongs to its process");
         match operation.call {
             Call::Release if position == 0 || own_operations[position - 1].call != Call::Acquire => return None,
             Call::Acquire if operation.is_ok() => {
@@ -156,7 +162,7 @@ fn can_be_disjoint(history: &History) -> Option<bool> {
     Some((0..possible_holds.len()).all(is_separate_from_earlier))
 }
 
-/// Generates a history. Also returns whether a correct lock gave all answers.
+/// Generates a history. Also returns whether a correct lock produced all its answers.
 fn random_history(seed: u64) -> (History, bool) {
     let mut random = Random::new(seed);
     let count = 1 + random.below(8);
@@ -183,11 +189,11 @@ fn random_history(seed: u64) -> (History, bool) {
             _ => is_held = false,
         }
     }
-    for ((slot, call), fails) in slots.iter().zip(calls).zip(is_rejected) {
-        let is_false_answer = !is_correct_lock && random.one_in(2);
+    for ((slot, call), is_rejected) in slots.iter().zip(calls).zip(is_rejected) {
+        let grants_wrongly = !is_correct_lock && random.one_in(2);
         let outcome = match slot.is_unknown {
             true => Outcome::Unknown,
-            false if fails && !is_false_answer => Outcome::Fail,
+            false if is_rejected && !grants_wrongly => Outcome::Fail,
             false => Outcome::Ok(Answer::Done),
         };
         builder.push(slot.process, Value::NULL, call, outcome, slot.invoke, slot.response);
@@ -225,7 +231,7 @@ fn small_histories_agree_with_enumeration() {
 #[test]
 #[ignore = "long"]
 fn many_small_histories_agree_with_enumeration() {
-    println!("[violation, ok], not linearizable though ok: {:?}", compare_with_oracles(0..100_000));
+    println!("[violation, ok], accepted but not linearizable: {:?}", compare_with_oracles(0..100_000));
 }
 
 /// Returns the number of violations and of correct cases, first for critical sections and then for fencing tokens.
@@ -239,7 +245,7 @@ fn compare_resources_with_all_pairs(seeds: std::ops::Range<u64>) -> [u64; 4] {
                 Section { holder: random.below(4), enter, leave: (!random.one_in(6)).then(|| enter + random.below(6)) }
             })
             .collect();
-        // Whether the section covers the whole time between two instants.
+        // Whether the section covers the whole interval from `from` to `to`.
         let covers =
             |section: &Section, from: u64, to: u64| section.enter <= from && section.leave.is_none_or(|leave| to <= leave);
         let overlap = |first: &Section, second: &Section| {

@@ -1,6 +1,7 @@
-//! Tracks which values the unplaced operations need, avoid and write, for objects whose cells each hold one value, such as
-//! registers. An operation is "placed" once the search has added it to the order, and "answered" if it has a response. The search
-//! uses the counts to prune branches; pruning never changes a verdict.
+//! Prunes the linearizability search for objects that consist of single-valued cells, such as registers. An operation *needs* a
+//! value if the cell must hold it (a read), and *avoids* a value if the cell must not (a failed compare-and-set). It is *placed*
+//! once the search has added it to the order, and *answered* if it has a response. Counting the unplaced operations that need,
+//! avoid and write each value reveals dead ends early. Pruning never changes a verdict.
 
 use super::object::{Footprint, Object};
 use std::collections::BTreeMap;
@@ -17,12 +18,12 @@ pub(super) struct ValueDemand {
     counts: Vec<ValueCounts>,
     /// The number of each cell's current value.
     current: Vec<u32>,
-    /// An undo stack of the values that the placed operations overwrote.
-    replaced: Vec<u32>,
+    /// The undo stack of the values that the placed operations overwrote.
+    overwritten_values: Vec<u32>,
     /// The number of unplaced operations that require a cell not to hold some value, such as a failed compare-and-set.
     avoider_count: u32,
-    /// The number of values that one unplaced operation avoids and another can still write.
-    avoidable_value_count: u32,
+    /// The number of contested values: those that one unplaced operation avoids and another can still write.
+    contested_value_count: u32,
 }
 
 /// A [`Footprint`] whose values are numbered from 0. Equal values of different cells have different numbers.
@@ -38,7 +39,7 @@ struct NumberedFootprint {
 /// Marks an absent value in a [`NumberedFootprint`].
 const NONE: u32 = u32::MAX;
 
-/// The numbers of unplaced operations that depend on or write one value.
+/// Counts the unplaced operations that depend on or write one value.
 #[derive(Clone, Copy, Default)]
 struct ValueCounts {
     /// Operations with a response that need the value.
@@ -65,12 +66,12 @@ impl ValueDemand {
         let (mut footprint_offsets, mut is_answered) = (Vec::with_capacity(count + 1), Vec::with_capacity(count));
         footprint_offsets.push(0);
         // For each cell, the index of its latest footprint.
-        let mut latest = vec![usize::MAX; initial_values.len()];
+        let mut latest_by_cell = vec![usize::MAX; initial_values.len()];
         for (op, has_response) in operations {
             let first = footprints.len();
             O::add_footprints(op, &mut footprints)?;
             if footprints.len() > first + 1 {
-                merge_by_cell(&mut footprints, first, &mut latest);
+                merge_by_cell(&mut footprints, first, &mut latest_by_cell);
             }
             footprint_offsets.push(footprints.len() as u32);
             is_answered.push(has_response);
@@ -95,9 +96,9 @@ impl ValueDemand {
             is_answered,
             counts: vec![ValueCounts::default(); numbers.len()],
             current,
-            replaced: Vec::with_capacity(count),
+            overwritten_values: Vec::with_capacity(count),
             avoider_count: 0,
-            avoidable_value_count: 0,
+            contested_value_count: 0,
         };
         for operation in 0..demand.is_answered.len() as u32 {
             demand.update::<true>(operation);
@@ -111,18 +112,18 @@ impl ValueDemand {
         for index in self.footprint_range(operation) {
             let NumberedFootprint { cell, writes, .. } = self.footprints[index];
             if writes != NONE {
-                self.replaced.push(std::mem::replace(&mut self.current[cell as usize], writes));
+                self.overwritten_values.push(std::mem::replace(&mut self.current[cell as usize], writes));
             }
         }
     }
 
-    /// Reverts [`ValueDemand::place`] for the latest operation.
+    /// Reverts [`ValueDemand::place`] for the most recently placed operation.
     pub(super) fn unplace(&mut self, operation: u32) {
         self.update::<true>(operation);
         for index in self.footprint_range(operation).rev() {
             let NumberedFootprint { cell, writes, .. } = self.footprints[index];
             if writes != NONE {
-                self.current[cell as usize] = self.replaced.pop().expect("placing the operation replaced a value");
+                self.current[cell as usize] = self.overwritten_values.pop().expect("placing the operation replaced a value");
             }
         }
     }
@@ -161,14 +162,14 @@ impl ValueDemand {
                     && current.avoiding == 0
                     && self.counts[written as usize].needing == 0
         };
-        self.avoidable_value_count == 0
+        self.contested_value_count == 0
             && self.is_answered[operation as usize]
             && self.footprints(operation).iter().all(is_unobserved_access)
     }
 
     /// Whether placing the operation would overwrite a value that answered operations still need, with too few writers left to
     /// restore it. Each operation that needs the value and replaces it uses up one write of the value.
-    pub(super) fn starves_others(&self, operation: u32) -> bool {
+    pub(super) fn destroys_needed_value(&self, operation: u32) -> bool {
         self.footprints(operation).iter().any(|footprint| {
             let current_value = self.current(footprint);
             if footprint.writes == NONE || footprint.writes == current_value {
@@ -212,41 +213,41 @@ impl ValueDemand {
             adjust(&mut value_counts.answered_replacing, is_answered && writes != NONE && writes != needs);
         }
         if avoids != NONE {
-            let was_avoidable = self.is_avoidable(avoids);
+            let was_contested = self.is_contested(avoids);
             adjust(&mut self.counts[avoids as usize].avoiding, true);
             adjust(&mut self.avoider_count, true);
-            self.update_avoidable(was_avoidable, avoids);
+            self.update_contested_count(was_contested, avoids);
         }
         if writes != NONE {
-            let was_avoidable = self.is_avoidable(writes);
+            let was_contested = self.is_contested(writes);
             adjust(&mut self.counts[writes as usize].writers, true);
-            self.update_avoidable(was_avoidable, writes);
+            self.update_contested_count(was_contested, writes);
         }
     }
 
     /// Whether one unplaced operation avoids the value and another can still write it.
-    fn is_avoidable(&self, value: u32) -> bool {
+    fn is_contested(&self, value: u32) -> bool {
         let counts = &self.counts[value as usize];
         counts.avoiding > 0 && counts.writers > 0
     }
 
-    fn update_avoidable(&mut self, was_avoidable: bool, value: u32) {
-        match (was_avoidable, self.is_avoidable(value)) {
-            (false, true) => self.avoidable_value_count += 1,
-            (true, false) => self.avoidable_value_count -= 1,
+    fn update_contested_count(&mut self, was_contested: bool, value: u32) {
+        match (was_contested, self.is_contested(value)) {
+            (false, true) => self.contested_value_count += 1,
+            (true, false) => self.contested_value_count -= 1,
             _ => {}
         }
     }
 }
 
 /// Merges `footprints[first..]`, which belong to one transaction, into one footprint per cell. The merged footprint needs the
-/// value read before the transaction's own writes, and writes the last value. `latest` maps each cell to the index of its last
-/// footprint.
-fn merge_by_cell(footprints: &mut Vec<(u32, Footprint)>, first: usize, latest: &mut [usize]) {
+/// value read before the transaction's own writes, and writes the last value. `latest_by_cell` maps each cell to the index of its
+/// last footprint.
+fn merge_by_cell(footprints: &mut Vec<(u32, Footprint)>, first: usize, latest_by_cell: &mut [usize]) {
     let mut end = first;
     for index in first..footprints.len() {
         let (cell, access) = footprints[index];
-        match latest[cell as usize] {
+        match latest_by_cell[cell as usize] {
             earlier if (first..end).contains(&earlier) => {
                 let merged = &mut footprints[earlier].1;
                 if merged.writes.is_none() {
@@ -255,7 +256,7 @@ fn merge_by_cell(footprints: &mut Vec<(u32, Footprint)>, first: usize, latest: &
                 merged.writes = access.writes.or(merged.writes);
             }
             _ => {
-                latest[cell as usize] = end;
+                latest_by_cell[cell as usize] = end;
                 footprints[end] = (cell, access);
                 end += 1;
             }

@@ -33,11 +33,11 @@ pub(super) fn find_excess_removal(history: &History) -> Option<Contradiction> {
         let remaining_count = remaining.entry((key, value)).or_default();
         // The initial elements are present under every key.
         if *remaining_count == 0 && initial_count(value) == 0 {
-            let remover = describe::describe_operation(history, &history.operations[index as usize], true);
+            let removal = describe::describe_operation(history, &history.operations[index as usize], true);
             let value = history.names.describe(value);
             return Some(Contradiction {
                 operation: index,
-                reason: format!("{remover} took out {value} more often than it was inserted"),
+                reason: format!("{removal} is impossible: {value} was removed more often than it was inserted"),
             });
         }
         *remaining_count = remaining_count.saturating_sub(1);

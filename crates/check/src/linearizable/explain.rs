@@ -1,5 +1,6 @@
-//! Builds the evidence for a violation: the operation that cannot be linearized, an order of the operations that returned before
-//! it, the operations still in progress, and a diagram of a minimal violating history.
+//! Builds the evidence for a violation of linearizability or sequential consistency: the first operation that cannot be
+//! linearized (`unplaceable`), a valid order of the operations before it, the operations still in progress, and a timeline of a
+//! reduced counterexample. A *part* is an independently checked subhistory, usually one key.
 //!
 //! An explanation may take about as many steps as the search did. If the steps run out, it is less detailed.
 
@@ -9,13 +10,12 @@ use super::search::{DynSearch, SearchStatus};
 use super::{shrink, timeline};
 use crate::budget::Budget;
 use crate::checks::Judgement;
-use crate::{Verdict, describe};
+use crate::{Verdict, describe, list_first, pluralize};
 use serde_json::Value as Json;
-use std::fmt::Write;
 
-/// The maximum number of operations in each list of the report text.
+/// The maximum number of operations shown of a valid order.
 const OPERATIONS_SHOWN_MAX: usize = 5;
-/// The maximum number of operations listed in each fact.
+/// The maximum number of operations in each list of the machine-readable evidence.
 const OPERATIONS_LISTED_MAX: usize = 100;
 /// The step budget that every explanation gets, however short the search was.
 const STEPS_MIN: u64 = 2_000_000;
@@ -93,10 +93,10 @@ pub(super) fn explain_no_order(part: &Part<'_>, search: &dyn DynSearch, budget: 
     }
 }
 
-/// Explains a violation in which an operation has an impossible answer.
+/// Explains a violation that was found without a search, because an operation has an impossible answer.
 pub(super) fn explain_impossible_answer(parts: &[Part<'_>], contradiction: Contradiction, budget: &mut Budget<'_>) -> Judgement {
     let part =
-        parts.iter().find(|part| part.operations.contains(&contradiction.operation)).expect("the operation is in some part");
+        parts.iter().find(|part| part.operations.contains(&contradiction.operation)).expect("every operation belongs to a part");
     let mut budget = StepBudget::new(budget, part);
     match part.constraint {
         OrderConstraint::RealTime => {
@@ -132,32 +132,32 @@ fn explain_real_time(
     let history = part.history;
     let operation = |index: u32| &history.operations[index as usize];
     let response_times = collect_response_times(part);
-    let first_failing_index = find_first_without_order(part, &response_times, &hint, budget);
+    let first_failing_index = find_first_failing_response(part, &response_times, &hint, budget);
     let end_index = match (first_failing_index, impossible) {
         (Some(first), _) => first,
         (None, Some(contradiction)) => response_time_index(part, &response_times, contradiction.operation),
         (None, None) => {
             let text = format!(
-                "{}there is no linearization; the search for the first operation that cannot be linearized ran out of steps",
+                "{}the history is not linearizable; the budget ran out before the offending operation was found",
                 name_prefix(part)
             );
             return Verdict::Violation(text).into();
         }
     };
-    let ResponseTime { time: end_time, operation: last, .. } = response_times[end_index];
-    let last = match first_failing_index {
-        Some(_) => find_culprit(part, end_time, last, budget),
-        None => last,
+    let ResponseTime { time: end_time, operation: culprit, .. } = response_times[end_index];
+    let culprit = match first_failing_index {
+        Some(_) => find_culprit(part, end_time, culprit, budget),
+        None => culprit,
     };
     let is_at_end = |contradiction: &&Contradiction| operation(contradiction.operation).response == Some(end_time);
-    let unplaceable = impossible.filter(is_at_end).map_or(last, |contradiction| contradiction.operation);
-    let shows_key = part.keys.len() > 1;
+    let unplaceable = impossible.filter(is_at_end).map_or(culprit, |contradiction| contradiction.operation);
+    let with_key = part.keys.len() > 1;
     let mut text = match impossible.filter(|contradiction| contradiction.operation == unplaceable) {
         Some(contradiction) => contradiction.reason.clone(),
         None => format!(
             "{}{} cannot be linearized",
             name_prefix(part),
-            describe::describe_operation(history, operation(unplaceable), shows_key)
+            describe::describe_operation(history, operation(unplaceable), with_key)
         ),
     };
     let mut judgement = Judgement::from(Verdict::Ok).with_fact("unplaceable", operation(unplaceable).id);
@@ -168,7 +168,7 @@ fn explain_real_time(
     }
     let prefix = Prefix { operations: invoked_by(part, end_time), end: Some(end_time) };
     if let Some(minimal) = shrink::shrink_around(part, &prefix, unplaceable, budget) {
-        text += &draw_minimal(part, &minimal, Some(unplaceable), &mut judgement);
+        text += &draw_counterexample(part, &minimal, Some(unplaceable), &mut judgement);
     }
     judgement.verdict = Verdict::Violation(text);
     judgement
@@ -224,7 +224,7 @@ fn response_time_index(part: &Part<'_>, response_times: &[ResponseTime], operati
 
 /// Finds, by binary search, the index of the first response time whose prefix has no valid order. Returns `None` if the steps run
 /// out.
-fn find_first_without_order(
+fn find_first_failing_response(
     part: &Part<'_>,
     response_times: &[ResponseTime],
     hint: &Hint,
@@ -280,7 +280,7 @@ fn describe_prefix(
     budget: &mut StepBudget<'_, '_>,
 ) -> String {
     let history = part.history;
-    let shows_key = part.keys.len() > 1;
+    let with_key = part.keys.len() > 1;
     let cutoff = previous_response.map_or(i64::MIN, |end| end.time);
     let returned_count = previous_response.map_or(0, |end| end.returned_count);
     let mut others = invoked_by(part, end);
@@ -301,22 +301,20 @@ fn describe_prefix(
         operations.iter().map(|index| history.operations[*index as usize].id).collect::<Vec<i64>>().into()
     };
     judgement.facts.insert("order".to_string(), ids(&order[order.len().saturating_sub(OPERATIONS_LISTED_MAX)..]));
-    let mut text = match returned_count {
-        0 => format!("\nno operation had ended before it, and {}", search.describe_state(&history.names)),
-        1 => "\nthe only operation that had ended before can be: ".to_string(),
-        _ => {
-            format!("\nthe {returned_count} operations that had ended before {} can be: ", describe::describe_time(history, end))
-        }
+    let describe_at = |index: &u32| describe::describe_operation(history, &history.operations[*index as usize], with_key);
+    let (end_time, state) = (describe::describe_time(history, end), search.describe_state(&history.names));
+    let mut text = if returned_count == 0 {
+        format!("\nno operation completed before {end_time}; initially, {state}")
+    } else {
+        let hidden_count = order.len().saturating_sub(OPERATIONS_SHOWN_MAX);
+        let hidden = (hidden_count > 0).then(|| pluralize(hidden_count as u64, "earlier operation"));
+        let items: Vec<String> = hidden.into_iter().chain(order[hidden_count..].iter().map(describe_at)).collect();
+        let completed = pluralize(returned_count as u64, "completed operation");
+        format!(
+            "\nbefore {end_time} the history is linearizable ({completed}), in this order: {}; after that, {state}",
+            items.join(", ")
+        )
     };
-    if returned_count > 0 {
-        if let Some(hidden_count @ 1..) = order.len().checked_sub(OPERATIONS_SHOWN_MAX) {
-            let _ = write!(text, "{hidden_count} others, then ");
-        }
-        for index in &order[order.len().saturating_sub(OPERATIONS_SHOWN_MAX)..] {
-            let _ = write!(text, "{}, ", describe::describe_operation(history, &history.operations[*index as usize], shows_key));
-        }
-        let _ = write!(text, "then {}", search.describe_state(&history.names));
-    }
     let mut placed = order;
     placed.sort_unstable();
     let is_in_progress = |index: &u32| {
@@ -326,15 +324,8 @@ fn describe_prefix(
     let in_progress: Vec<u32> = others.iter().copied().filter(is_in_progress).filter(|index| *index != unplaceable).collect();
     judgement.facts.insert("open".to_string(), ids(&in_progress[in_progress.len().saturating_sub(OPERATIONS_LISTED_MAX)..]));
     if !in_progress.is_empty() {
-        let descriptions = in_progress
-            .iter()
-            .rev()
-            .take(OPERATIONS_SHOWN_MAX)
-            .map(|index| describe::describe_pending(history, &history.operations[*index as usize], shows_key));
-        let _ = write!(text, "\nstill in progress then: {}", descriptions.collect::<Vec<_>>().join(", "));
-        if in_progress.len() > OPERATIONS_SHOWN_MAX {
-            let _ = write!(text, " and {} more", in_progress.len() - OPERATIONS_SHOWN_MAX);
-        }
+        let latest_first: Vec<u32> = in_progress.into_iter().rev().collect();
+        text += &format!("\nstill in progress at {end_time}: {}", list_first(&latest_first, describe_at));
     }
     text
 }
@@ -343,26 +334,29 @@ fn describe_prefix(
 fn explain_program_order(part: &Part<'_>, impossible: Option<&Contradiction>, budget: &mut StepBudget<'_, '_>) -> Judgement {
     let mut text = match impossible {
         Some(contradiction) => contradiction.reason.clone(),
-        None => format!("{}no order of all operations keeps the order of each process", name_prefix(part)),
+        None => format!(
+            "{}not sequentially consistent: no order of the operations explains all responses and respects each process's order",
+            name_prefix(part)
+        ),
     };
     let mut judgement = Judgement::from(Verdict::Ok);
     let prefix = Prefix { operations: part.operations.clone(), end: None };
-    if let Some(minimal) = shrink::shrink_anywhere(part, &prefix, impossible.map(|contradiction| contradiction.operation), budget)
-    {
-        text += &draw_minimal(part, &minimal, impossible.map(|contradiction| contradiction.operation), &mut judgement);
+    let culprit = impossible.map(|contradiction| contradiction.operation);
+    if let Some(minimal) = shrink::shrink_anywhere(part, &prefix, culprit, budget) {
+        text += &draw_counterexample(part, &minimal, culprit, &mut judgement);
     }
     judgement.verdict = Verdict::Violation(text);
     judgement
 }
 
-/// Draws the reduced violation and adds it to the facts.
-fn draw_minimal(part: &Part<'_>, minimal: &[u32], unplaceable: Option<u32>, judgement: &mut Judgement) -> String {
+/// Draws the reduced counterexample, and lists its operations in the fact `minimal`.
+fn draw_counterexample(part: &Part<'_>, minimal: &[u32], unplaceable: Option<u32>, judgement: &mut Judgement) -> String {
     let ids: Vec<i64> = minimal.iter().map(|index| part.history.operations[*index as usize].id).collect();
     judgement.facts.insert("minimal".to_string(), ids.into());
     timeline::draw(part, minimal, unplaceable)
 }
 
-/// The part's name with a colon; empty if the part is the whole history.
+/// Returns the prefix `key x: ` for evidence about a part, or an empty string if the part is the whole history.
 pub(super) fn name_prefix(part: &Part<'_>) -> String {
     let name = part.name();
     if name.is_empty() { name } else { format!("{name}: ") }

@@ -1,5 +1,6 @@
-//! Computes 128-bit fingerprints of the set of placed operations and of object states. Each operation updates a fingerprint in
-//! constant time, by Zobrist hashing (Zobrist, 1970) or a polynomial rolling hash (Karp and Rabin, 1987).
+//! Computes the 128-bit fingerprints by which the linearizability search recognises states that it has visited: the set of
+//! operations ordered so far, and the object's state. Each operation updates a fingerprint in constant time, by Zobrist hashing
+//! (Zobrist, 1970) or a polynomial rolling hash (Karp and Rabin, 1987).
 
 /// Provides domain separation: the same index hashes differently in each domain.
 #[derive(Clone, Copy)]
@@ -10,7 +11,8 @@ pub(super) enum HashDomain {
     Flag = 3,
 }
 
-/// A pseudo-random number for an index: the finalizer of splitmix64 (Steele, Lea and Flood, 2014), applied twice.
+/// Returns a pseudo-random number for an index. Uses the finalizer of splitmix64 (Steele, Lea and Flood, 2014) once for each
+/// half.
 pub(super) fn zobrist(domain: HashDomain, index: u64) -> u128 {
     let input = index << 2 | domain as u64;
     u128::from(mix(input.wrapping_mul(2).wrapping_add(1))) << 64 | u128::from(mix(input.wrapping_mul(2).wrapping_add(2)))
@@ -43,12 +45,12 @@ pub(super) struct RollingHash {
     length: u64,
 }
 
-/// The bases raised to the length of a sequence.
+/// The bases raised to the power of a sequence's length.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Power([u64; 2]);
 
 impl RollingHash {
-    /// The hash of a text's bytes.
+    /// Hashes the bytes of a string.
     pub(super) fn of_text(text: &str) -> RollingHash {
         text.bytes().fold(RollingHash::default(), |hash, byte| hash.with_element(u64::from(byte) + 1))
     }
@@ -75,7 +77,6 @@ impl RollingHash {
         RollingHash { sums: [lane(0), lane(1)], length: self.length - 1 }
     }
 
-    /// The hash as a 128-bit fingerprint.
     pub(super) fn fingerprint(self) -> u128 {
         let length = self.length.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         u128::from(mix(self.sums[0] ^ length)) << 64 | u128::from(mix(self.sums[1].wrapping_add(length)))

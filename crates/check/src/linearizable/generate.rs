@@ -22,7 +22,8 @@ pub(super) enum AnswerKind {
 pub(super) const ANSWER_KINDS: [AnswerKind; 4] =
     [AnswerKind::Correct, AnswerKind::Corrupted, AnswerKind::Reordered, AnswerKind::Random];
 
-/// The size of a generated history. `processes`, `keys` and `values` are counts.
+/// The size of a generated history. `processes`, `keys` and `values` are counts; `unknown_percent` is the share of unknown
+/// outcomes.
 #[derive(Clone, Copy)]
 pub(super) struct Shape {
     pub(super) operation_count: usize,
@@ -114,10 +115,10 @@ impl Generator {
             }
         }
         if kind == AnswerKind::Corrupted && !self.history.operations.is_empty() {
-            let changed_index = self.random.below(self.history.operations.len() as u64) as usize;
-            let answer = self.random_answer(&self.history.operations[changed_index].call.clone());
-            if self.history.operations[changed_index].is_ok() {
-                self.history.operations[changed_index].outcome = Outcome::Ok(answer);
+            let corrupted_index = self.random.below(self.history.operations.len() as u64) as usize;
+            let answer = self.random_answer(&self.history.operations[corrupted_index].call.clone());
+            if self.history.operations[corrupted_index].is_ok() {
+                self.history.operations[corrupted_index].outcome = Outcome::Ok(answer);
             }
         }
     }

@@ -1,15 +1,16 @@
-//! The set of search states already visited. A state consists of the placed operations and the object's state, and is stored as a
-//! 128-bit hash in an open-addressing table. A collision would skip a state; with a billion states its probability is 2^-69.
+//! Memoizes the states that the linearizability search has visited. A state consists of the operations ordered so far and the
+//! object's state, and is stored as a 128-bit hash in an open-addressing table. A collision would skip a state; with a billion
+//! states its probability is 2^-69.
 
 /// A set of hashes.
 #[derive(Default)]
 pub(super) struct Memo {
-    /// A slot of 0 is empty. Invariant: the length is 0 or a power of two, and at least half of the slots are empty.
+    /// 0 marks an empty slot. Invariant: the length is 0 or a power of two, and at least half of the slots are empty.
     slots: Vec<u128>,
     count: usize,
 }
 
-/// The table starts small, because each key of a history has its own, and most searches never backtrack.
+/// The table starts small, because each key of a history has its own table, and most searches never backtrack.
 const INITIAL_SLOTS: usize = 1 << 4;
 
 impl Memo {

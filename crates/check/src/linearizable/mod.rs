@@ -7,10 +7,10 @@
 //! memoization of visited states ("Testing for linearizability", 2017). Independent parts of a history, such as keys, are
 //! searched round-robin in turns of growing length, so that a hard part does not delay finding an easy violation in another.
 //!
-//! An operation with an unknown outcome may take effect at any time after its invocation, or never. Failed operations took no
-//! effect. A step of the budget is an attempt to place one operation. Transactions are atomic here, so their linearizability is
-//! strict serializability. (One difference: real-time order does not order two operations of a process if the second began at the
-//! instant at which the first ended.)
+//! An operation with an unknown outcome may take effect at any time after its invocation, or never. Failed operations have no
+//! effect. One budget step is one attempt to append an operation to the order. Transactions are atomic here, so their
+//! linearizability is strict serializability, with one difference: if a process invokes an operation at the instant when its
+//! previous operation returned, this check treats the two as concurrent.
 
 mod demand;
 mod excess_removals;
@@ -69,12 +69,13 @@ const FIRST_TURN_STEPS: u64 = 1 << 12;
 
 /// Checks that every independent part of the history has a linearization.
 ///
-/// Every verdict reports the fact `steps`. A violation adds the following facts, which refer to operations by id:
+/// Every verdict reports the fact `steps` (the budget steps used). A violation adds the following facts, which refer to
+/// operations by id:
 /// - `unplaceable`: the operation that cannot be linearized.
 /// - `prefix`: the number of operations that had returned before it.
 /// - `order`: the last operations of a linearization of that prefix.
-/// - `open`: the other operations in flight.
-/// - `minimal`: a few operations that are a violation by themselves.
+/// - `open`: the other operations in progress.
+/// - `minimal`: a reduced counterexample.
 pub fn judge(history: &History, budget: &mut Budget<'_>) -> Judgement {
     judge_order(history, OrderConstraint::RealTime, budget)
 }
@@ -122,18 +123,18 @@ const QUICK_STEPS: u64 = 10_000;
 /// A part whose search has not finished.
 struct UndecidedPart<'a> {
     part: Part<'a>,
-    /// Created at the first turn, so that parts that finish in one turn never hold memory at the same time.
+    /// Created at the part's first turn, so that parts that finish in one turn never hold memory at the same time.
     search: Option<Box<dyn DynSearch + 'a>>,
 }
 
-/// Whether a violation is explained.
+/// Whether the caller wants an explanation of a violation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Evidence {
     Needed,
     Omitted,
 }
 
-/// Searches the parts round-robin until all are decided or one fails. The turns grow fourfold each round.
+/// Searches the parts round-robin until all are decided or one fails. Each round allows four times as many steps per part.
 fn search_parts(history: &History, constraint: OrderConstraint, evidence: Evidence, budget: &mut Budget<'_>) -> Judgement {
     let parts = part::split(history, constraint);
     let contradiction = match find_contradiction(history, constraint, budget) {
@@ -197,19 +198,19 @@ fn find_contradiction(
 
 /// Reports how far the search of `part` got before the budget ran out. `other_count` is the number of other undecided parts.
 fn unknown_judgement(part: &Part<'_>, search: &dyn DynSearch, exhausted: Exhausted, other_count: usize) -> Judgement {
-    let (answered_count, passed_count) = search.progress();
+    let (answered_count, ordered_count) = search.progress();
     let progress = match part.constraint {
         OrderConstraint::RealTime => {
-            format!("the search got past the responses of {passed_count} of {answered_count} operations")
+            format!("the search linearized {ordered_count} of {answered_count} completed operations")
         }
         OrderConstraint::ProgramOrder => {
-            format!("the search ordered at most {passed_count} operations; {answered_count} have answers")
+            format!("the search ordered at most {ordered_count} operations; {answered_count} had completed")
         }
     };
     let others_note = match other_count {
         0 => String::new(),
-        1 => "; another part is undecided too".to_string(),
-        count => format!("; {count} other parts are undecided too"),
+        1 => "; 1 other key or key group is also undecided".to_string(),
+        count => format!("; {count} other keys or key groups are also undecided"),
     };
     Judgement::from(Verdict::Unknown(format!("{}{exhausted}: {progress}{others_note}", explain::name_prefix(part))))
 }

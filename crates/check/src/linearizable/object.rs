@@ -1,4 +1,5 @@
-//! The interface between the search and a sequential object: apply and undo operations, and compare states by fingerprint.
+//! The interface between the linearizability search and a sequential object: apply and undo operations, and compare states by
+//! fingerprint.
 
 use super::fingerprint::salt_fingerprint as salted;
 use crate::history::ValueTable;
@@ -46,7 +47,7 @@ pub(super) trait Object {
         None
     }
 
-    /// Describes the state: `it holds 8`.
+    /// Describes the state for evidence: `the register holds 8`.
     fn describe(&self, names: &ValueTable) -> String;
 }
 
@@ -59,8 +60,8 @@ pub(super) struct Footprint {
     pub(super) avoids: Option<u32>,
     /// The value afterwards; `None` if it does not change.
     pub(super) writes: Option<u32>,
-    /// Whether the operation changes the object visibly without changing the cell's value. An append to a string does, because
-    /// the string's cell records only the put that the string begins with.
+    /// Whether the operation changes the object without changing the cell's value. A string append does this, because the cell of
+    /// a string only identifies the put that wrote its beginning.
     pub(super) extends: bool,
 }
 
@@ -187,6 +188,6 @@ impl<O: Object> Object for ObjectGroup<O> {
         }
         let descriptions: Vec<String> =
             self.objects.iter().zip(&self.names).map(|(object, name)| format!("{name}: {}", object.describe(names))).collect();
-        if descriptions.is_empty() { "it holds nothing".to_string() } else { descriptions.join(", ") }
+        if descriptions.is_empty() { "the state is empty".to_string() } else { descriptions.join(", ") }
     }
 }

@@ -1,5 +1,5 @@
-//! A brute-force oracle for tests. It tries every order of a few operations, on object implementations independent of the
-//! checker's.
+//! A brute-force oracle for the linearizability tests. It tries every order of a few operations, on object implementations
+//! independent of the checker's.
 
 use super::part::OrderConstraint;
 use crate::history::{Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, ScalarRef, Value};
@@ -61,9 +61,9 @@ fn answers_match(actual: &Answer, expected: &Answer) -> bool {
     match (actual, expected) {
         (Answer::Done, Answer::Flag(_)) => true,
         (Answer::Values(actual_values), Answer::Values(expected_values)) => {
-            let mut observed = actual_values.to_vec();
-            observed.sort_unstable();
-            observed[..] == expected_values[..]
+            let mut sorted_actual = actual_values.to_vec();
+            sorted_actual.sort_unstable();
+            sorted_actual[..] == expected_values[..]
         }
         _ => actual == expected,
     }
@@ -118,7 +118,7 @@ fn apply(history: &History, operation: &Operation, states: &mut ObjectStates) ->
     apply_call(history, &operation.call, object)
 }
 
-/// Applies an acquire or release of a lock that knows its holders, or of a semaphore.
+/// Applies an acquire or release of a lock that tracks its holders, or of a semaphore.
 fn apply_to_holders(history: &History, operation: &Operation, holders: &mut Vec<i64>, tokens: &mut Vec<i64>) -> Option<Answer> {
     let process = operation.process;
     let own_count = holders.iter().filter(|holder| **holder == process).count();

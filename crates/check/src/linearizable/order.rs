@@ -1,8 +1,8 @@
-//! Determines which operations the search can place next, in real-time order or in program order.
+//! Determines which operations the linearizability search can place next, in real-time order or in program order.
 //!
-//! To place an operation is to append it to the order being built. Both orders keep doubly linked lists of the unplaced
-//! operations. The search backtracks in reverse order of placement, so a removed link still points to its neighbours and can be
-//! restored in constant time ("dancing links").
+//! To *place* an operation is to append it to the order being built; a *candidate* may be placed next. Both orders keep doubly
+//! linked lists of the unplaced operations. The search backtracks in reverse order of placement, so a removed link still points
+//! to its neighbours and can be restored in constant time ("dancing links").
 
 /// The process and times of an operation.
 #[derive(Clone, Copy, Debug)]
@@ -55,7 +55,7 @@ pub(super) struct RealTime {
     links: Vec<Link>,
     /// For each operation, the link indices of its (invocation, response). The response index is 0 if there is no response.
     event_links: Vec<(u32, u32)>,
-    /// The number of responses before each link.
+    /// For each link, the number of responses that precede it in time.
     responses_before: Vec<u32>,
 }
 
@@ -190,6 +190,7 @@ pub(super) struct ProgramOrder {
     links: Vec<Link>,
     /// The next operation of the same process, or [`NONE`].
     next_in_process: Vec<u32>,
+    /// Whether all earlier operations of the same process are placed.
     is_next_in_process: Vec<bool>,
     placed_count: usize,
 }

@@ -1,4 +1,5 @@
-//! Splits a history into parts that can be checked independently, usually one per key, and creates the search for each part.
+//! Splits a history into *parts*: subhistories whose linearizability can be checked independently, usually one per key. Also
+//! creates the search for each part.
 
 use super::object::{Object, ObjectGroup};
 use super::objects::removal_times::RemovalTimes;
@@ -176,7 +177,7 @@ impl<'a> Part<'a> {
                 self.new_object_search::<_, T>(operations, cutoff, initial, |operation, answer| {
                     convert_transaction(operation, answer, sequence::ListOp::Append, |result| match result {
                         ReadResult::List(values) => sequence::ListOp::read(values),
-                        ReadResult::Value(_) => unreachable!("a list is no value"),
+                        ReadResult::Value(_) => unreachable!("a read in a list-append history returns a list"),
                     })
                 })
             }
@@ -187,7 +188,7 @@ impl<'a> Part<'a> {
                 |operation, answer| Some(vec![(operation.key, lock::convert_op(operation, answer))]),
             ),
             Model::UniqueIds | Model::Broadcast | Model::Bank | Model::Log | Model::Echo => {
-                unreachable!("{} has no order", history.model.name())
+                unreachable!("model {} has no sequential specification", history.model.name())
             }
         }
     }
@@ -204,7 +205,7 @@ impl<'a> Part<'a> {
         self.new_object_search::<_, T>(operations, cutoff, initial, |operation, answer| match &operation.call {
             Call::Transaction(_) => convert_transaction(operation, answer, register::Op::Write, |result| match result {
                 ReadResult::Value(value) => register::Op::Read(*value),
-                ReadResult::List(_) => unreachable!("a register holds no list"),
+                ReadResult::List(_) => unreachable!("a read of a register returns a single value"),
             }),
             call => register::convert_op(call, answer).map(|op| vec![(operation.key, op)]),
         })
@@ -241,7 +242,7 @@ impl<'a> Part<'a> {
         initial: impl Fn(Value) -> O,
         accesses: impl Fn(&'a Operation, Option<&'a Answer>) -> Option<Vec<(Value, O::Op)>>,
     ) -> Box<dyn DynSearch + 'a> {
-        let object_index = |key: Value| self.keys.binary_search(&key).expect("a key of the part") as u32;
+        let object_index = |key: Value| self.keys.binary_search(&key).expect("the part lists all keys of its operations") as u32;
         let entries = self.entries(operations, cutoff, |operation, answer| {
             accesses(operation, answer).map(|operation_accesses| {
                 operation_accesses.into_iter().map(|(key, op)| (object_index(key), op)).collect::<Box<[_]>>()
@@ -253,23 +254,23 @@ impl<'a> Part<'a> {
         Box::new(Search::<ObjectGroup<O>, T>::new(ObjectGroup::new(objects, names), entries))
     }
 
-    /// Converts the operations for the search. Leaves out those for which `op` returns `None`.
+    /// Converts the operations for the search. Leaves out those for which `convert` returns `None`.
     fn entries<Op>(
         &self,
         operations: &[u32],
         cutoff: Option<i64>,
-        op: impl Fn(&'a Operation, Option<&'a Answer>) -> Option<Op>,
+        convert: impl Fn(&'a Operation, Option<&'a Answer>) -> Option<Op>,
     ) -> Vec<Entry<Op>> {
         let history = self.history;
-        let entry = |index: &u32| {
+        let to_entry = |index: &u32| {
             let operation = &history.operations[*index as usize];
             let answer = answer_by_cutoff(operation, cutoff);
             let response = operation.response.filter(|_| answer.is_some());
             let times = Times { process: operation.process, invoke: operation.invoke, response };
-            op(operation, answer).map(|op| Entry { op, times, source: *index })
+            convert(operation, answer).map(|op| Entry { op, times, source: *index })
         };
         let mut entries = Vec::with_capacity(operations.len());
-        entries.extend(operations.iter().filter_map(entry));
+        entries.extend(operations.iter().filter_map(to_entry));
         entries
     }
 }

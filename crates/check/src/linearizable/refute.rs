@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 /// An operation whose answer is impossible, and the reason.
 pub(super) struct Contradiction {
+    /// The operation's index in the history.
     pub(super) operation: u32,
     pub(super) reason: String,
 }
@@ -57,10 +58,10 @@ fn describe_reason(history: &History, operation: &Operation, key: Value, value: 
     let reader = describe::describe_operation(history, operation, false);
     let value = history.names.describe(value);
     match write {
-        None => format!("{key_prefix}{reader} observed {value}, which was never written"),
+        None => format!("{key_prefix}{reader} is impossible: {value} was never written"),
         Some(write) => {
             let (process, time) = (write.process, describe::describe_time(history, write.invoke));
-            format!("{key_prefix}{reader} observed {value}, but process {process} only wrote it at {time}")
+            format!("{key_prefix}{reader} is impossible: {value} was first written later, by process {process} at {time}")
         }
     }
 }
@@ -120,7 +121,7 @@ pub(super) fn for_each_observed(model: Model, operation: &Operation, mut callbac
     }
 }
 
-/// Returns the operations of the sub-history, minus the unobserved writes with unknown outcome. A write is unobserved if no
+/// Returns the operations of the part, minus the unobserved writes with unknown outcome. A write is unobserved if no
 /// answer contains its value, no compare-and-set expects the value, and no compare-and-set on its key failed. Dropping such
 /// writes leaves every valid order valid.
 pub(super) fn observable_operations(part: &Part<'_>) -> Vec<u32> {

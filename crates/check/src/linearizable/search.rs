@@ -8,8 +8,8 @@
 //!   Otherwise the operation is not needed, or can be placed later.
 //! - Identical operations are called twins. Among twins with unknown outcomes, the earliest is placed first, because it can
 //!   replace any later twin. In real-time order, the same holds for the answered twin that returned first.
-//! - For objects that hold single values, [`ValueDemand`] prunes more. If every write has its own value, few attempts remain, as
-//!   Gibbons and Korach ("Testing shared memories", 1997, §5) suggest.
+//! - For objects that hold single values, [`ValueDemand`] prunes further. If all written values are distinct, little search
+//!   remains, as Gibbons and Korach ("Testing shared memories", 1997, §5) suggest.
 
 use super::demand::ValueDemand;
 use super::fingerprint::{HashDomain, zobrist};
@@ -27,7 +27,7 @@ pub(super) struct Entry<Op> {
     pub(super) source: u32,
 }
 
-/// A search that can be interrupted and resumed.
+/// The state of a search, which can be interrupted and resumed.
 pub(super) struct Search<O: Object, T: CandidateOrder> {
     object: O,
     entries: Vec<Entry<O::Op>>,
@@ -62,6 +62,7 @@ struct Placed<U> {
     undo: U,
     /// Whether a pruning rule placed the operation, so that backtracking need not try alternatives.
     is_forced: bool,
+    /// The value of [`Search::pending_unknown`] before this operation was placed.
     pending_unknown: u32,
 }
 
@@ -189,16 +190,16 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
             }
         }
         if let Some(demand) = &self.demand
-            && (demand.starves_others(operation) || !is_answered && demand.is_unneeded(operation))
+            && (demand.destroys_needed_value(operation) || !is_answered && demand.is_unneeded(operation))
         {
             return false;
         }
-        if is_answered { self.returns_before_twins(operation) } else { self.is_first_of_twins(operation) }
+        if is_answered { self.is_first_answered_twin(operation) } else { self.is_first_unknown_twin(operation) }
     }
 
     /// Whether no twin that returned earlier is also a candidate. Such a twin has the tighter deadline, and can always take this
     /// operation's place.
-    fn returns_before_twins(&self, operation: u32) -> bool {
+    fn is_first_answered_twin(&self, operation: u32) -> bool {
         let Some(twin) = self.answered_twins.get(operation as usize) else { return true };
         let (mut twin, invoke) = (*twin, self.entries[operation as usize].times.invoke);
         // Twins that returned before this operation was invoked are already placed, so stop there.
@@ -211,8 +212,8 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
         true
     }
 
-    /// Whether no earlier twin is also a candidate.
-    fn is_first_of_twins(&self, operation: u32) -> bool {
+    /// Whether no twin that was invoked earlier is also a candidate. The operation must have an unknown outcome.
+    fn is_first_unknown_twin(&self, operation: u32) -> bool {
         let mut twin = self.unknown_twins[operation as usize];
         while twin != NONE {
             if !self.is_placed[twin as usize] && self.order.is_candidate(twin) {
@@ -248,7 +249,7 @@ impl<O: Object, T: CandidateOrder> Search<O, T> {
         self.entries[operation as usize].times.response.is_some()
     }
 
-    /// Records that an operation was applied to the object.
+    /// Appends an operation to the order. The caller has already applied it to the object.
     fn place(&mut self, operation: u32, undo: O::Undo, is_forced: bool) {
         self.placed.push(Placed { operation, undo, is_forced, pending_unknown: self.pending_unknown });
         self.placed_hash ^= zobrist(HashDomain::Operation, u64::from(operation));

@@ -1,4 +1,4 @@
-//! Reduces a violation to a few operations that are a violation by themselves (delta debugging).
+//! Reduces a history that has no valid order to a small counterexample, by delta debugging.
 //!
 //! The reduction must be sound: if the whole history has a valid order, the reduced history must have one too. So a read is kept
 //! only together with every operation that may have written its value, and an element of a queue or stack only with all
@@ -15,7 +15,8 @@ mod requirements;
 
 use requirements::Requirements;
 
-/// Reduces the operations of `prefix` to a smaller violation that contains `unplaceable`. `None` if that fails.
+/// Reduces the operations of `prefix` to a counterexample that contains `unplaceable`, the operation that cannot be linearized.
+/// Returns `None` if that fails.
 pub(super) fn shrink_around(
     part: &Part<'_>,
     prefix: &Prefix,
@@ -30,7 +31,7 @@ pub(super) fn shrink_around(
     shrinker.finish()
 }
 
-/// Reduces the operations of `prefix` to a smaller violation. If given, the operation `impossible`, whose answer no order
+/// Reduces the operations of `prefix` to a counterexample. If given, the operation `impossible`, whose answer no order
 /// explains, is always kept.
 pub(super) fn shrink_anywhere(
     part: &Part<'_>,
@@ -64,7 +65,7 @@ impl<'p> Shrinker<'p> {
         self.is_kept.iter().filter(|kept| **kept).count()
     }
 
-    /// Whether the kept operations have no order. `None` if the steps run out.
+    /// Whether the kept operations have no valid order. Returns `None` if the steps run out.
     fn is_violation(&self, is_kept: &[bool], budget: &mut StepBudget<'_, '_>) -> Option<bool> {
         let operations: Vec<u32> =
             self.prefix.operations.iter().zip(is_kept).filter(|(_, kept)| **kept).map(|(index, _)| *index).collect();
@@ -134,7 +135,7 @@ impl<'p> Shrinker<'p> {
         Some(())
     }
 
-    /// Adds context for stale reads. Such a read is a violation even without the write of its value, but a person expects to see
+    /// Adds context for stale reads. Such a read is a violation even without the write of its value, but users expect to see
     /// that write and the write that overwrote it. Their requirements are added too if the result stays readable.
     fn add_missing_writes(&mut self, budget: &mut StepBudget<'_, '_>) {
         const READABLE_MAX: usize = 12;
@@ -157,7 +158,7 @@ impl<'p> Shrinker<'p> {
         }
     }
 
-    /// Returns the kept operations. `None` if nothing was removed and the history is too long to read.
+    /// Returns the kept operations. Returns `None` if nothing was removed and the history is too long to read.
     fn finish(self) -> Option<Vec<u32>> {
         const READABLE_MAX: usize = 64;
         let is_smaller = self.is_kept.iter().any(|kept| !kept);
@@ -178,7 +179,7 @@ mod tests {
     /// Checks soundness: a valid history stays valid under any removal that respects the requirements. So a violation in the
     /// reduced history implies one in the whole history.
     #[test]
-    fn a_permitted_removal_keeps_the_order_valid() {
+    fn removals_that_respect_the_requirements_keep_a_history_valid() {
         for seed in 0..20_000 {
             let models = super::super::MODELS;
             let model = models[seed as usize % models.len()];
@@ -198,7 +199,7 @@ mod tests {
                 let mut is_kept = vec![false; prefix.operations.len()];
                 for _ in 0..2 {
                     let position = random.below(is_kept.len() as u64) as usize;
-                    requirements.keep(&mut is_kept, position, &mut budget).expect("few links");
+                    requirements.keep(&mut is_kept, position, &mut budget).expect("a small history stays within the limits");
                 }
                 let operations = prefix.operations.iter().zip(&is_kept).filter(|(_, kept)| **kept).map(|(index, _)| *index);
                 let operations: Vec<u32> = operations.collect();

@@ -28,7 +28,7 @@ fn describe_reason(history: &History, operation: &Operation, key: Value, value: 
     let key_prefix = describe::key_prefix(history, key);
     let (reader, value) = (describe::describe_operation(history, operation, false), history.names.describe(value));
     let overwriter = describe::describe_operation(history, &history.operations[overwriter as usize], false);
-    format!("{key_prefix}{reader} observed {value}, which {overwriter} had already overwritten")
+    format!("{key_prefix}{reader} is stale: {overwriter} had already overwritten {value}")
 }
 
 /// Two sorted indexes of a history's writes, for binary search.

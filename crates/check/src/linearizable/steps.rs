@@ -1,4 +1,4 @@
-//! Exposes the linearizability search to other checkers. They express a history as atomic steps over a set of registers.
+//! Exposes the linearizability search to other checkers. The caller expresses a history as atomic steps over a set of registers.
 
 use super::object::ObjectGroup;
 use super::objects::register::{Op, Register};

@@ -56,7 +56,7 @@ fn compare_with_oracle(model: Model, constraint: OrderConstraint, seeds: std::op
     eprintln!("{}, {constraint:?}: {valid_count} valid, {violation_count} violations", model.name());
     assert!(
         valid_count > count / 4 && violation_count > count / 20,
-        "{}: {valid_count} valid, {violation_count} violations: both must be frequent",
+        "{}: {valid_count} valid, {violation_count} violations: both outcomes must be frequent",
         model.name()
     );
 }
@@ -147,7 +147,7 @@ fn many_small_histories_agree_with_the_oracle() {
 #[expect(clippy::disallowed_methods, reason = "the caller chooses the histories")]
 fn external_histories_get_the_expected_verdicts() {
     let Ok(folder) = std::env::var("QUORATE_HISTORIES") else {
-        return eprintln!("skipped: QUORATE_HISTORIES names no folder");
+        return eprintln!("skipped: QUORATE_HISTORIES is not set");
     };
     let expected = std::fs::read_to_string(format!("{folder}/EXPECTED.jsonl")).expect("the expected verdicts");
     let mut checked_count = 0;
@@ -186,7 +186,7 @@ fn parse_history(model: &str, init: &str, lines: &[&str]) -> History {
 }
 
 #[test]
-fn linearizable_histories_have_the_session_guarantees() {
+fn the_session_shortcut_for_linearizable_histories_agrees_with_the_full_check() {
     let (mut satisfied_count, mut undecided_count) = (0, 0);
     for seed in 0..6_000 {
         let model = [Model::MultiRegister, Model::CasRegister, Model::ListAppend, Model::RwRegister][seed as usize % 4];

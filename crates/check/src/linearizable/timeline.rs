@@ -1,7 +1,7 @@
-//! Draws a few operations over time: a row for each process, a bar for each operation. Time runs from left to right, but not to
-//! scale.
+//! Draws a counterexample as a text timeline, with a row for each process and a bar for each operation. Time runs from left to
+//! right, but not to scale.
 
-use super::part::Part;
+use super::part::{OrderConstraint, Part};
 use crate::describe;
 use crate::history::Operation;
 
@@ -9,7 +9,7 @@ use crate::history::Operation;
 const WIDTH_MAX: usize = 72;
 /// The columns that a bar spans beyond its label: a dash on each side and the closing mark.
 const LABEL_PADDING: usize = 3;
-const UNPLACEABLE_MARK: &str = "  <- cannot be placed";
+const UNPLACEABLE_MARK: &str = "  <- cannot be ordered";
 
 /// Draws the operations, given as indices into the history, and marks `unplaceable`, the operation that cannot be linearized. If
 /// the drawing is too wide, omits operations, earliest response first.
@@ -22,9 +22,13 @@ pub(super) fn draw(part: &Part<'_>, operations: &[u32], unplaceable: Option<u32>
         is_unplaceable: unplaceable == Some(*index),
     };
     let mut bars: Vec<Bar<'_>> = keep_latest_operations(part, operations, unplaceable).iter().map(new_bar).collect();
+    let property = match part.constraint {
+        OrderConstraint::RealTime => "linearizability",
+        OrderConstraint::ProgramOrder => "sequential consistency",
+    };
     let mut text = match operations.len() {
-        1 => "\nthis is a violation by itself:".to_string(),
-        count => format!("\nthese {count} operations are a violation by themselves:"),
+        1 => format!("\nthis operation alone violates {property}"),
+        count => format!("\nthese {count} operations alone violate {property}"),
     };
     let mut legend = Vec::new();
     let rows = loop {
@@ -37,7 +41,7 @@ pub(super) fn draw(part: &Part<'_>, operations: &[u32], unplaceable: Option<u32>
             bars.iter_mut().zip(LETTERS.chars()).for_each(|(bar, letter)| bar.label = letter.to_string());
             continue;
         }
-        // Drop the operation that ended first: it says the least about the violation.
+        // Drop the operation that ended first: it is the least relevant to the violation.
         let earliest = (0..bars.len())
             .filter(|bar| !bars[*bar].is_unplaceable)
             .min_by_key(|bar| bars[*bar].operation.response.unwrap_or(i64::MAX));
@@ -46,8 +50,9 @@ pub(super) fn draw(part: &Part<'_>, operations: &[u32], unplaceable: Option<u32>
         legend.remove(dropped);
     };
     if bars.len() < operations.len() {
-        text += &format!(" the last {} of them", bars.len());
+        text += &format!(" (last {} shown)", bars.len());
     }
+    text += ":";
     for row in rows {
         text += "\n";
         text += &row;
@@ -86,7 +91,7 @@ fn draw_rows(bars: &[Bar<'_>]) -> Option<Vec<String>> {
     processes.dedup();
     let names: Vec<String> = processes.iter().map(|process| format!("  p{process}")).collect();
     let margin = names.iter().map(String::len).max()? + 2;
-    let columns = place_columns(bars);
+    let columns = assign_columns(bars);
     let last_column = columns.last()?.1;
     let mut lines = Vec::new();
     for (process, name) in processes.iter().zip(&names) {
@@ -107,7 +112,7 @@ fn draw_rows(bars: &[Bar<'_>]) -> Option<Vec<String>> {
 
 /// Assigns a column to each invocation and response time, so that every label fits into its bar. Returns sorted (time, column)
 /// pairs.
-fn place_columns(bars: &[Bar<'_>]) -> Vec<(i64, usize)> {
+fn assign_columns(bars: &[Bar<'_>]) -> Vec<(i64, usize)> {
     let mut times: Vec<i64> = bars.iter().map(|bar| bar.operation.invoke).collect();
     times.extend(bars.iter().filter_map(|bar| bar.operation.response));
     times.sort_unstable();

@@ -1,3 +1,5 @@
+//! Tests the list monitor on examples, and against a brute-force oracle on random lists.
+
 use super::*;
 use crate::testing::{Random, assert_verdict};
 
@@ -38,41 +40,41 @@ fn check(text: &str, expected: &str) {
 fn correct_lists_pass() {
     check("", "unknown: no list was observed");
     check("a+0x a=x b+0y b=y a<y b<x a=xy b=xy", "ok");
-    // Lists may imply several orders of a deleted element, as long as they agree.
+    // One replica deletes y while the other inserts next to it.
     check("a+0xyz a=xyz b<x b=xyz a-1 a=xz b+1w b=xwyz a<w a=xwz", "ok");
     check("a+0x a+1y a=xy", "ok");
 }
 
 #[test]
-fn wrong_content_is_named() {
-    check("a+0x a=", "violation: n0 in list 1 does not show element 120, which was inserted and not deleted");
-    check("a+0x a=xx", "violation: n0 in list 1 shows element 120 twice");
-    check("a+0x b=x", "violation: n1 in list 1 shows element 120, which no edit that it delivered inserted");
-    check("a+0x a=x a-0 a=x", "violation: n0 in list 2 shows element 120, which an edit that it delivered deleted");
+fn wrong_content_is_a_violation() {
+    check("a+0x a=", "violation: list 1 of n0 is missing element 120, which was inserted and not deleted");
+    check("a+0x a=xx", "violation: list 1 of n0 contains element 120 twice");
+    check("a+0x b=x", "violation: list 1 of n1 contains element 120, but the replica has not delivered its insertion");
+    check("a+0x a=x a-0 a=x", "violation: list 2 of n0 contains element 120, but the replica has delivered its deletion");
 }
 
 #[test]
-fn wrong_positions_are_named() {
+fn wrong_positions_are_violations() {
     // Replica b sorts by name, although y was inserted before x.
     check(
         "a+0x a=x b<x b=x b+0y b=xy",
-        "violation: n1 in list 3 has element 120 at index 0 right after its edit, which put 121 there",
+        "violation: list 3 of n1 has element 120 at index 0, but the replica has just put 121 there",
     );
-    check("a+0x b<x b+0y b=xy", "violation: n1 in list 1 does not have element 121 at index 0 right after its edit");
-    check("a+0x a=x a+5y a=xy", "violation: n0 was asked to change a position that its list does not have");
+    check("a+0x b<x b+0y b=xy", "violation: list 1 of n1 lacks element 121 at index 0, where the replica has just inserted it");
+    check("a+0x a=x a+5y a=xy", "violation: n0 edited a position that does not exist in its list");
 }
 
 #[test]
-fn lists_that_no_order_explains_are_named() {
+fn lists_without_a_common_order_are_a_violation() {
     check(
         "a+0x a=x b+0y b=y a<y b<x a=xy b=yx",
-        "violation: no order explains all lists: 120 stands before 121 in list 3 of n0, 121 stands before 120 in list 4 of n1",
+        "violation: no order explains all lists: 120 precedes 121 in list 3 of n0, 121 precedes 120 in list 4 of n1",
     );
     // The contradiction shows only through the deleted element m.
     check(
         "a+0m a=m b<m b=m c<m c=m a+0x a=xm b+1y b=my c-0 c= c<xy c=yx",
-        "violation: no order explains all lists: 109 stands before 121 in list 5 of n1, 121 stands before 120 in list 7 of n2, \
-         120 stands before 109 in list 4 of n0",
+        "violation: no order explains all lists: 109 precedes 121 in list 5 of n1, 121 precedes 120 in list 7 of n2, \
+         120 precedes 109 in list 4 of n0",
     );
 }
 

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// Counts of the pairs of typing runs (consecutively typed elements) that two authors began concurrently at the same position.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Interleaving {
-    /// The pairs in which both runs still have elements in the list.
+    /// The number of pairs in which both runs still have elements in the list.
     pub pairs: u64,
-    /// Pairs in which neither run is entirely before the other.
+    /// The number of those pairs in which neither run is entirely before the other.
     pub interleaved: u64,
 }
 

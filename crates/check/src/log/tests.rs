@@ -53,25 +53,25 @@ fn anomalies_are_found() {
             &["0 1-2 send 5 @0", "0 3-4 send 6 @0"][..],
             "inconsistent offset: offset 0 of log log holds 5 according to operation 0, and 6",
         ),
-        (&["0 1-2 send 5 @0", "1 3-4 poll 0:5,1:5"], "duplicate: 5 is at the offsets 0 and 1 of log log"),
-        (&["1 3-4 poll 0:5"], "phantom: operation 0 (process 1) polled 5 from log log, which nobody had sent"),
+        (&["0 1-2 send 5 @0", "1 3-4 poll 0:5,1:5"], "duplicate: 5 appears at offsets 0 and 1 of log log"),
+        (&["1 3-4 poll 0:5"], "phantom: operation 0 (process 1) polled 5 from log log, but no process had sent it"),
         (&["0 1-2! send 5", "1 3-4 poll 0:5"], "phantom"),
-        (&["0 1-2 send 5 @3", "0 3-4 send 6 @1"], "reordered send: process 0 sent operation 0 to log log and got offset 3"),
+        (&["0 1-2 send 5 @3", "0 3-4 send 6 @1"], "reordered send: process 0's send to log log in operation 0 got offset 3"),
         (
             &["0 1-2 send 5 @0", "1 3-4 poll 0:5", "1 5-6 poll 0:5"],
             "repeated poll: process 1 polled offset 0 of log log in operation 1",
         ),
         (
             &["0 1-2 send 5 @0", "0 3-4 send 6 @1", "0 5-6 send 7 @2", "1 7-8 poll 0:5,2:7", "2 7-8 poll 1:6"],
-            "skipped message: process 1 polled offset 0 of log log in operation 3, and then offset 2 in operation 3 without 6 in between",
+            "skipped message: process 1 polled offset 0 of log log in operation 3, and then offset 2 in operation 3, skipping 6",
         ),
         (
             &["0 1-2 send 5 @0", "0 3-4 send 6 @1", "1 7-8 poll 1:6"],
-            "lost: operation 0 (process 0) sent 5 to log log, and nobody polled it, although operation 2 polled offset 1",
+            "lost: operation 0 (process 0) sent 5 to log log, but it was never polled, although operation 2 polled offset 1",
         ),
         (
             &["1 1-2 assign", "0 1-2 send 5 @0", "1 7-8 poll"],
-            "lost: operation 1 (process 0) sent 5 to log log, and nobody polled it, although operation 2 found no more",
+            "lost: operation 1 (process 0) sent 5 to log log, but it was never polled, and a later poll (operation 2)",
         ),
     ] {
         check(lines, &format!("violation: {expected}"));
@@ -82,20 +82,20 @@ fn anomalies_are_found() {
 fn random_history(random: &mut Random) -> History {
     let mut builder = HistoryBuilder::new(Model::Log);
     let keys = [builder.key("a"), builder.key("b")];
-    let error_period = [u64::MAX, 12][random.below(2) as usize];
+    let error_one_in = [u64::MAX, 12][random.below(2) as usize];
     let mut logs: [Vec<(i64, Value)>; 2] = [Vec::new(), Vec::new()];
     let mut positions = [[0; 2]; 2];
     for time in 0..4 + random.below(8) as i64 {
         let log = random.below(2) as usize;
         if random.one_in(2) {
-            let value = builder.int(if random.one_in(error_period) { 0 } else { time });
+            let value = builder.int(if random.one_in(error_one_in) { 0 } else { time });
             let next_offset = logs[log].last().map_or(0, |(offset, _)| offset + 1 + i64::from(random.one_in(4)));
-            let offset = if random.one_in(error_period) { next_offset - 1 } else { next_offset };
-            if !random.one_in(error_period) {
+            let offset = if random.one_in(error_one_in) { next_offset - 1 } else { next_offset };
+            if !random.one_in(error_one_in) {
                 logs[log].push((offset, value));
             }
             let answer = if random.one_in(4) { Answer::Done } else { Answer::Number(offset) };
-            let outcome = if random.one_in(error_period) { Outcome::Fail } else { Outcome::Ok(answer) };
+            let outcome = if random.one_in(error_one_in) { Outcome::Fail } else { Outcome::Ok(answer) };
             builder.push(random.below(2) as i64, keys[log], Call::Send(value), outcome, 2 * time, 2 * time + 1);
             continue;
         }
@@ -107,10 +107,10 @@ fn random_history(random: &mut Random) -> History {
                 let mut messages = Vec::new();
                 for (index, key) in keys.into_iter().enumerate() {
                     let position = &mut positions[consumer][index];
-                    *position += usize::from(random.one_in(error_period));
+                    *position += usize::from(random.one_in(error_one_in));
                     for (offset, value) in logs[index].iter().skip(*position).take(random.below(3) as usize) {
                         messages.push(Message { key, offset: *offset, value: *value });
-                        *position += usize::from(!random.one_in(error_period));
+                        *position += usize::from(!random.one_in(error_one_in));
                     }
                 }
                 (Call::Poll, Answer::Messages(messages.into()))
@@ -164,13 +164,13 @@ fn has_anomaly(history: &History) -> bool {
             _ => false,
         })
     });
-    // Whether a poll of `second` may follow directly after `first`.
+    // Whether `second` directly follows `first` in their log.
     let is_next = |first: &Message, second: &Message| {
         first.offset < second.offset
             && !seen.iter().any(|other| other.key == first.key && first.offset < other.offset && other.offset < second.offset)
     };
     let has_wrong_poll = [10, 11].iter().any(|consumer| {
-        let own: Vec<&Operation> = operations.iter().filter(|operation| operation.process == *consumer).collect();
+        let consumer_operations: Vec<&Operation> = operations.iter().filter(|operation| operation.process == *consumer).collect();
         history
             .operations
             .iter()
@@ -178,7 +178,7 @@ fn has_anomaly(history: &History) -> bool {
             .any(|key| {
                 let mut previous: Option<Message> = None;
                 let mut is_subscribed = false;
-                own.iter().any(|operation| {
+                consumer_operations.iter().any(|operation| {
                     match &operation.call {
                         Call::Assign(keys) => {
                             is_subscribed = false;

@@ -1,4 +1,5 @@
-//! Tracks when each element of a set or broadcast was added, removed and read.
+//! Tracks when each element of a set or broadcast was added, removed and read. An element is *known* once it is certainly
+//! present; the parent module defines the anomalies.
 
 use super::{ElementAnomaly, Stop, describe_known, describe_operation};
 use crate::budget::{Budget, Exhausted};
@@ -18,7 +19,8 @@ pub(super) struct Element {
     first_remove: Option<i64>,
     /// The index of the latest read that returned the element.
     pub(super) latest_containing_read: Option<usize>,
-    /// The (index, invocation time) of the latest read that missed the element after `known_since`, ignoring possible removals.
+    /// The (index, invocation time) of the latest read that missed the element after `known_since`, and before any removal was
+    /// requested.
     pub(super) latest_miss: Option<(usize, i64)>,
     /// Whether reads were ignored because the element may have been removed.
     pub(super) has_ignored_reads: bool,
@@ -54,6 +56,7 @@ impl Element {
     }
 }
 
+/// The histories of all elements.
 pub(super) struct ElementHistory {
     elements: BTreeMap<Value, Element>,
     /// The indices of the reads that return the whole set, sorted by invocation.
@@ -119,9 +122,10 @@ impl ElementHistory {
         let end = response_time(&history.operations[index]);
         let first_add = self.elements.get(&value).and_then(|element| element.first_add);
         let Some(element) = self.elements.get_mut(&value).filter(|_| first_add.is_some_and(|requested| requested <= end)) else {
-            let time_note = first_add.map_or("at all".to_string(), |requested| format!("before {requested}"));
+            let reason = first_add
+                .map_or("it was never added".to_string(), |requested| format!("its addition was only requested at {requested}"));
             let text = format!(
-                "operation {} returned {} at {end}, but no addition that may have succeeded was requested {time_note}",
+                "operation {} returned {} at {end}, but {reason}",
                 describe_operation(history, index),
                 history.names.describe(value)
             );
@@ -155,7 +159,7 @@ impl ElementHistory {
             let members = sorted(members(operation));
             budget.spend(1 + members.len() as u64 + removed_count)?;
             undecided.retain(|value| {
-                let element = self.elements.get_mut(value).expect("an element");
+                let element = self.elements.get_mut(value).expect("`undecided` holds only tracked elements");
                 if members.binary_search(value).is_ok() {
                     return true;
                 }
@@ -218,6 +222,7 @@ impl ElementHistory {
     }
 }
 
+/// Records that the read at `index` did not return the element.
 fn record_miss(element: &mut Element, index: usize, operation: &Operation) {
     if !element.precedes_removals(response_time(operation)) {
         element.has_ignored_reads = true;
@@ -250,5 +255,5 @@ fn members(operation: &Operation) -> &[Value] {
 }
 
 fn response_time(operation: &Operation) -> i64 {
-    operation.response.expect("an operation with an answer has ended")
+    operation.response.expect("an operation with an answer has a response time")
 }

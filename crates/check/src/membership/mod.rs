@@ -4,7 +4,7 @@
 //! An element is *known* once it is certainly present: when an operation that added it has returned or, for a set, when a read
 //! has returned it. Initial elements are known from the start. Later reads must return every known element. The anomalies are:
 //!
-//! - **phantom**: a read returned an element before any client had invoked its addition;
+//! - **phantom**: a read returned an element before any client had requested its addition;
 //! - **duplicate**: a read returned an element twice;
 //! - **lost**: a read missed a known element, and no read that began at the same time or later returned it;
 //! - **missing** (broadcast): the last read of a process missed a known element. Reads that begin before an element is known do
@@ -116,11 +116,11 @@ fn verdict_without_violation(history: &History, elements: &[(Value, &Element)]) 
     let known_elements = || elements.iter().filter(|(_, element)| element.known_since.is_some());
     match elements.iter().find(|(_, element)| element.has_ignored_reads) {
         Some((value, _)) => Verdict::Unknown(format!(
-            "{} may have been removed, and later reads of it are not checked",
+            "{} may have been removed, so later reads of it were not checked",
             history.names.describe(*value)
         )),
         None if known_elements().next().is_some() && known_elements().all(|(_, element)| is_never_read(element)) => {
-            Verdict::Unknown("no read had to return any of the added elements".to_string())
+            Verdict::Unknown("no read had to return any added element; end the history with a read".to_string())
         }
         None => Verdict::Ok,
     }
@@ -168,9 +168,9 @@ fn check_not_lost(history: &History, value: Value, element: &Element) -> Result<
 
 /// Builds the anomaly for an element that a read missed although it had been known for the duration `staleness`.
 fn stale_anomaly(history: &History, staleness: u64, value: Value, element: &Element) -> ElementAnomaly {
-    let missing_read = element.latest_missing_read().expect("a stale element was missed");
+    let missing_read = element.latest_missing_read().expect("some read missed the stale element");
     let text = format!(
-        "{}, but operation {}, which began {staleness} later, did not return it; later reads did",
+        "{}, but operation {}, which began {staleness} time units later, did not return it; later reads did",
         describe_known(history, value, element),
         describe_operation(history, missing_read)
     );
@@ -182,7 +182,7 @@ fn describe_known(history: &History, value: Value, element: &Element) -> String 
     let name = history.names.describe(value);
     match element.known_by {
         Some(index) => format!(
-            "{name} was present since operation {}, which ended at {}",
+            "{name} was present once operation {} completed at {}",
             describe_operation(history, index),
             element.known_since.unwrap_or(0)
         ),

@@ -1,3 +1,5 @@
+//! Tests the set and broadcast checks on examples, and against a brute-force oracle on random histories.
+
 use super::*;
 use crate::history::{Answer, Call, Init, Operation, Outcome};
 use crate::testing::{HistoryBuilder, Random, assert_verdict, effect_order, parse_timed, random_slots, unlimited_budget};
@@ -22,10 +24,10 @@ fn history(model: Model, lines: &[&str]) -> History {
 }
 
 /// Checks the verdicts of `nothing-lost` and `nothing-stale`.
-fn check_set(lines: &[&str], lost: &str, stale: &str) {
+fn check_set(lines: &[&str], expected_nothing_lost: &str, expected_nothing_stale: &str) {
     let history = history(Model::Set, lines);
-    assert_verdict(&nothing_lost(&history, &mut unlimited_budget()).verdict, lost);
-    assert_verdict(&nothing_stale(&history, &mut unlimited_budget()).verdict, stale);
+    assert_verdict(&nothing_lost(&history, &mut unlimited_budget()).verdict, expected_nothing_lost);
+    assert_verdict(&nothing_stale(&history, &mut unlimited_budget()).verdict, expected_nothing_stale);
 }
 
 fn check_broadcast(lines: &[&str], expected: &str) {
@@ -47,13 +49,13 @@ fn correct_sets_pass() {
 }
 
 #[test]
-fn violations_of_sets_are_named() {
+fn set_anomalies_are_found() {
     let expected =
-        "violation: lost: 1 was present since operation 0 (process 0), which ended at 2, but operation 1 (process 1) did not";
+        "violation: lost: 1 was present once operation 0 (process 0) completed at 2, but operation 1 (process 1) did not";
     check_set(&["0 1-2 add 1", "1 3-4 read "], expected, "violation: lost");
     check_set(&["0 1-2 add 1", "1 3-4 read 1", "1 5-6 not 1"], "violation: lost", "violation: lost");
     check_set(&["0 1-? add 1", "1 3-4 read 1", "1 5-6 read "], "violation: lost", "violation: lost");
-    check_set(&["0 1-2 add 1", "1 3-4 read ", "1 5-6 read 1"], "ok", "violation: stale: 1 was present since operation 0");
+    check_set(&["0 1-2 add 1", "1 3-4 read ", "1 5-6 read 1"], "ok", "violation: stale: 1 was present once operation 0");
     let expected = "violation: phantom: operation 1 (process 1) returned 2 at 4";
     check_set(&["0 1-2 add 1", "1 3-4 read 1,2"], expected, "violation: phantom");
     check_set(&["1 3-4 read 1", "0 5-6 add 1"], "violation: phantom", "violation: phantom");
@@ -66,15 +68,15 @@ fn violations_of_sets_are_named() {
     let stale_history = history(Model::Set, &["0 1-2 add 1", "1 9-9 read ", "1 11-12 read 1", "0 13-14 add 2"]);
     let facts = nothing_lost(&stale_history, &mut unlimited_budget()).facts;
     assert_eq!(Json::Object(facts), json!({"elements": 2, "known": 2, "never_read": 1, "stale": 1, "stale_time_max": 7}));
-    assert_verdict(&nothing_lost(&stale_history, &mut Budget::new(1, 0)).verdict, "unknown: the 1 steps");
+    assert_verdict(&nothing_lost(&stale_history, &mut Budget::new(1, 0)).verdict, "unknown: the step limit of 1");
 }
 
 #[test]
-fn violations_of_broadcasts_are_named() {
+fn broadcast_anomalies_are_found() {
     check_broadcast(&["0 1-2 add 1", "1 3-4 read ", "1 5-6 read 1"], "ok");
     // The last read of process 2 began before the acknowledgement.
     check_broadcast(&["0 1-4 add 1", "2 4-5 read ", "1 5-6 read 1"], "ok");
-    check_broadcast(&["0 1-2 add 1", "1 3-4 read 1", "2 5-6 read "], "violation: missing: 1 was present since operation 0");
+    check_broadcast(&["0 1-2 add 1", "1 3-4 read 1", "2 5-6 read "], "violation: missing: 1 was present once operation 0");
     // The client of process 2 got no answer and continues as another process.
     check_broadcast(&["0 1-2 add 1", "2 3-4 read ", "2 5-? add 2", "1 7-8 read 1"], "ok");
     check_broadcast(&["0 1-? add 1", "1 3-4 read ", "2 5-6 read "], "ok");
@@ -222,8 +224,8 @@ fn compare_with_definitions(seeds: std::ops::Range<u64>) -> (u64, BTreeMap<&'sta
             let has_removals = history.operations.iter().any(|operation| matches!(operation.call, Call::Remove(_)));
             let fact = |name: &str| judgement.facts.get(name).and_then(Json::as_u64);
             let is_unread = fact("known") == fact("never_read") && fact("known") > Some(0);
-            let is_sure = judgement.verdict == Verdict::Ok && !is_unread;
-            assert!(is_violation || has_removals || is_unread || is_sure, "seed {seed}: {:?}", judgement.verdict);
+            let is_ok = judgement.verdict == Verdict::Ok && !is_unread;
+            assert!(is_violation || has_removals || is_unread || is_ok, "seed {seed}: {:?}", judgement.verdict);
             if let Some(fault) = judgement.facts.get("fault").and_then(Json::as_str) {
                 let fault = anomalies.iter().find(|other| **other == fault);
                 *counts
@@ -245,7 +247,7 @@ fn small_histories_agree_with_the_definitions() {
 #[test]
 #[ignore = "long"]
 fn many_small_histories_agree_with_the_definitions() {
-    println!("clean, faults: {:?}", compare_with_definitions(0..100_000));
+    println!("clean, anomalies: {:?}", compare_with_definitions(0..100_000));
 }
 
 #[test]
@@ -269,5 +271,5 @@ fn the_number_of_steps_is_linear_in_the_size_of_the_reads() {
         panic!("the last operation is a read");
     };
     *values = values[1..].into();
-    assert_verdict(&nothing_lost(&history, &mut budget).verdict, "violation: lost: 0 was present since operation 0 (process 0)");
+    assert_verdict(&nothing_lost(&history, &mut budget).verdict, "violation: lost: 0 was present once operation 0 (process 0)");
 }

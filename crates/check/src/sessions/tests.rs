@@ -82,8 +82,11 @@ fn ambiguous_reads_give_an_unknown_verdict() {
     // A violation elsewhere is still found.
     check(Model::MultiRegister, &[RYW], "wx1 rx1 wy1 ry / wx1", "violation");
     let history = parse_sessions(Model::Register, "wx1 rx1 / rx1");
-    assert_verdict(&judge(&history, &Guarantee::ALL, &mut Budget::new(3, 1 << 20)).verdict, "unknown: the 3 steps");
-    assert_verdict(&judge(&history, &Guarantee::ALL, &mut Budget::new(1 << 20, 3)).verdict, "unknown: the 3 bytes");
+    assert_verdict(&judge(&history, &Guarantee::ALL, &mut Budget::new(3, 1 << 20)).verdict, "unknown: the step limit of 3");
+    assert_verdict(
+        &judge(&history, &Guarantee::ALL, &mut Budget::new(1 << 20, 3)).verdict,
+        "unknown: the memory limit of 3 bytes",
+    );
 }
 
 /// A brute-force oracle: tries every order of the writes, and every set of writes that each read may have seen. If `reads_lists`,

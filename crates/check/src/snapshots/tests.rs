@@ -13,7 +13,7 @@ fn check(text: &str, long_fork: &str, causal_reverse: &str) {
 #[test]
 fn anomalies_of_transactions_are_found() {
     check("(wx1) / (wy1) / (rx1,ry) (rx1,ry1) / (rx,ry) (rx1,ry1)", "ok", "ok");
-    let fork = "violation: operation 2 (process 2) saw x without y, but operation 3 (process 3) saw y without x";
+    let fork = "violation: operation 2 (process 2) saw x but not y, while operation 3 (process 3) saw y but not x";
     check("(wx1) / (wy1) / (rx1,ry) / (rx,ry1)", fork, "ok");
     // x was written before y.
     let reverse =

@@ -1,3 +1,5 @@
+//! Tests each specification on small examples.
+
 use super::*;
 use crate::testing::assert_verdict;
 
@@ -83,7 +85,7 @@ fn a_replica_with_a_wrong_value_is_a_violation() {
     let wrong_observations = [observe(&[(a, 2), (b, 1)], &[])];
     assert_verdict(
         &judge(Specification::AddWins, &events, &wrong_observations),
-        "violation: n3 had the value {}, but the 3 operations that it had delivered result in {1}",
+        "violation: n3 had the value {}, but the 3 operations that it had delivered should give {1}",
     );
     let absent_key = Observation { key: Some(2), ..observe(&[(a, 1)], &[]) };
     assert_verdict(&judge(Specification::AddWins, &events, &[absent_key]), "ok");

@@ -89,7 +89,7 @@ mod tests {
         );
         assert_parts(
             &html,
-            &["<li>process 0&#39;s write ", "<li>process 1&#39;s write 2 (20 to 30)</li>", "<li class=\"wrong\">process 2"],
+            &["<li>process 0&#39;s write ", "<li>process 1&#39;s write of 2 (20 to 30)</li>", "<li class=\"wrong\">process 2"],
         );
         assert!(!html.contains("<1>"), "{html}");
     }

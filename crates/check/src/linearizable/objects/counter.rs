@@ -55,6 +55,6 @@ impl Object for Counter {
     }
 
     fn describe(&self, _names: &ValueTable) -> String {
-        format!("it is {}", self.0)
+        format!("the counter is {}", self.0)
     }
 }

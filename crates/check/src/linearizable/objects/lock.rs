@@ -23,7 +23,7 @@ pub(in crate::linearizable) struct Lock {
 pub(in crate::linearizable) struct Fencing {
     /// The highest token issued so far.
     highest: Option<i64>,
-    /// The token of the present holder, if it is known.
+    /// The token of the current holder, if it is known.
     current: Option<i64>,
 }
 
@@ -36,6 +36,7 @@ pub(in crate::linearizable) enum Op {
     Release(i64),
 }
 
+/// Converts an acquire or release and its answer.
 pub(in crate::linearizable) fn convert_op(operation: &Operation, answer: Option<&Answer>) -> Op {
     match (&operation.call, answer) {
         (Call::Acquire, Some(Answer::Number(token))) => Op::Acquire(operation.process, Some(*token)),
@@ -132,9 +133,10 @@ impl Object for Lock {
             1 => format!("process {process}"),
             _ => format!("process {process} ({hold_count} times)"),
         };
+        let noun = if self.is_semaphore { "semaphore" } else { "lock" };
         match self.holds.len() {
-            0 => "it is free".to_string(),
-            _ => format!("it is held by {}", self.holds.iter().map(describe_hold).collect::<Vec<_>>().join(", ")),
+            0 => format!("the {noun} is free"),
+            _ => format!("the {noun} is held by {}", self.holds.iter().map(describe_hold).collect::<Vec<_>>().join(", ")),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The sequential objects that a history can describe. Each module also converts the operations of a history to those of its
-//! object.
+//! The sequential specifications against which histories are linearized. Each module also converts the operations of a history
+//! into operations of its object.
 
 pub(super) mod counter;
 pub(super) mod lock;

@@ -97,9 +97,9 @@ impl Object for Register {
 
     fn describe(&self, names: &ValueTable) -> String {
         match (self.is_lock, self.value) {
-            (true, FREE) => "it is free".to_string(),
-            (true, _) => "it is held".to_string(),
-            (false, value) => format!("it holds {}", names.describe(value)),
+            (true, FREE) => "the lock is free".to_string(),
+            (true, _) => "the lock is held".to_string(),
+            (false, value) => format!("the register holds {}", names.describe(value)),
         }
     }
 }

@@ -1,13 +1,13 @@
-//! Prunes the search for queues and stacks by the times at which elements are removed. Suppose that every element is inserted and
-//! removed at most once, and that the removal of `a` ended before the removal of `b` began. Then a queue must insert `a` before
-//! `b`, and a stack cannot have `a` below `b`.
+//! Prunes the linearizability search for queues and stacks, using the times at which elements are removed. Suppose that every
+//! element is inserted and removed at most once, and that the removal of `a` ended before the removal of `b` began. Then a queue
+//! must insert `a` before `b`, and a stack cannot have `a` below `b`.
 
 use crate::history::Value;
 
 /// The removal times of all elements.
 pub(in crate::linearizable) struct RemovalTimes {
     is_stack: bool,
-    /// Sorted by element; empty if nothing is known.
+    /// Sorted by element; empty if this pruning does not apply.
     elements: Vec<RemovalTime>,
     /// For queues: a circular doubly linked list of the elements not yet inserted, sorted by [`RemovalTime::latest`]. Each entry
     /// is (previous, next), and the last entry is the sentinel head.
@@ -16,13 +16,13 @@ pub(in crate::linearizable) struct RemovalTimes {
     pub(super) deadlines: Vec<i64>,
 }
 
-/// The interval in which an element is taken.
+/// The interval in which an element is removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::linearizable) struct RemovalTime {
     pub(in crate::linearizable) element: Value,
-    /// The element is not taken before this time.
+    /// The element is not removed before this time.
     pub(in crate::linearizable) earliest: i64,
-    /// The element is taken by this time; `i64::MAX` if that is not certain.
+    /// The element is removed by this time; `i64::MAX` if it may never be removed.
     pub(in crate::linearizable) latest: i64,
 }
 
@@ -41,11 +41,11 @@ impl RemovalTimes {
         RemovalTimes { is_stack, elements, links, deadlines: Vec::new() }
     }
 
-    /// The number that represents the element in fingerprints. Elements that are never taken share one number, because no
+    /// The number that represents the element in fingerprints. Elements that are never removed share one number, because no
     /// operation can tell them apart.
     pub(super) fn fingerprint(&self, element: Value) -> u64 {
-        let is_never_taken = self.index_of(element).is_some_and(|index| self.elements[index].earliest == i64::MAX);
-        if is_never_taken { u64::from(u32::MAX) + 1 } else { u64::from(element.0) }
+        let is_never_removed = self.index_of(element).is_some_and(|index| self.elements[index].earliest == i64::MAX);
+        if is_never_removed { u64::from(u32::MAX) + 1 } else { u64::from(element.0) }
     }
 
     /// Whether inserting the element now would contradict the removal times.

@@ -6,7 +6,7 @@ use crate::linearizable::fingerprint::{Power, RollingHash};
 use crate::linearizable::object::Object;
 use std::collections::VecDeque;
 
-/// A queue, which takes the first element, or a stack, which takes the last.
+/// A queue (first in, first out) or a stack (last in, first out).
 pub(in crate::linearizable) struct QueueOrStack {
     elements: VecDeque<Value>,
     hash: RollingHash,
@@ -73,7 +73,7 @@ impl QueueOrStack {
         if self.is_stack { self.elements.back().copied() } else { self.elements.front().copied() }
     }
 
-    /// Takes the next element. `None` if there is none.
+    /// Removes the next element. Returns `None` if the object is empty.
     fn take(&mut self) -> Option<Undo> {
         let previous_hash = self.hash;
         let taken = if self.is_stack {
@@ -138,11 +138,11 @@ impl Object for QueueOrStack {
     }
 
     fn describe(&self, names: &ValueTable) -> String {
-        describe_elements(names, self.elements.len(), self.elements.iter())
+        describe_elements(if self.is_stack { "stack" } else { "queue" }, names, self.elements.len(), self.elements.iter())
     }
 }
 
-/// An append-only list. Its operations borrow the lists that were read from the history.
+/// An append-only list. Its operations borrow the read results from the history.
 pub(in crate::linearizable) struct List<'a> {
     elements: Vec<Value>,
     hash: RollingHash,
@@ -204,14 +204,14 @@ impl<'a> Object for List<'a> {
     }
 
     fn describe(&self, names: &ValueTable) -> String {
-        describe_elements(names, self.elements.len(), self.elements.iter())
+        describe_elements("list", names, self.elements.len(), self.elements.iter())
     }
 }
 
-/// Describes the first few elements.
-fn describe_elements<'a>(names: &ValueTable, count: usize, values: impl Iterator<Item = &'a Value>) -> String {
+/// Describes the first few elements: `the queue holds [1, 2]`.
+fn describe_elements<'a>(noun: &str, names: &ValueTable, count: usize, values: impl Iterator<Item = &'a Value>) -> String {
     const ELEMENTS_MAX: usize = 8;
     let described_values: Vec<String> = values.take(ELEMENTS_MAX).map(|value| names.describe(*value)).collect();
     let ellipsis = if count > ELEMENTS_MAX { ", …" } else { "" };
-    format!("it holds [{}{ellipsis}]", described_values.join(", "))
+    format!("the {noun} holds [{}{ellipsis}]", described_values.join(", "))
 }

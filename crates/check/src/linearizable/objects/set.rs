@@ -14,9 +14,8 @@ pub(in crate::linearizable) struct Set {
 /// An operation with its answer.
 #[derive(PartialEq, Eq)]
 pub(in crate::linearizable) enum Op {
-    /// An add or remove, as (value, whether it is an add, whether it had no effect). The last field is `None` if the answer omits
-    /// it.
-    Change(Value, bool, Option<bool>),
+    /// An add or remove. `changed` is the recorded answer to whether it changed the set, if the history has one.
+    Change { value: Value, is_add: bool, changed: Option<bool> },
     /// A lookup, as (value, whether it was found).
     Contains(Value, bool),
     /// A read, as (sorted elements, their fingerprint).
@@ -44,8 +43,8 @@ pub(in crate::linearizable) fn convert_op(call: &Call, answer: Option<&Answer>) 
         _ => None,
     };
     Some(match (call, answer) {
-        (Call::Add(value), _) => Op::Change(*value, true, changed.map(|changed| !changed)),
-        (Call::Remove(value), _) => Op::Change(*value, false, changed.map(|changed| !changed)),
+        (Call::Add(value), _) => Op::Change { value: *value, is_add: true, changed },
+        (Call::Remove(value), _) => Op::Change { value: *value, is_add: false, changed },
         (Call::Contains(value), Some(Answer::Flag(found))) => Op::Contains(*value, *found),
         (Call::Read, Some(Answer::Values(values))) => {
             let mut sorted = values.to_vec();
@@ -67,12 +66,12 @@ impl Object for Set {
 
     fn apply(&mut self, op: &Op) -> Option<bool> {
         match op {
-            Op::Change(value, is_add, answered_no_effect) => {
-                let has_no_effect = self.elements.contains(value) == *is_add;
-                if answered_no_effect.is_some_and(|answer| answer != has_no_effect) {
+            Op::Change { value, is_add, changed } => {
+                let changes_set = self.elements.contains(value) != *is_add;
+                if changed.is_some_and(|answer| answer != changes_set) {
                     return None;
                 }
-                if !has_no_effect {
+                if changes_set {
                     self.fingerprint ^= element_hash(*value);
                     if *is_add {
                         self.elements.insert(*value)
@@ -80,7 +79,7 @@ impl Object for Set {
                         self.elements.remove(value)
                     };
                 }
-                Some(!has_no_effect)
+                Some(changes_set)
             }
             Op::Contains(value, is_found) => (self.elements.contains(value) == *is_found).then_some(false),
             Op::Read(values, fingerprint) => {
@@ -91,7 +90,7 @@ impl Object for Set {
     }
 
     fn undo(&mut self, op: &Op, changed: bool) {
-        if let Op::Change(value, is_add, _) = op
+        if let Op::Change { value, is_add, .. } = op
             && changed
         {
             self.fingerprint ^= element_hash(*value);
@@ -108,12 +107,12 @@ impl Object for Set {
     }
 
     fn is_read_only(op: &Op) -> bool {
-        !matches!(op, Op::Change(_, _, None | Some(false)))
+        !matches!(op, Op::Change { changed: None | Some(true), .. })
     }
 
     fn commutes(op: &Op, other: &Op) -> bool {
         match (op, other) {
-            (Op::Change(value, ..) | Op::Contains(value, _), Op::Change(other, ..)) => value != other,
+            (Op::Change { value, .. } | Op::Contains(value, _), Op::Change { value: other, .. }) => value != other,
             _ => false,
         }
     }
@@ -122,6 +121,6 @@ impl Object for Set {
         const ELEMENTS_MAX: usize = 8;
         let described_values: Vec<String> = self.elements.iter().take(ELEMENTS_MAX).map(|value| names.describe(*value)).collect();
         let ellipsis = if self.elements.len() > ELEMENTS_MAX { ", …" } else { "" };
-        format!("it holds {{{}{ellipsis}}}", described_values.join(", "))
+        format!("the set holds {{{}{ellipsis}}}", described_values.join(", "))
     }
 }

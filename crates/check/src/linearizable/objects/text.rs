@@ -48,11 +48,15 @@ pub(in crate::linearizable) fn convert_op<'a>(
     match (call, answer) {
         (Call::Read, Some(Answer::Value(value))) => {
             let text = text(names, *value);
-            Some(Op::Get(text, origins.map_or(Origin::Unknown, |origins| origins.origin_of(text))))
+            Some(Op::Get(text, origins.map_or(Origin::Unknown, |origins| origins.origin_of_read(text))))
         }
         (Call::Write(value), _) => {
             let text = text(names, *value);
-            Some(Op::Put(text, RollingHash::of_text(text), origins.map_or(Origin::Unknown, |origins| origins.put(text))))
+            Some(Op::Put(
+                text,
+                RollingHash::of_text(text),
+                origins.map_or(Origin::Unknown, |origins| origins.origin_of_put(text)),
+            ))
         }
         (Call::Append(value), _) => {
             let text = text(names, *value);
@@ -130,6 +134,6 @@ impl<'a> Object for Text<'a> {
     }
 
     fn describe(&self, _names: &ValueTable) -> String {
-        format!("it holds {:?}", shorten(&self.text))
+        format!("the value is {:?}", shorten(&self.text))
     }
 }

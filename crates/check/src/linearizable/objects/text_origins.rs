@@ -1,5 +1,6 @@
-//! Determines the origin of each string that was read: the put that wrote its beginning, before any appends. The search can then
-//! treat the string as a register that holds an origin, and need not try the puts in every order.
+//! Determines the origin of each string that was read from a key-value store: the put that wrote its beginning, before any
+//! appends. The linearizability search can then treat the string as a register that holds an origin, and need not try the puts
+//! in every order.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -14,12 +15,13 @@ pub(in crate::linearizable) struct TextOrigins<'a> {
 /// Identifies the put that wrote the beginning of a string.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::linearizable) enum Origin {
-    /// The number of the text that was put. If no put matches, this is an unused number, which no operation writes.
+    /// The number assigned to the put's string. If no put matches, this is an unused number, which no operation writes.
     Text(u32),
     /// Several puts match, or origins were not computed.
     Unknown,
 }
 
+/// The origin number of a key's initial string.
 pub(in crate::linearizable) const INITIAL: u32 = 0;
 
 impl<'a> TextOrigins<'a> {
@@ -38,13 +40,11 @@ impl<'a> TextOrigins<'a> {
         }
     }
 
-    /// The origin of a text that was put.
-    pub(super) fn put(&self, text: &str) -> Origin {
+    pub(super) fn origin_of_put(&self, text: &str) -> Origin {
         Origin::Text(self.puts[text.as_bytes()])
     }
 
-    /// The origin of a text that was read.
-    pub(super) fn origin_of(&self, text: &str) -> Origin {
+    pub(super) fn origin_of_read(&self, text: &str) -> Origin {
         let text = text.as_bytes();
         let may_continue_with_appends = |origin: &&[u8]| {
             let rest = &text[origin.len()..];
@@ -97,7 +97,7 @@ mod tests {
             ("xy", Origin::Text(4)),
             ("abd", Origin::Text(4)),
         ] {
-            assert_eq!(origins.origin_of(text), expected, "{text}");
+            assert_eq!(origins.origin_of_read(text), expected, "{text}");
         }
     }
 }

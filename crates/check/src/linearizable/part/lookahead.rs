@@ -1,4 +1,5 @@
-//! Looks ahead at all answers of a part to learn what its objects must hold later, so that the search can prune dead ends early.
+//! Scans all answers of a subhistory ([`Part`]) before the linearizability search, to learn what its objects must hold later.
+//! The search uses this to prune dead ends early.
 
 use super::{OrderConstraint, Part, answer_by_cutoff};
 use crate::history::{Act, Answer, Call, Operation, ReadResult, Value, read_results};
@@ -56,12 +57,12 @@ pub(super) fn removal_times(part: &Part<'_>, operations: &[u32], cutoff: Option<
     let mut removals: Vec<(Value, &Operation)> = Vec::new();
     // The earliest invocation of an unanswered removal. Such a removal may have taken any element that no answer mentions.
     let mut earliest = i64::MAX;
-    let never_taken = |element: Value| RemovalTime { element, earliest: i64::MAX, latest: i64::MAX };
-    times.extend(part.history.initial_elements().iter().map(|element| never_taken(*element)));
+    let never_removed = |element: Value| RemovalTime { element, earliest: i64::MAX, latest: i64::MAX };
+    times.extend(part.history.initial_elements().iter().map(|element| never_removed(*element)));
     for operation in operations.iter().map(|index| &part.history.operations[*index as usize]) {
         match (&operation.call, answer_by_cutoff(operation, cutoff)) {
             _ if operation.key != key => {}
-            (Call::Insert(element), _) => times.push(never_taken(*element)),
+            (Call::Insert(element), _) => times.push(never_removed(*element)),
             (Call::Take, Some(Answer::Value(element))) => removals.push((*element, operation)),
             (Call::Take, _) => earliest = earliest.min(operation.invoke),
             _ => {}

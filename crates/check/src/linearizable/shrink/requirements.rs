@@ -1,5 +1,5 @@
-//! Computes the dependencies that keep shrinking sound. If the reduced history keeps an operation, it must also keep the
-//! operations that it requires: a read, for example, requires the possible writers of its value.
+//! Computes the dependencies that make the reduction of a counterexample sound. If the reduced history keeps an operation, it
+//! must also keep the operations that it requires: a read, for example, requires the possible writers of its value.
 
 use super::super::explain::{Prefix, StepBudget};
 use super::super::objects::text::text;
@@ -15,7 +15,7 @@ pub(super) struct Requirements<'a> {
     requires: Vec<Option<Vec<u32>>>,
     /// The kept operations that require each operation.
     required_by: Vec<Vec<u32>>,
-    /// How much of [`LINKS_MAX`] is left. A link is an edge from an operation to an operation that it requires.
+    /// The number of links still allowed by [`LINKS_MAX`]. A link is an edge from an operation to an operation that it requires.
     links_left: usize,
 }
 
@@ -32,7 +32,8 @@ impl<'a> Requirements<'a> {
         Requirements { rules, requires: vec![None; count], required_by: vec![Vec::new(); count], links_left: LINKS_MAX }
     }
 
-    /// Marks an operation as kept, with everything that it requires. `None` if there are too many links, or the steps run out.
+    /// Marks an operation as kept, with everything that it requires. Returns `None` if there are too many links, or the steps run
+    /// out.
     pub(super) fn keep(&mut self, is_kept: &mut [bool], position: usize, budget: &mut StepBudget<'_, '_>) -> Option<()> {
         let mut pending = vec![position as u32];
         while let Some(position) = pending.pop() {
@@ -43,7 +44,7 @@ impl<'a> Requirements<'a> {
         Some(())
     }
 
-    /// Computes `required_by` for the kept operations. `None` if there are too many links, or the steps run out.
+    /// Computes `required_by` for the kept operations. Returns `None` if there are too many links, or the steps run out.
     pub(super) fn link_kept(&mut self, is_kept: &[bool], budget: &mut StepBudget<'_, '_>) -> Option<()> {
         for position in (0..is_kept.len()).filter(|position| is_kept[*position]) {
             for required in self.requirements_of(position, budget)?.to_vec() {
@@ -98,6 +99,7 @@ impl<'a> Requirements<'a> {
 struct RequirementRules<'a> {
     part: &'a Part<'a>,
     operations: Vec<&'a Operation>,
+    /// The time at which the prefix is cut off, if any.
     end: Option<i64>,
     /// Operations that may have written each value, sorted by response.
     writers: OperationsByValue,
@@ -107,7 +109,7 @@ struct RequirementRules<'a> {
     /// same client. Either may be [`NONE`].
     lock_partners: Vec<[u32; 2]>,
     /// Operations that may have changed each key, sorted by response.
-    mutators: BTreeMap<Value, Vec<u32>>,
+    updates_by_key: BTreeMap<Value, Vec<u32>>,
     /// The successful writes of each key, sorted by response, as (response, running maximum of the invocation times).
     overwrites: BTreeMap<Value, Vec<(i64, i64)>>,
 }
@@ -126,7 +128,7 @@ impl<'a> RequirementRules<'a> {
             writers: OperationsByValue::new(),
             element_operations: OperationsByValue::new(),
             lock_partners: Vec::new(),
-            mutators: BTreeMap::new(),
+            updates_by_key: BTreeMap::new(),
             overwrites: BTreeMap::new(),
         };
         for position in 0..rules.operations.len() {
@@ -136,7 +138,7 @@ impl<'a> RequirementRules<'a> {
             rules.lock_partners = match_lock_operations(&rules.operations);
         }
         let ends: Vec<i64> = rules.operations.iter().map(|operation| rules.effective_by(operation)).collect();
-        for writers in rules.writers.values_mut().chain(rules.mutators.values_mut()) {
+        for writers in rules.writers.values_mut().chain(rules.updates_by_key.values_mut()) {
             writers.sort_by_key(|writer| ends[*writer as usize]);
         }
         for overwrites in rules.overwrites.values_mut() {
@@ -155,14 +157,14 @@ impl<'a> RequirementRules<'a> {
         let response = self.answer(operation).and(operation.response);
         for_each_written(operation, |key, value| {
             self.writers.entry((key, value)).or_default().push(position_number);
-            self.mutators.entry(key).or_default().push(position_number);
+            self.updates_by_key.entry(key).or_default().push(position_number);
             if let Some(response) = response {
                 self.overwrites.entry(key).or_default().push((response, operation.invoke));
             }
         });
         let key = operation.key;
         match &operation.call {
-            Call::Append(_) | Call::Increment(_) => self.mutators.entry(key).or_default().push(position_number),
+            Call::Append(_) | Call::Increment(_) => self.updates_by_key.entry(key).or_default().push(position_number),
             Call::Insert(value) | Call::Add(value) | Call::Remove(value) => {
                 self.element_operations.entry((key, *value)).or_default().push(position_number);
             }
@@ -189,7 +191,7 @@ impl<'a> RequirementRules<'a> {
         match (&operation.call, self.answer(operation)) {
             (Call::Read, Some(Answer::Value(value))) if self.part.history.model == Model::Kv => {
                 let length = text(&self.part.history.names, *value).len();
-                self.mutators.get(&operation.key).map_or(0, Vec::len) * (1 + length / BYTES_PER_OPERATION)
+                self.updates_by_key.get(&operation.key).map_or(0, Vec::len) * (1 + length / BYTES_PER_OPERATION)
             }
             _ => 1,
         }
@@ -210,7 +212,7 @@ impl<'a> RequirementRules<'a> {
             (Call::Read, Some(Answer::Value(value))) => self.possible_writers(operation, key, Some(*value)),
             (Call::Cas { .. }, Some(Answer::Flag(false))) => self.possible_writers(operation, key, None),
             (Call::Cas { expected, .. }, _) => self.possible_writers(operation, key, Some(*expected)),
-            (Call::Read, Some(Answer::Number(_))) => self.mutators.get(&key).cloned().unwrap_or_default(),
+            (Call::Read, Some(Answer::Number(_))) => self.updates_by_key.get(&key).cloned().unwrap_or_default(),
             (Call::Read, Some(Answer::Values(values))) => {
                 let initial = self.part.history.initial_elements();
                 let element_operations =
@@ -250,11 +252,11 @@ impl<'a> RequirementRules<'a> {
 
     /// The operations that may have written the value that `operation` read, or any value if `value` is `None`. Writes that were
     /// certainly overwritten before the operation began are excluded, except the latest such write of the value and the write
-    /// that overwrote it: they show people why the value is stale.
+    /// that overwrote it: they show users why the value is stale.
     fn possible_writers(&self, operation: &Operation, key: Value, value: Option<Value>) -> Vec<u32> {
         let writers = match value {
             Some(value) => self.writers.get(&(key, value)),
-            None => self.mutators.get(&key),
+            None => self.updates_by_key.get(&key),
         };
         let Some(all_writers) = writers else { return Vec::new() };
         let last_overwrite = if self.part.constraint == OrderConstraint::RealTime {
@@ -297,9 +299,9 @@ impl<'a> RequirementRules<'a> {
             for_each_written(operation_at(position), |written_key, written| is_written |= (written_key, written) == (key, value));
             is_written
         };
-        let mutators = self.mutators.get(&key)?;
-        let ended_count = mutators.partition_point(|mutator| self.effective_by(operation_at(*mutator)) < operation.invoke);
-        let overwriters = mutators[..ended_count].iter().rev().take(SCANNED_MAX);
+        let updates_by_key = self.updates_by_key.get(&key)?;
+        let ended_count = updates_by_key.partition_point(|mutator| self.effective_by(operation_at(*mutator)) < operation.invoke);
+        let overwriters = updates_by_key[..ended_count].iter().rev().take(SCANNED_MAX);
         let overwriter = overwriters
             .filter(|mutator| is_suitable(**mutator) && !writes_value(**mutator))
             .max_by_key(|mutator| operation_at(**mutator).invoke)?;
@@ -325,7 +327,7 @@ impl<'a> RequirementRules<'a> {
             Call::Write(initial_text) => read_text.starts_with(text(names, *initial_text)),
             _ => false,
         };
-        self.mutators.get(&operation.key).into_iter().flatten().filter(contributes_to_text).copied().collect()
+        self.updates_by_key.get(&operation.key).into_iter().flatten().filter(contributes_to_text).copied().collect()
     }
 }
 

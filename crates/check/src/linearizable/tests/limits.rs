@@ -43,15 +43,15 @@ fn an_exhausted_budget_gives_an_unknown_verdict() {
         assert_eq!(verdict.name(), "unknown");
         verdict.evidence().to_string()
     };
-    let expected = "keys 1, 2: the 10000 steps allowed are used up: the search got past the responses of ";
+    let expected = "keys 1, 2: the step limit of 10000 was exceeded: the search linearized ";
     let text = evidence(&mut Budget::new(10_000, MEMORY_BYTES_MAX));
     assert!(text.starts_with(expected), "{text}");
     let text = evidence(&mut Budget::new(u64::MAX, 100_000));
-    assert!(text.starts_with("keys 1, 2: the 100000 bytes of memory allowed are used up"), "{text}");
+    assert!(text.starts_with("keys 1, 2: the memory limit of 100000 bytes was exceeded"), "{text}");
     let clock_checks = std::cell::Cell::new(0);
     let is_past_deadline = || clock_checks.replace(clock_checks.get() + 1) > 8;
     let text = evidence(&mut Budget::new(u64::MAX, MEMORY_BYTES_MAX).with_deadline(&is_past_deadline));
-    assert!(text.starts_with("keys 1, 2: the time allowed was used up after "), "{text}");
+    assert!(text.starts_with("keys 1, 2: the time limit was exceeded after "), "{text}");
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn histories_with_distinct_values_need_few_steps() {
     assert_eq!(judge_lines(&lines).name(), "ok");
     lines.push("211 read null 0 ok 320 330".to_string());
     let verdict = judge_lines(&lines);
-    assert!(verdict.evidence().starts_with("process 211's read 0 (320 to 330) cannot be linearized"), "{verdict:?}");
+    assert!(verdict.evidence().starts_with("process 211's read of 0 (320 to 330) cannot be linearized"), "{verdict:?}");
 }
 
 #[test]
@@ -115,15 +115,13 @@ fn concurrent_writes_with_distinct_values_need_no_backtracking() {
 
 #[test]
 fn evidence_takes_few_steps_in_long_histories() {
-    // Every compare-and-set depends on all earlier ones, so that no part of the history is a violation by itself.
+    // Every compare-and-set depends on all earlier ones, so that no part of the history is a counterexample on its own.
     let mut lines: Vec<String> = (0..3_000)
         .map(|time| format!("{} cas [{},{}] true ok {} {}", time % 3, time % 7, (time + 1) % 7, 2 * time, 2 * time + 1))
         .collect();
     lines.push("5 read null 0 ok 6000 6001".to_string());
     let history = parse_history("cas-register", "0", &lines.iter().map(String::as_str).collect::<Vec<_>>());
     let judgement = judge(&history, &mut Budget::new(u64::MAX, MEMORY_BYTES_MAX));
-    assert!(
-        judgement.verdict.evidence().starts_with("process 5's read 0 (6000 to 6001) observed 0, which process 2's cas 3 to 4")
-    );
+    assert!(judgement.verdict.evidence().starts_with("process 5's read of 0 (6000 to 6001) is stale: process 2's cas 3 to 4"));
     assert!(judgement.facts["steps"].as_u64() < Some(3_000_000), "{:?}", judgement.facts["steps"]);
 }

@@ -30,21 +30,27 @@ fn reads_of_registers_are_checked() {
     ok(&["0 write 5 null unknown 1 null", "1 read null null ok 2 3", "1 read null 5 ok 4 5"]);
     ok(&["0 write 5 null unknown 1 null", "1 read null null ok 2 3", "1 read null null ok 4 5"]);
     // A read that misses an acknowledged write is stale, but sequential consistency permits that.
-    check("register", "null", &["0 write 5 null ok 1 2", "1 read null null ok 3 4"], "violation: process 1's read nothing", "ok");
+    check(
+        "register",
+        "null",
+        &["0 write 5 null ok 1 2", "1 read null null ok 3 4"],
+        "violation: process 1's read of nothing",
+        "ok",
+    );
     // Once a read has seen the write, a later read must not return the initial value.
     let lines = ["0 write 5 null unknown 1 null", "1 read null 5 ok 2 3", "1 read null null ok 4 5"];
     check("register", "null", &lines, "violation", "violation");
     check("register", "7", &["0 read null 7 ok 1 2"], "ok", "ok");
     // A failed write is never seen.
     let lines = ["0 write 5 null fail 1 2", "1 read null 5 ok 3 4"];
-    let expected = "violation: process 1's read 5 (3 to 4) observed 5, which was never written";
+    let expected = "violation: process 1's read of 5 (3 to 4) is impossible: 5 was never written";
     check("register", "null", &lines, expected, expected);
     let lines = ["2 read null 8 ok 1 2", "0 write 8 null ok 3 4"];
     check(
         "register",
         "null",
         &lines,
-        "violation: process 2's read 8 (1 to 2) observed 8, but process 0 only wrote it at 3",
+        "violation: process 2's read of 8 (1 to 2) is impossible: 8 was first written later, by process 0 at 3",
         "ok",
     );
 }
@@ -61,14 +67,14 @@ fn a_violation_is_explained() {
     ];
     let history = parse_history("register", "null", &lines);
     let judgement = run_check(&history, OrderConstraint::RealTime);
-    let expected = "process 2's read 5 (5 to 6) observed 5, which process 4's write 1 (3 to 4) had already overwritten\n\
-        the 3 operations that had ended before 6 can be: process 0's write 5 (1 to 2), process 1's write 6 (3 to 4), \
-        process 4's write 1 (3 to 4), then it holds 1\n\
-        still in progress then: process 3's write 9 (from 2)\n\
-        these 3 operations are a violation by themselves:\n  \
+    let expected = "process 2's read of 5 (5 to 6) is stale: process 4's write of 1 (3 to 4) had already overwritten 5\n\
+        before 6 the history is linearizable (3 completed operations), in this order: process 0's write of 5 (1 to 2), \
+        process 1's write of 6 (3 to 4), process 4's write of 1 (3 to 4); after that, the register holds 1\n\
+        still in progress at 6: process 3's write of 9 (from 2, no response)\n\
+        these 3 operations alone violate linearizability:\n  \
           p0  |-write 5-|\n  \
           p1              |-write 6-|\n  \
-          p2                          |-read 5-|  <- cannot be placed";
+          p2                          |-read 5-|  <- cannot be ordered";
     assert_eq!(judgement.verdict.evidence(), expected);
     let facts = serde_json::Value::Object(judgement.facts);
     let steps = &facts["steps"];
@@ -84,7 +90,7 @@ fn compare_and_sets_are_checked() {
     check("cas-register", "null", &lines, "ok", "ok");
     // Two processes replaced the same value.
     let lines = ["0 write 5 null ok 1 2", "1 cas [5,6] true ok 3 4", "2 cas [5,7] true ok 3 4"];
-    check("cas-register", "null", &lines, "violation: process ", "violation: no order of all");
+    check("cas-register", "null", &lines, "violation: process ", "violation: not sequentially consistent");
     // The compare-and-set failed although the register held the expected value.
     check("cas-register", "5", &["0 cas [5,6] false ok 1 2"], "violation", "violation");
 }
@@ -96,13 +102,13 @@ fn transactions_on_registers_are_atomic() {
     let read_both = r#"1 txn [["r",1,null],["r",2,null]] [["r",1,7],["r",2,7]] ok 2 3"#;
     for model in ["multi-register", "rw-register"] {
         let expected = "violation: keys 1, 2: process 1's txn 1 = 7, 2 = nothing (2 to 3) cannot be linearized";
-        check(model, "null", &[write_both, read_half], expected, "violation: no order of all");
+        check(model, "null", &[write_both, read_half], expected, "violation: not sequentially consistent");
         check(model, "null", &[write_both, read_both], "ok", "ok");
         check(model, r#"{"2":3}"#, &[r#"1 txn [["r",2,null]] [["r",2,3]] ok 2 3"#], "ok", "ok");
     }
     // Keys are independent in real-time order, but not in program order.
     let lines = ["0 write 1 null ok 1 2 x", "1 write 1 null ok 1 2 y", "0 read null null ok 3 4 y", "1 read null null ok 3 4 x"];
-    check("multi-register", "null", &lines, "violation: key ", "violation: no order of all");
+    check("multi-register", "null", &lines, "violation: key ", "violation: not sequentially consistent");
 }
 
 #[test]
@@ -111,7 +117,7 @@ fn string_appends_are_checked() {
     check("kv", "null", &lines, "ok", "ok");
     check("kv", "\"x\"", &["0 get null \"x\" ok 1 2 k"], "ok", "ok");
     let lines = ["0 append \"a\" null ok 1 2 k", "1 append \"b\" null ok 3 4 k", "2 get null \"ba\" ok 5 6 k"];
-    check("kv", "null", &lines, "violation: key k: process 2's get ba (5 to 6) cannot be linearized", "ok");
+    check("kv", "null", &lines, "violation: key k: process 2's get of ba (5 to 6) cannot be linearized", "ok");
     let lines = ["0 append \"a\" null ok 1 2 k", "0 put \"b\" null ok 3 4 k", "2 get null \"ab\" ok 5 6 k"];
     check("kv", "null", &lines, "violation", "violation");
 }
@@ -163,7 +169,7 @@ fn sets_and_counters_contain_what_was_added() {
     let lines = ["0 add 2 null unknown 1 null", "1 add 3 null ok 1 2", "1 read null 5 ok 3 4"];
     check("counter", "null", &lines, "ok", "ok");
     let lines = ["0 add 2 null unknown 1 null", "1 add 3 null ok 1 2", "1 read null 2 ok 3 4"];
-    check("counter", "null", &lines, "violation: process 1's read 2 (3 to 4) cannot be linearized", "violation");
+    check("counter", "null", &lines, "violation: process 1's read of 2 (3 to 4) cannot be linearized", "violation");
 }
 
 #[test]
