@@ -1,4 +1,5 @@
-//! quorate as a library, with the built-in protocols. A program of your own gets every subcommand for them and for its own ones:
+//! quorate as a library, including the built-in protocols. The following program offers every subcommand of `quorate`. To use
+//! your own protocols too, add them to the registry that `builtin` returns.
 //!
 //! ```no_run
 //! fn main() -> std::process::ExitCode {
@@ -6,8 +7,7 @@
 //! }
 //! ```
 //!
-//! It takes minutes to compile. A program that needs no built-in protocol depends on the package `quorate-sdk` instead, which is
-//! the same library without them.
+//! This crate takes minutes to compile. If you need no built-in protocol, depend on `quorate-sdk`, the same library without them.
 
 #[doc(inline)]
 pub use quorate_sdk::*;

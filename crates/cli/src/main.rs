@@ -1,8 +1,8 @@
-//! The command `quorate`, with the built-in protocols.
+//! The `quorate` command, with the built-in protocols.
 
 use std::process::ExitCode;
 
-/// Runs of many seeds allocate and free a lot of memory, which mimalloc reuses without system calls.
+/// Running many seeds allocates and frees a lot of memory, which mimalloc reuses without system calls.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

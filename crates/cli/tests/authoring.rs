@@ -2,20 +2,15 @@
 
 mod common;
 
-use common::{TestFolder, check, json, root, run, scenario, scenarios, tables};
+use common::{
+    TestFolder, assert_fits_80_columns, check, collapse_whitespace, items, json, root, run, scenario, scenarios, tables,
+};
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, Source, parse, required_files};
 use quorate_protocols::registry::protocols;
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
-
-#[track_caller]
-fn assert_fits_80_columns(text: &str) {
-    for line in text.lines() {
-        assert!(line.chars().count() <= 80, "{line}");
-    }
-}
 
 /// Creates a folder with a valid scenario, an invalid scenario, and files that `validate` must skip.
 fn mixed_folder() -> TestFolder {
@@ -43,11 +38,7 @@ fn validate_reports_all_errors_and_lists_valid_files() {
     check(&folder.run(&["validate", "b/right.toml", "--set", "nodes"]), 2, &["KEY=VALUE"]);
     let output = folder.run(&["validate", "a", "missing.toml", "b"]);
     check(&output, 4, &["a/wrong.toml:", "missing.toml"]);
-    assert!(
-        output.stdout.contains("b/right.toml"),
-        "a missing file must not stop the validation of the others: {}",
-        output.stdout
-    );
+    assert!(output.stdout.contains("b/right.toml"), "validation must continue after a missing file: {}", output.stdout);
     fs::create_dir(folder.path("empty")).unwrap();
     check(&folder.run(&["validate", "empty"]), 4, &["empty", "no .toml or .json"]);
 }
@@ -69,7 +60,7 @@ fn validate_prints_one_json_document() {
     let [invalid, missing, valid] = &document.as_array().unwrap()[..] else { panic!("{document}") };
     assert_eq!((&valid["ok"], &valid["name"], &valid["path"]), (&true.into(), &"gossip-push".into(), &"b/right.toml".into()));
     assert_eq!((&invalid["ok"], &invalid["name"], &missing["ok"]), (&false.into(), &Value::Null, &false.into()));
-    let problem = invalid["problems"].as_array().unwrap().iter().find(|problem| problem["path"] == "network.los").unwrap();
+    let problem = items(&invalid["problems"]).iter().find(|problem| problem["path"] == "network.los").unwrap();
     assert!(problem["line"].as_u64().unwrap() > 1 && problem["column"] == 1, "{problem}");
     assert!(problem["message"].as_str().unwrap().starts_with("unknown key \"los\""), "{problem}");
     assert!(problem["help"].as_str().unwrap().contains("latency"), "{problem}");
@@ -116,7 +107,7 @@ fn show_prints_a_scenario_that_parses_to_the_same_plan() {
 #[test]
 fn show_preserves_the_digest() {
     let folder = TestFolder::new();
-    let digest = |args: &[&str]| folder.run(&[&["run", "--format", "json"], args].concat()).json()["digest"].clone();
+    let digest = |args: &[&str]| folder.json(&[&["run"], args].concat())["digest"].clone();
     for name in ["gossip/push.toml", "crdt/counter-partition.toml", "local/baseline.toml"] {
         let file = scenario(name);
         for format in ["toml", "json"] {
@@ -126,7 +117,7 @@ fn show_preserves_the_digest() {
     }
 }
 
-/// `show` normally inlines an editing session. If the result would exceed the size limit for scenarios, it refers to the file.
+/// `show` normally inlines a recorded text-editing session. A session too large for a scenario stays in its own file.
 #[test]
 fn show_refers_to_a_long_session_by_its_path() {
     let text = "x".repeat(8_600_000);
@@ -140,7 +131,8 @@ fn show_refers_to_a_long_session_by_its_path() {
         check(&shown, 0, &[]);
         assert_eq!(shown.stderr, "");
         folder.write("below/shown", &shown.stdout);
-        let shown_again = common::end(folder.command(&["show", "shown", "--format", format]).current_dir(folder.path("below")));
+        let shown_again =
+            common::capture(folder.command(&["show", "shown", "--format", format]).current_dir(folder.path("below")));
         assert_eq!(shown_again.stdout, shown.stdout, "{}", shown_again.stderr);
     }
 }
@@ -192,7 +184,7 @@ fn descriptions_match_the_registry() {
         for name in names.chain(protocol.catalogue.iter().copied()) {
             assert!(text.contains(name), "{name} is not in the description of {}: {text}", protocol.name);
         }
-        let unwrapped_text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let unwrapped_text = collapse_whitespace(&text);
         for field in protocol.options {
             assert!(unwrapped_text.contains(field.doc), "{}: {}", protocol.name, field.doc);
         }
@@ -216,7 +208,7 @@ fn crdt_laws_hold_for_every_data_type() {
     let document = json(&["describe", "pn-counter", "--laws", "--format", "json"]);
     assert_eq!((&document["name"], &document["variant"]), (&"pn-counter".into(), &"right".into()));
     assert_eq!(document["coordination_free"], true);
-    for law in document["laws"].as_array().unwrap() {
+    for law in items(&document["laws"]) {
         assert!(law["histories"].as_u64().unwrap() > 1_000, "{law}");
         assert_eq!(law["holds"].as_bool().unwrap(), law["counterexample"].is_null(), "{law}");
     }
@@ -231,13 +223,13 @@ fn planted_mistakes_break_the_expected_laws() {
     ] {
         let args = ["describe", protocol, "--laws", "--variant", variant];
         let document = json(&[&args[..], &["--format", "json"]].concat());
-        let law = document["laws"].as_array().unwrap().iter().find(|law| law["name"] == broken_law).unwrap();
+        let law = items(&document["laws"]).iter().find(|law| law["name"] == broken_law).unwrap();
         let counterexample = law["counterexample"].as_str().unwrap_or_else(|| panic!("{protocol}: {law}"));
         assert_eq!(document["coordination_free"], false);
         let output = run(&args);
         check(&output, 0, &[]);
         assert_fits_80_columns(&output.stdout);
-        let unwrapped_text = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        let unwrapped_text = collapse_whitespace(&output.stdout);
         assert!(unwrapped_text.contains(&format!("counterexample: {counterexample}")), "{unwrapped_text}");
         assert!(unwrapped_text.contains("Needs coordination"), "{unwrapped_text}");
     }
@@ -314,7 +306,7 @@ fn new_never_overwrites_files_and_links_the_schema() {
 }
 
 #[test]
-fn new_writes_a_program_that_leaves_out_the_built_in_protocols() {
+fn new_creates_a_crate_without_the_built_in_protocols() {
     let folder = TestFolder::new();
     check(&folder.run(&["new", "my-own", "--crate"]), 0, &["cd my-own && cargo test"]);
     let manifest: toml::Table = toml::from_str(&folder.read("my-own/Cargo.toml")).unwrap();
@@ -329,10 +321,8 @@ fn new_writes_a_program_that_leaves_out_the_built_in_protocols() {
 fn subcommand_names() -> Vec<String> {
     let help = run(&["--help"]).stdout;
     let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    listed
-        .filter(|line| line.starts_with("  ") && !line.starts_with("   "))
-        .filter_map(|line| line.split_whitespace().next().map(str::to_string))
-        .collect()
+    let first_lines = listed.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
+    first_lines.filter_map(|line| line.split_whitespace().next().map(str::to_string)).collect()
 }
 
 /// Runs the `Example:` line from the help of each subcommand. Some examples write files, so they run in a temporary folder that
@@ -360,7 +350,7 @@ fn the_example_of_every_command_works() {
 }
 
 #[test]
-fn completions_and_the_manual_page_know_every_command() {
+fn completions_and_the_manual_page_list_every_subcommand() {
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
         let script = run(&["completions", shell]);
         check(&script, 0, &[]);

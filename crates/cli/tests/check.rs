@@ -2,7 +2,7 @@
 
 mod common;
 
-use common::{Ended, TestFolder, end};
+use common::{Output, TestFolder, assert_contains, capture, items};
 use serde_json::Value;
 
 const BASE_SCENARIO: &str = "schema = 1\nname = \"three\"\nseed = 7\nduration = \"2s\"\nnodes = 3\n\n[protocol.gossip]\nfanout = 1\n\
@@ -12,11 +12,6 @@ impl TestFolder {
     /// Writes [`BASE_SCENARIO`] with `expect` as its `[expect]` section and `seeds` as its number of CI seeds.
     fn write_scenario(&self, name: &str, expect: &str, seeds: u32) {
         self.write(name, format!("{BASE_SCENARIO}\n[expect]\n{expect}\n\n[ci]\nseeds = {seeds}\n"));
-    }
-
-    /// Runs a command with `--format json`, and parses its output.
-    fn json(&self, args: &[&str]) -> Value {
-        self.run(&[args, &["--format", "json"]].concat()).json()
     }
 }
 
@@ -86,13 +81,9 @@ fn results_do_not_depend_on_threads_and_the_all_flag_runs_every_seed() {
     folder.write_scenario("b.toml", "soon = \"rate(convergence.time <= 2s) >= 80% with 95% confidence\"", 400);
     let check = |extra_args: &[&str]| folder.run(&[&["check", ".", "--format", "json"], extra_args].concat());
     let single_threaded = check(&["--threads", "1"]);
-    assert_eq!(
-        (single_threaded.status, &single_threaded.stdout),
-        (0, &check(&["--threads", "2"]).stdout),
-        "{}",
-        single_threaded.stderr
-    );
-    let seeds_run = |output: &Ended, file: usize| output.json()["files"][file]["seeds"].as_u64().unwrap();
+    assert_eq!(single_threaded.status, 0, "{}", single_threaded.stderr);
+    assert_eq!(single_threaded.stdout, check(&["--threads", "2"]).stdout);
+    let seeds_run = |output: &Output, file: usize| output.json()["files"][file]["seeds"].as_u64().unwrap();
     // A mean is evaluated only after the last seed, but a rate far from its bound is decided early.
     assert_eq!(seeds_run(&single_threaded, 0), 200);
     assert!(seeds_run(&single_threaded, 1) < 100, "{}", single_threaded.stdout);
@@ -103,25 +94,18 @@ fn results_do_not_depend_on_threads_and_the_all_flag_runs_every_seed() {
 #[test]
 fn ci_jobs_get_summaries_and_annotations() {
     let folder = TestFolder::new();
-    folder.write_scenario(
-        "bad.toml",
-        "agree = \"converges\"\nnever = \"messages.total <= 1\"\nlate = \"p50(convergence.time) >= 2s\"",
-        20,
-    );
+    let expect = "agree = \"converges\"\nnever = \"messages.total <= 1\"\nlate = \"p50(convergence.time) >= 2s\"";
+    folder.write_scenario("bad.toml", expect, 20);
     folder.write("step.md", "before\n");
     let mut command = folder.command(&["check", "bad.toml", "--junit", "out.xml", "--summary", "out.md"]);
-    let output = end(command.env("GITHUB_STEP_SUMMARY", folder.path("step.md")));
+    let output = capture(command.env("GITHUB_STEP_SUMMARY", folder.path("step.md")));
     assert_eq!(output.status, 1, "{}", output.stderr);
     let annotations: Vec<&str> = output.stderr.lines().collect();
     assert_eq!(annotations.len(), 2, "{}", output.stderr);
     // The annotation points to the line of the failed expectation.
     let line = folder.read("bad.toml").lines().position(|line| line.starts_with("never")).unwrap() + 1;
     assert!(annotations[0].starts_with(&format!("::error file=bad.toml,line={line}::messages.total <= 1")), "{}", annotations[0]);
-    assert!(
-        annotations[0].contains("worst seed ") && annotations[0].contains("replay: quorate run bad.toml --seed "),
-        "{}",
-        annotations[0]
-    );
+    assert_contains(annotations[0], &["worst seed ", "replay: quorate run bad.toml --seed "]);
     let (summary, step_summary) = (folder.read("out.md"), folder.read("step.md"));
     assert_eq!(step_summary, format!("before\n{summary}"));
     assert!(summary.contains("| FAIL | `messages.total <= 1` |") && summary.contains("|---|---|---|---|"), "{summary}");
@@ -135,9 +119,9 @@ fn ci_jobs_get_summaries_and_annotations() {
     ] {
         assert!(junit.contains(part), "{part}: {junit}");
     }
-    let again = folder.run(&["check", "bad.toml", "--junit", "again.xml"]);
-    assert_eq!((again.status, folder.read("again.xml")), (1, junit), "the JUnit file must be reproducible");
-    assert_eq!(again.stderr, "", "annotations must appear only in a CI job");
+    let rerun = folder.run(&["check", "bad.toml", "--junit", "again.xml"]);
+    assert_eq!((rerun.status, folder.read("again.xml")), (1, junit), "the JUnit file must be reproducible");
+    assert_eq!(rerun.stderr, "", "annotations must appear only in a CI job");
 }
 
 #[test]
@@ -145,7 +129,7 @@ fn at_most_ten_annotations_are_written() {
     let folder = TestFolder::new();
     let expect: Vec<String> = (0..13).map(|number| format!("e{number} = \"messages.total <= {number}\"")).collect();
     folder.write_scenario("bad.toml", &expect.join("\n"), 2);
-    let output = end(folder.command(&["check", "bad.toml"]).env("GITHUB_STEP_SUMMARY", folder.path("step.md")));
+    let output = capture(folder.command(&["check", "bad.toml"]).env("GITHUB_STEP_SUMMARY", folder.path("step.md")));
     assert_eq!(output.stderr.lines().count(), 10, "{}", output.stderr);
     assert!(output.stdout.contains(" 13 failed"), "{}", output.stdout);
 }
@@ -184,18 +168,16 @@ fn invalid_files_are_reported_before_anything_runs() {
 fn expectations_can_filter_messages_by_kind_and_role() {
     let folder = TestFolder::new();
     let expect = "push = \"messages(kind = push-pull) >= 1\"\nreply = \"mean(bytes(kind = push-pull-reply, per_op)) >= 1B\"\n\
-        all = \"messages(role = protocol) == messages\"";
-    folder.write_scenario("parts.toml", &expect.replace("== messages\"", ">= quorum\""), 5);
+        all = \"messages(role = protocol) >= quorum\"";
+    folder.write_scenario("parts.toml", expect, 5);
     let report = folder.json(&["run", "parts.toml"]);
     let metrics = &report["metrics"];
-    let kinds = report["ledger"]["kinds"].as_array().unwrap();
+    let kinds = items(&report["ledger"]["kinds"]);
     let sum_of = |name: &str, field: &str| kinds.iter().find(|kind| kind["name"] == name).unwrap()[field].as_f64().unwrap();
     let operations = report["operations"]["ok"].as_f64().unwrap();
     assert_eq!(metrics["messages(kind = push-pull)"].as_f64().unwrap(), sum_of("push-pull", "sent"), "{report:#}");
-    assert_eq!(
-        metrics["bytes(kind = push-pull-reply, per_op)"].as_f64().unwrap(),
-        sum_of("push-pull-reply", "bytes") / operations
-    );
+    let bytes_per_operation = sum_of("push-pull-reply", "bytes") / operations;
+    assert_eq!(metrics["bytes(kind = push-pull-reply, per_op)"].as_f64().unwrap(), bytes_per_operation);
     assert_eq!(metrics["messages(role = protocol)"], metrics["messages.total"]);
     assert!(folder.run(&["run", "parts.toml", "--seeds", "3"]).stdout.contains("messages(kind = push-pull)"));
 }

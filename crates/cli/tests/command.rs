@@ -2,10 +2,12 @@
 
 mod common;
 
-use common::{Ended, TestFolder, end, json, quorate, run, scenario};
+use common::{
+    Output, TestFolder, assert_fits_80_columns, assert_has_values, capture, file_names, items, json, keys, quorate, run,
+    scenario, words,
+};
 use serde_json::Value;
-use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::Path;
 use std::process::Stdio;
 
@@ -18,13 +20,13 @@ fn small_scenario(extra_lines: &str) -> String {
 }
 
 /// Runs a scenario given as text.
-fn run_text(text: impl AsRef<[u8]>, flags: &[&str]) -> Ended {
+fn run_text(text: impl AsRef<[u8]>, flags: &[&str]) -> Output {
     TestFolder::with("small.toml", text).run(&[&["run", "small.toml"], flags].concat())
 }
 
 /// Like [`common::check`], but also asserts that standard output is empty after invalid input (2) or a system error (4).
 #[track_caller]
-fn check(output: &Ended, status: i32, messages: &[&str]) {
+fn check(output: &Output, status: i32, messages: &[&str]) {
     common::check(output, status, messages);
     assert!(output.stdout.is_empty() || !matches!(status, 2 | 4), "{}", output.stdout);
 }
@@ -46,37 +48,17 @@ fn verdicts_set_the_exit_status() {
 
 #[test]
 fn invalid_flags_exit_with_2_and_help_with_0() {
-    for flags in [
-        &["run"][..],
-        &["run", "x.toml", "--sed", "1"],
-        &["run", "x.toml", "--seeds", "0"],
-        &["run", "x.toml", "--threads", "0"],
-        &["run", "x.toml", "--seed", "-1"],
-        &["run", "x.toml", "--format", "xml"],
-        &["list", "cheeses"],
-        &["sweep"],
-        &["bench", "W9"],
-        &["validate"],
-        &["show"],
-        &["show", "x.toml", "--format", "yaml"],
-        &["show", "x.toml", "--seeds", "3"],
-        &["describe", "cheese"],
-        &["describe", ""],
-        &["new", "x"],
-        &["new", "--protocol", "gossip"],
-        &["new", "x", "--protocol", "gosip"],
-        &["new", "My First", "--protocol", "gossip"],
-        &["schema", "x"],
-        &["table", "no-such-table"],
-        &["table", "raft-elections", "--seeds", "0"],
-        &["table", "raft-elections", "--format", "svg"],
-        &["table", "raft-elections", "--set", "nodes"],
-        &["completions"],
-        &["completions", "csh"],
-        &["man", "run"],
-        &[],
-    ] {
-        let output = run(flags);
+    #[rustfmt::skip]
+    let invalid_commands = [
+        "run", "run x.toml --sed 1", "run x.toml --seeds 0", "run x.toml --threads 0", "run x.toml --seed -1",
+        "run x.toml --format xml", "show", "show x.toml --format yaml", "show x.toml --seeds 3",
+        "new x", "new --protocol gossip", "new x --protocol gosip", "table no-such-table", "table raft-elections --seeds 0",
+        "table raft-elections --format svg", "table raft-elections --set nodes", "list cheeses", "sweep", "bench W9",
+        "validate", "describe cheese", "schema x", "completions", "completions csh", "man run",
+    ];
+    let unusual_args = [vec![], vec!["describe", ""], vec!["new", "My First", "--protocol", "gossip"]];
+    for flags in invalid_commands.into_iter().map(words).chain(unusual_args) {
+        let output = run(&flags);
         check(&output, 2, &[]);
         assert!(!output.stderr.is_empty(), "{flags:?}");
     }
@@ -150,6 +132,12 @@ fn unreadable_paths_exit_with_4() {
     check(&run(&["run", &format!("{}/x", scenario("gossip/push.toml"))]), 4, &["gossip/push.toml/x"]);
 }
 
+/// Commands that write to standard output. Some of them read the scenario `file`.
+fn printing_commands(file: &str) -> Vec<Vec<&str>> {
+    let without_file = ["list metrics", "--help", "describe", "describe gossip", "schema", "man"].map(words);
+    without_file.into_iter().chain(["run", "show", "validate"].map(|command| vec![command, file])).collect()
+}
+
 #[test]
 fn a_full_disk_exits_with_4() {
     let full = Path::new("/dev/full");
@@ -157,11 +145,8 @@ fn a_full_disk_exits_with_4() {
         return;
     }
     let push = scenario("gossip/push.toml");
-    let commands = [&["run", &push][..], &["run", &push, "--format", "json"], &["list", "metrics"], &["--help"]];
-    let more_commands =
-        [&["describe"][..], &["describe", "gossip"], &["schema"], &["show", &push], &["validate", &push], &["man"]];
-    for args in commands.iter().chain(&more_commands) {
-        let output = end(quorate(args).stdout(File::options().write(true).open(full).unwrap()));
+    for args in printing_commands(&push).into_iter().chain([vec!["run", &push, "--format", "json"]]) {
+        let output = capture(quorate(&args).stdout(File::options().write(true).open(full).unwrap()));
         check(&output, 4, &["standard output"]);
     }
     check(&run(&["run", &push, "--out", "/dev/full"]), 4, &["/dev/full"]);
@@ -180,20 +165,13 @@ fn a_scenario_can_be_read_from_standard_input() {
 #[test]
 fn a_closed_pipe_is_not_an_error() {
     let push = scenario("gossip/push.toml");
-    let commands = [&["run", &push][..], &["list", "metrics"], &["--help"], &["describe"], &["describe", "gossip"], &["schema"]];
-    let table_commands = [&["table"][..], &["table", "split-votes", "--seeds", "1"]];
-    let more_commands =
-        [&["show", &push][..], &["validate", &push], &["new", "x", "--protocol", "gossip"], &["completions", "zsh"], &["man"]];
-    for args in commands.iter().chain(&more_commands).chain(&table_commands) {
-        let mut child = quorate(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let more_commands = ["table", "table split-votes --seeds 1", "new x --protocol gossip", "completions zsh"].map(words);
+    for args in printing_commands(&push).into_iter().chain(more_commands) {
+        let mut child = quorate(&args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         drop(child.stdout.take());
         let output = child.wait_with_output().unwrap();
         assert_eq!((output.status.code(), output.stderr), (Some(0), Vec::new()), "{args:?}");
     }
-}
-
-fn keys(value: &Value) -> Vec<&str> {
-    value.as_object().unwrap().keys().map(String::as_str).collect()
 }
 
 #[test]
@@ -223,21 +201,17 @@ fn the_json_report_of_one_run_has_all_keys() {
 fn the_json_report_of_many_runs_has_all_keys() {
     let skew = scenario("gossip/clock-skew.toml");
     let report = json(&["run", &skew, "--seeds", "30", "--set", "variant=wall-clock", "--format", "json"]);
-    for key in ["seeds", "first_seed", "digest", "verdict", "metrics", "checks", "expectations"] {
-        assert!(!report[key].is_null(), "{key}");
-    }
+    assert_has_values(&report, "seeds first_seed digest verdict metrics checks expectations");
     assert_eq!((&report["seeds"], &report["first_seed"], &report["verdict"]), (&30.into(), &4.into(), &"failed".into()));
-    for statistic in ["mean", "p50", "p90", "p99", "min", "max", "ci95"] {
-        assert!(!report["metrics"]["messages.total"][statistic].is_null(), "{statistic}");
-    }
-    for entry in report["checks"].as_array().unwrap().iter().chain(report["expectations"].as_array().unwrap()) {
+    assert_has_values(&report["metrics"]["messages.total"], "mean p50 p90 p99 min max ci95");
+    for entry in items(&report["checks"]).iter().chain(items(&report["expectations"])) {
         for key in ["failed", "undecided", "first_failed_seed"] {
             assert!(entry.get(key).is_some(), "{key}: {entry}");
         }
     }
     let operations = &report["operations"];
     assert!(operations["answered"].as_u64().unwrap() >= 30 && operations["latency"]["p99"].is_number(), "{operations}");
-    let lost_update_check = &report["checks"].as_array().unwrap().iter().find(|check| check["name"] == "no-lost-update").unwrap();
+    let lost_update_check = items(&report["checks"]).iter().find(|check| check["name"] == "no-lost-update").unwrap();
     assert_eq!(lost_update_check["first_failed_seed"], 4);
 }
 
@@ -262,15 +236,9 @@ fn output_does_not_depend_on_the_environment() {
     let flags = ["run", &file, "--format", "json"];
     let expected = run(&flags);
     check(&expected, 0, &[]);
-    let elsewhere = end(TestFolder::new().command(&flags).envs([
-        ("LC_ALL", "tr_TR.UTF-8"),
-        ("TZ", "Pacific/Chatham"),
-        ("RAYON_NUM_THREADS", "3"),
-        ("COLUMNS", "40"),
-        ("RUST_BACKTRACE", "full"),
-        ("CLICOLOR_FORCE", "1"),
-        ("HOME", "/nowhere"),
-    ]));
+    let unusual_environment = [("LC_ALL", "tr_TR.UTF-8"), ("TZ", "Pacific/Chatham"), ("HOME", "/nowhere"), ("COLUMNS", "40")];
+    let tool_settings = [("RAYON_NUM_THREADS", "3"), ("RUST_BACKTRACE", "full"), ("CLICOLOR_FORCE", "1")];
+    let elsewhere = capture(TestFolder::new().command(&flags).envs(unusual_environment).envs(tool_settings));
     assert_eq!(expected.stdout, elsewhere.stdout);
     assert_eq!(expected.stdout, run(&["run", &file, "--format", "json", "--twice"]).stdout);
 }
@@ -303,27 +271,20 @@ fn writing_a_result_leaves_no_temporary_files() {
         check(&output, 0, &[]);
         assert!(output.stdout.starts_with("HELD"), "{}", output.stdout);
     }
-    let entries = fs::read_dir(folder.path("new/folder")).unwrap();
-    let names: BTreeSet<String> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
-    assert!(names.iter().eq(["history.jsonl", "report.json"]), "{names:?}");
+    assert_eq!(file_names(&folder.path("new/folder")), ["history.jsonl", "report.json"]);
     assert_eq!(folder.read("new/folder/report.json"), run(&["run", &push, "--format", "json"]).stdout);
 }
 
 #[test]
 fn reports_fit_one_screen_and_have_colors_only_on_demand() {
-    for name in common::scenarios().iter().filter(|name| *name != "gossip/bench.toml" && !common::LONG.contains(&&***name)) {
+    for name in common::fast_scenarios().iter().filter(|name| *name != "gossip/bench.toml") {
         let file = scenario(name);
         for flags in [&[][..], &["--full"], &["--seeds", "2"]] {
-            let text = end(quorate(&["run", &file]).args(flags)).stdout;
+            let text = capture(quorate(&["run", &file]).args(flags)).stdout;
             // A line with a path may be longer, because paths are never wrapped.
-            for line in text.lines().filter(|line| !line.contains(&file)) {
-                assert!(line.chars().count() <= 80, "{name}: {line}");
-            }
+            text.lines().filter(|line| !line.contains(&file)).for_each(assert_fits_80_columns);
             assert!(!text.contains('\x1b'), "{name}");
-            assert!(
-                flags.contains(&"--full") || text.lines().count() <= 32,
-                "{name} {flags:?} takes more than one screen:\n{text}"
-            );
+            assert!(flags.contains(&"--full") || text.lines().count() <= 32, "{name} {flags:?} exceeds one screen:\n{text}");
         }
     }
     let coloured = |color: &str| run(&["run", &scenario("gossip/push.toml"), "--color", color]).stdout.contains('\x1b');
@@ -345,7 +306,7 @@ fn the_verify_flag_does_not_change_the_digest() {
     let verified = json(&["run", &file, "--format", "json", "--verify"]);
     assert_eq!(plain["digest"], verified["digest"]);
     assert!(verified["verified"]["digests"].as_u64().unwrap() > 0);
-    assert!(verified["checks"].as_array().unwrap().iter().any(|check| check["name"] == "verified" && check["verdict"] == "ok"));
+    assert!(items(&verified["checks"]).iter().any(|check| check["name"] == "verified" && check["verdict"] == "ok"));
 }
 
 #[test]
@@ -360,29 +321,23 @@ fn lists_match_the_registries() {
         let mut names: Vec<&str> = entries.iter().map(|entry| entry["name"].as_str().unwrap()).collect();
         names.sort_unstable();
         names.dedup();
-        assert_eq!(names.len(), entries.len(), "{kind} are listed once each");
+        assert_eq!(names.len(), entries.len(), "the list of {kind} has duplicates");
         let text = run(&["list", kind]);
         check(&text, 0, &[]);
-        assert!(text.stdout.lines().all(|line| line.chars().count() <= 80), "{}", text.stdout);
+        assert_fits_80_columns(&text.stdout);
     }
     for protocol in json(&["list", "protocols", "--format", "json"]).as_array().unwrap() {
-        for key in ["family", "source", "variants", "catalogue", "scenarios"] {
-            assert!(!protocol[key].is_null(), "{key}: {protocol}");
-        }
+        assert_has_values(protocol, "family source variants catalogue scenarios");
     }
 }
 
 #[test]
 fn quick_benchmarks_run_and_have_all_keys() {
     let report = json(&["bench", "--quick", "--format", "json"]);
-    for workload in report["workloads"].as_array().unwrap() {
-        for key in ["name", "nodes", "events_per_second", "hold_per_second", "engine_over_hold", "bytes_per_node", "digest"] {
-            assert!(!workload[key].is_null(), "{key}: {workload}");
-        }
+    for workload in items(&report["workloads"]) {
+        assert_has_values(workload, "name nodes events_per_second hold_per_second engine_over_hold bytes_per_node digest");
     }
-    for data_type in report["types"].as_array().unwrap() {
-        for key in ["name", "operations", "operations_per_second", "merges_per_second", "delta_over_state", "digest"] {
-            assert!(!data_type[key].is_null(), "{key}: {data_type}");
-        }
+    for data_type in items(&report["types"]) {
+        assert_has_values(data_type, "name operations operations_per_second merges_per_second delta_over_state digest");
     }
 }

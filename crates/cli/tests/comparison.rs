@@ -1,15 +1,15 @@
-//! Tests comparisons, the tables whose rows are mechanisms, and `quorate advise`.
+//! Tests `quorate advise` and comparisons: tables with one row per mechanism, which is a protocol with certain options.
 
 mod common;
 
-use common::{TestFolder, json, root, run};
+use common::{TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, items, json, root, run};
 use quorate_lab::table;
 use quorate_lab::text::Source;
 use quorate_lab::text::schema::{COMPARISON, Key, ValueShape};
 use serde_json::Value;
 use std::fs;
 
-/// A comparison that uses the built-in declarations.
+/// A comparison of two mechanisms that the built-in table `guarantees` declares.
 const SMALL: &str = r#"schema = 1
 name = "small"
 summary = "Two mechanisms."
@@ -31,13 +31,12 @@ values = { Raft = "2 * (n - 1)" }
 
 fn run_small(table: &str, flags: &[&str]) -> Value {
     let output = TestFolder::with("small.toml", table).run(&[&["table", "small.toml", "--format", "json"], flags].concat());
-    assert_eq!((output.status, output.stderr.as_str()), (0, ""));
-    output.json()
+    serde_json::from_str(&output.success()).unwrap()
 }
 
 fn cell<'d>(document: &'d Value, row: &str, column: &str) -> &'d Value {
-    let column = document["columns"].as_array().unwrap().iter().position(|name| name == column).expect(column);
-    &document["rows"].as_array().unwrap().iter().find(|other| other["name"] == row).expect(row)["cells"][column]
+    let column = items(&document["columns"]).iter().position(|name| name == column).expect(column);
+    &items(&document["rows"]).iter().find(|other| other["name"] == row).expect(row)["cells"][column]
 }
 
 #[test]
@@ -53,7 +52,7 @@ fn every_protocol_is_in_the_table_of_guarantees() {
 fn costs_match_their_closed_forms_at_several_sizes() {
     for nodes in ["nodes=4", "nodes=7"] {
         let document = json(&["table", "costs", "--set", nodes, "--seeds", "1", "--format", "json"]);
-        let cells = document["rows"].as_array().unwrap().iter().flat_map(|row| row["cells"].as_array().unwrap());
+        let cells = items(&document["rows"]).iter().flat_map(|row| items(&row["cells"]));
         let with_closed_form: Vec<&Value> = cells.filter(|cell| !cell["closed_form"].is_null()).collect();
         assert!(with_closed_form.len() >= 15, "{nodes}: {}", with_closed_form.len());
         with_closed_form.iter().for_each(|cell| assert_eq!(cell["measured"], cell["closed_form"], "{nodes}: {cell}"));
@@ -61,36 +60,36 @@ fn costs_match_their_closed_forms_at_several_sizes() {
 }
 
 #[test]
-fn words_follow_the_runs() {
-    let words = |document: &Value, row: &str| ["minority", "promise"].map(|column| cell(document, row, column)["word"].clone());
-    let right = run_small(SMALL, &[]);
-    assert_eq!(words(&right, "no coordination"), ["works", "own writes only"]);
-    assert_eq!(cell(&right, "Raft", "promise")["word"], "linearizable");
-    assert_ne!(cell(&right, "Raft", "minority")["word"], "works");
+fn availability_and_guarantees_are_derived_from_the_runs() {
+    let labels = |document: &Value, row: &str| ["minority", "promise"].map(|column| cell(document, row, column)["word"].clone());
+    let correct = run_small(SMALL, &[]);
+    assert_eq!(labels(&correct, "no coordination"), ["works", "own writes only"]);
+    assert_eq!(cell(&correct, "Raft", "promise")["word"], "linearizable");
+    assert_ne!(cell(&correct, "Raft", "minority")["word"], "works");
 
     // A failover loses acknowledged writes, so clients do not even read their own.
     let asynchronous = run_small(&SMALL.replace("no coordination", "leader, asynchronous"), &[]);
-    assert_eq!(words(&asynchronous, "leader, asynchronous"), ["works", "eventual"]);
+    assert_eq!(labels(&asynchronous, "leader, asynchronous"), ["works", "eventual"]);
 
-    // A planted mistake must cost the guarantee: a primary that is not fenced serves the minority.
+    // A planted mistake must lose the guarantee: a primary that is not fenced serves the minority.
     let planted = "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"primary-backup\"\nnodes-after = 1\n\
         options = { failover = \"view-server\" }\nset = { variant = \"two-primaries\" }\n";
-    let wrong = run_small(&format!("{SMALL}\n{planted}"), &[]);
-    assert_eq!(cell(&wrong, "Raft", "minority")["word"], "works");
-    assert_ne!(cell(&wrong, "Raft", "promise")["word"], "linearizable");
+    let broken = run_small(&format!("{SMALL}\n{planted}"), &[]);
+    assert_eq!(cell(&broken, "Raft", "minority")["word"], "works");
+    assert_ne!(cell(&broken, "Raft", "promise")["word"], "linearizable");
 }
 
 #[test]
-fn quorums_that_are_too_small_cost_only_the_guarantee_against_liars() {
+fn too_small_quorums_lose_only_byzantine_fault_tolerance() {
     let table = SMALL.replace("\"no coordination\", \"Raft\"]", "\"PBFT\"]");
-    let right = run_small(&table, &["--set", "nodes=4"]);
-    assert_eq!(cell(&right, "PBFT", "promise")["word"], "linearizable, one liar");
-    // The three others are a quorum, but the client of the fourth cannot reach them.
-    assert_eq!(cell(&right, "PBFT", "minority")["word"], "waits");
+    let correct = run_small(&table, &["--set", "nodes=4"]);
+    assert_eq!(cell(&correct, "PBFT", "promise")["word"], "linearizable, one liar");
+    // The majority of three nodes is a quorum, but the client of the isolated node cannot reach it.
+    assert_eq!(cell(&correct, "PBFT", "minority")["word"], "waits");
     assert_eq!(cell(&run_small(&table, &["--set", "nodes=3"]), "PBFT", "promise")["word"], "linearizable");
     let planted = "[[mechanisms]]\nname = \"PBFT\"\nprotocol = \"pbft\"\nset = { variant = \"three-f\" }\n";
-    let wrong = run_small(&format!("{table}\n{planted}"), &["--set", "nodes=4"]);
-    assert_eq!(cell(&wrong, "PBFT", "promise")["word"], "linearizable");
+    let broken = run_small(&format!("{table}\n{planted}"), &["--set", "nodes=4"]);
+    assert_eq!(cell(&broken, "PBFT", "promise")["word"], "linearizable");
 }
 
 #[test]
@@ -110,18 +109,19 @@ fn claims_are_judged_by_the_measurements() {
 }
 
 #[test]
-fn dollars_follow_the_price_file_and_the_volume() {
+fn costs_in_dollars_depend_on_the_price_file_and_the_volume() {
     let folder = TestFolder::with("small.toml", SMALL);
     folder.write("mine.csv", "in-zone, 0GB, 0\nin-region, 0GB, 0\nbetween-regions, 0GB, 0\nbetween-regions, 1GB, 1\n");
     let dollars = |flags: &[&str]| {
-        let document = folder.run(&[&["table", "small.toml", "--format", "json"], flags].concat()).json();
+        let document = folder.json(&[&["table", "small.toml"], flags].concat());
         cell(&document, "Raft", "price")["measured"].as_f64().unwrap()
     };
-    let gigabytes_a_million = dollars(&[]) / 0.02;
-    assert!((0.3..1.0).contains(&gigabytes_a_million), "eight small messages a change: {gigabytes_a_million}");
+    // The default volume is a million changes.
+    let gigabytes = dollars(&[]) / 0.02;
+    assert!((0.3..1.0).contains(&gigabytes), "eight small messages per change: {gigabytes}");
     assert_eq!(dollars(&["--set", "prices=mine.csv"]), 0.0);
     let beyond_free_tier = dollars(&["--set", "prices=mine.csv", "--set", "changes=10_000_000"]);
-    assert!((beyond_free_tier - (10.0 * gigabytes_a_million - 1.0)).abs() < 1e-9, "{beyond_free_tier}");
+    assert!((beyond_free_tier - (10.0 * gigabytes - 1.0)).abs() < 1e-9, "{beyond_free_tier}");
 }
 
 #[test]
@@ -129,12 +129,12 @@ fn quorate_run_repeats_the_runs_of_a_cell() {
     let document = run_small(SMALL, &["--seeds", "2"]);
     let cell = cell(&document, "Raft", "minority");
     let mut args = vec!["run", cell["scenario"].as_str().unwrap(), "--seeds", "2", "--format", "json"];
-    args.extend(cell["set"].as_array().unwrap().iter().flat_map(|set| ["--set", set.as_str().unwrap()]));
+    args.extend(items(&cell["set"]).iter().flat_map(|set| ["--set", set.as_str().unwrap()]));
     assert_eq!(json(&args)["digest"], cell["digest"]);
 }
 
 #[test]
-fn every_format_has_the_cells_with_any_number_of_threads() {
+fn every_format_shows_the_cells_regardless_of_the_thread_count() {
     let folder = TestFolder::with("small.toml", SMALL);
     for format in ["text", "md", "csv", "json"] {
         let print = |threads| folder.run(&["table", "small.toml", "--format", format, "--threads", threads]).stdout;
@@ -143,13 +143,13 @@ fn every_format_has_the_cells_with_any_number_of_threads() {
         assert_eq!(output, print("3"), "{format}");
     }
     assert_eq!(folder.run(&["table", "small.toml", "--plot", "small.svg"]).status, 0);
-    assert!(fs::read_to_string(folder.path("small.svg")).unwrap().contains("no coordination"));
+    assert!(folder.read("small.svg").contains("no coordination"));
     assert_eq!(folder.run(&["report", "small.toml", "--out", "small.html"]).status, 0);
-    assert!(fs::read_to_string(folder.path("small.html")).unwrap().contains(">own writes only</td>"));
+    assert!(folder.read("small.html").contains(">own writes only</td>"));
 }
 
 #[test]
-fn mistakes_are_reported_in_the_words_of_the_file() {
+fn errors_quote_the_invalid_part_of_the_file() {
     for (from, to, message) in [
         ("\"Raft\"]", "\"Rafft\"]", "there is no mechanism \"Rafft\"; did you mean \"Raft\"?"),
         ("\"messages\"", "\"mesages\"", "did you mean \"messages\"?"),
@@ -163,7 +163,7 @@ fn mistakes_are_reported_in_the_words_of_the_file() {
         ("[[claims]]", "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"raft\"\noptions = { bach = 1 }\n[[claims]]", "\"batch\""),
     ] {
         let output = TestFolder::with("small.toml", SMALL.replacen(from, to, 1)).run(&["validate", "small.toml"]);
-        let text = output.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+        let text = collapse_whitespace(&output.stderr);
         assert!(output.status == 2 && text.contains(message) && text.contains("small.toml:"), "{to}: {}", output.stderr);
     }
     for (flag, message) in [("nodes=2", "from 3 to"), ("protocol.gossip.fanout=2", "no mechanism of this table")] {
@@ -173,7 +173,7 @@ fn mistakes_are_reported_in_the_words_of_the_file() {
 }
 
 #[test]
-fn advice_follows_the_needs() {
+fn advice_depends_on_the_requirements() {
     for (flags, advice) in [
         ("--commutes yes --fresh-reads no --offline-writes yes", Some("CRDT counter")),
         ("--commutes no --fresh-reads yes --network five-regions", Some("Raft")),
@@ -185,19 +185,16 @@ fn advice_follows_the_needs() {
         assert_eq!(json(&args)["advice"].as_str(), advice, "{flags}");
     }
     let output = run(&["advise", "--commutes", "no", "--fresh-reads", "no", "--network", "20ms"]);
-    assert!(
-        output.stdout.contains("Advice: ") && output.stdout.lines().all(|line| line.chars().count() <= 80),
-        "{}",
-        output.stdout
-    );
+    assert_contains(&output.stdout, &["Advice: "]);
+    assert_fits_80_columns(&output.stdout);
 }
 
 #[test]
-fn advice_names_ties_and_prefers_no_view_server() {
+fn advice_reports_ties_and_prefers_a_mechanism_without_a_view_server() {
     let document = json(&["advise", "--format", "json", "--commutes", "no", "--fresh-reads", "yes"]);
     assert_eq!(document["advice"], "Raft");
     assert_eq!(document["tied"], serde_json::json!(["leader, synchronous"]));
-    let pbft = document["alternatives"].as_array().unwrap().iter().find(|other| other["name"] == "PBFT").unwrap();
+    let pbft = items(&document["alternatives"]).iter().find(|other| other["name"] == "PBFT").unwrap();
     assert_eq!(pbft["gives_up"][0], "changes on both sides of the partition");
 }
 

@@ -4,21 +4,17 @@
 
 mod common;
 
-use common::TestFolder;
+use common::{TestFolder, file_names};
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const STEPS: [&str; 4] = ["Predict", "Run", "Change", "Explain"];
-/// May stand between a command and its report or picture, to hide the answer to a question.
-const FOLD: &str = "\n<details>\n<summary>Answer</summary>\n";
+/// The start of a collapsed section, which may precede a report or picture to hide the answer to a question.
+const COLLAPSED_SECTION: &str = "\n<details>\n<summary>Answer</summary>\n";
 
 fn course_folder() -> PathBuf {
     common::root().join("docs/course")
-}
-
-fn file_names(folder: &Path) -> BTreeSet<String> {
-    fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
 }
 
 /// The file name and the text of each lesson.
@@ -70,7 +66,8 @@ fn lessons_show_the_actual_reports_and_pictures() {
             let is_plain = command.chars().all(|character| character.is_ascii_alphanumeric() || " -./=".contains(character));
             assert!(is_plain, "{name}: {command:?} must be one line that needs no quotes");
             let words: Vec<&str> = command.split(' ').collect();
-            let (fold, following) = following.strip_prefix(FOLD).map_or(("", following), |rest| (FOLD, rest));
+            let (section_start, following) =
+                following.strip_prefix(COLLAPSED_SECTION).map_or(("", following), |rest| (COLLAPSED_SECTION, rest));
             let following = match words[..] {
                 ["quorate", "run", ..] => check_report(&words[1..], following),
                 ["quorate", "trace", .., "--out", file] => {
@@ -80,11 +77,11 @@ fn lessons_show_the_actual_reports_and_pictures() {
                 }
                 _ => panic!("{name}: {command:?} is neither `quorate run` nor `quorate trace ... --out FILE`"),
             };
-            actual += &format!("```sh\n{command}\n```\n{fold}{following}");
+            actual += &format!("```sh\n{command}\n```\n{section_start}{following}");
         }
         common::assert_golden(&course_folder().join(name), &actual);
     }
-    assert_eq!(file_names(&course_folder().join("pictures")), pictures, "every picture comes from a command");
+    assert_eq!(file_names(&course_folder().join("pictures")), Vec::from_iter(pictures), "every picture must come from a command");
 }
 
 #[test]

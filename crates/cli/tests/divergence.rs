@@ -1,5 +1,5 @@
-//! Tests that `run --twice` reports the first differing event of a nondeterministic actor. This binary has two roles: without
-//! arguments it is the test, which starts it again with `run` to act as a `quorate` command that includes such an actor.
+//! Tests that `run --twice` reports the first differing event of a nondeterministic actor. Without arguments, this binary is the
+//! test. The test starts the same binary with the argument `run`, which makes it a `quorate` command that includes such an actor.
 
 use quorate::objects::broadcast::{Broadcast, Request, Response};
 use quorate::prelude::*;

@@ -104,11 +104,11 @@ struct SessionGenerator {
     /// `received[a][b]` is the number of transactions of author `b` that author `a` has received.
     received: Vec<Vec<usize>>,
     /// The latest transaction of each author, as an index into `txns`.
-    last: Vec<Option<usize>>,
+    latest_txn: Vec<Option<usize>>,
     txns: Vec<Value>,
 }
 
-/// Every author deletes the marker in their second transaction.
+/// The number of transactions after which each author has deleted the marker.
 const MARKER_DELETED_AFTER: usize = 2;
 
 impl SessionGenerator {
@@ -117,7 +117,7 @@ impl SessionGenerator {
         let mut session = SessionGenerator {
             lines: vec![vec![String::new()]; authors],
             received: vec![vec![0; authors]; authors],
-            last: vec![None; authors],
+            latest_txn: vec![None; authors],
             txns: Vec::new(),
         };
         session.add_transaction(0, None, json!([[0, 0, format!("#{}", "\n".repeat(authors - 1))]]), String::new());
@@ -183,9 +183,9 @@ impl SessionGenerator {
     /// `author` and, if given, of `other`.
     fn add_transaction(&mut self, author: usize, other: Option<usize>, patches: Value, line: String) {
         let mut parents: Vec<usize> =
-            [Some(author), other].into_iter().flatten().filter_map(|parent_author| self.last[parent_author]).collect();
+            [Some(author), other].into_iter().flatten().filter_map(|parent_author| self.latest_txn[parent_author]).collect();
         parents.dedup();
-        self.last[author] = Some(self.txns.len());
+        self.latest_txn[author] = Some(self.txns.len());
         self.txns.push(json!({ "agent": author, "parents": parents, "patches": patches }));
         self.lines[author].push(line);
         self.received[author][author] += 1;

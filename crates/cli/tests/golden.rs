@@ -1,6 +1,6 @@
-//! Golden tests of digests, the README's sample report and the schema files. `golden-digests.txt` lists the digest of every
-//! scenario at its default seed; digests must be the same in debug and release builds and on all platforms. `QUORATE_BLESS=1
-//! cargo test -p quorate --test golden` updates the files. Say in the commit message why digests changed.
+//! Golden tests of digests, the README's sample report and the schema files. A digest is a hash of everything that happened in a
+//! run. `golden-digests.txt` lists one per scenario, which must be the same in debug and release builds and on all platforms.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test golden` updates the files. Say in the commit message why digests changed.
 
 mod common;
 
@@ -11,7 +11,7 @@ use std::path::Path;
 fn digests_of_all_scenarios_are_unchanged() {
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden-digests.txt");
     let mut digests = String::new();
-    for name in common::scenarios().into_iter().filter(|name| !common::LONG.contains(&&**name)) {
+    for name in common::fast_scenarios() {
         let report = common::json(&["run", &common::scenario(&name), "--format", "json"]);
         assert_eq!(report["verdict"], "held", "{name}: {}", report["expectations"]);
         writeln!(digests, "{name} {}", report["digest"].as_str().unwrap()).unwrap();
@@ -24,14 +24,9 @@ fn the_readme_shows_the_actual_output() {
     let path = common::root().join("README.md");
     let readme = std::fs::read_to_string(&path).unwrap();
     let (before, rest) = readme.split_once("<!-- report -->\n").expect("<!-- report --> in the README");
-    let (sample, after) = rest.split_once("<!-- /report -->").expect("<!-- /report --> in the README");
-    let actual = common::end(common::quorate(&["run", "raft/wan-failover"]).current_dir(common::root()));
-    let expected = format!("```text\n$ quorate run raft/wan-failover\n{}```\n", actual.stdout);
-    if common::blesses() {
-        std::fs::write(&path, format!("{before}<!-- report -->\n{expected}<!-- /report -->{after}")).unwrap();
-    } else {
-        assert_eq!(sample, expected, "bless it with QUORATE_BLESS=1 cargo test -p quorate --test golden");
-    }
+    let (_, after) = rest.split_once("<!-- /report -->").expect("<!-- /report --> in the README");
+    let sample = format!("```text\n$ quorate run raft/wan-failover\n{}```\n", common::run(&["run", "raft/wan-failover"]).stdout);
+    common::assert_golden(&path, &format!("{before}<!-- report -->\n{sample}<!-- /report -->{after}"));
 }
 
 #[test]
@@ -62,6 +57,5 @@ fn the_registry_lists_all_scenarios() {
     listed.sort();
     let mut on_disk = common::scenarios();
     on_disk.retain(|file| !file.starts_with("costs/"));
-    on_disk.sort();
     assert_eq!(listed, on_disk);
 }

@@ -1,29 +1,30 @@
-//! `quorate history check`: verdicts, limits, error messages, and the histories that runs write.
+//! Tests `quorate history`, which checks recorded client histories: verdicts, limits, error messages, and file formats.
 
 mod common;
 
-use common::{Ended, TestFolder, end, json, quorate, root, run, scenario};
+use common::{
+    Output, TestFolder, assert_contains, assert_fits_80_columns, capture, items, json, keys, quorate, root, run, scenario,
+};
 use std::fs;
 use std::io::Write;
 use std::process::Stdio;
 
 /// Checks a history given as text.
-fn check_text(text: impl AsRef<[u8]>, flags: &[&str]) -> Ended {
+fn check_text(text: impl AsRef<[u8]>, flags: &[&str]) -> Output {
     TestFolder::with("h.jsonl", text).run(&[&["history", "check", "h.jsonl"], flags].concat())
 }
 
-/// Asserts the exit status, and that the output contains these parts.
-fn check(ended: &Ended, status: i32, parts: &[&str]) {
-    let text = format!("{}{}", ended.stdout, ended.stderr);
-    assert_eq!(ended.status, status, "{text}");
-    for part in parts {
-        assert!(text.contains(part), "{text}\ndoes not contain\n{part}");
-    }
+/// Asserts the exit status, and that standard output or standard error contains each of `parts`.
+#[track_caller]
+fn check(output: &Output, status: i32, parts: &[&str]) {
+    let text = format!("{}{}", output.stdout, output.stderr);
+    assert_eq!(output.status, status, "{text}");
+    assert_contains(&text, parts);
 }
 
 const HEADER: &str = "{\"history\":\"quorate/1\",\"model\":\"register\",\"init\":null}\n";
 
-/// A line of a history: a write of `id`. If `end` is "null", the client got no response.
+/// A line of a history: process `id` writes the value `id`. If `end` is "null", the client got no response.
 fn write(id: u32, invoke: u32, end: &str) -> String {
     let status = if end == "null" { "unknown" } else { "ok" };
     format!(
@@ -72,24 +73,23 @@ fn examples_in_the_manual_show_the_actual_output() {
 }
 
 #[test]
-fn text_is_at_most_eighty_columns() {
+fn evidence_fits_80_columns() {
     let text = run(&["history", "check", "docs/histories", "--check", "linearizable"]).stdout;
     // Verdicts are never wrapped, however long the path, so that they can be found with grep.
-    assert!(text.lines().filter(|line| line.starts_with(' ')).all(|line| line.chars().count() <= 80), "{text}");
+    text.lines().filter(|line| line.starts_with(' ')).for_each(assert_fits_80_columns);
 }
 
 #[test]
-fn a_folder_means_all_histories_below_it() {
-    let ended = run(&["history", "check", "docs/histories"]);
-    check(&ended, 1, &["register.jsonl", "stale-read.jsonl", "write-skew.jsonl", "1 ok, 2 violated"]);
+fn all_histories_below_a_folder_are_checked() {
+    let output = run(&["history", "check", "docs/histories"]);
+    check(&output, 1, &["register.jsonl", "stale-read.jsonl", "write-skew.jsonl", "1 ok, 2 violated"]);
     check(&run(&["history", "check", "docs/decisions"]), 4, &["no file below it ends in .jsonl"]);
 }
 
 #[test]
 fn json_output_is_an_object_for_one_file_and_a_list_for_several() {
     let one = json(&["history", "check", "docs/histories/stale-read.jsonl", "--format", "json"]);
-    let keys: Vec<&str> = one.as_object().unwrap().keys().map(String::as_str).collect();
-    assert_eq!(keys, ["file", "model", "check", "verdict", "evidence"]);
+    assert_eq!(keys(&one), ["file", "model", "check", "verdict", "evidence"]);
     assert_eq!(one["verdict"], "violation");
     assert!(!one["evidence"]["text"].as_str().unwrap().is_empty());
     let many = json(&["history", "check", "docs/histories", "--format", "json"]);
@@ -102,8 +102,8 @@ fn violations_are_drawn_on_a_page() {
     let folder = TestFolder::new();
     let history = |name: &str| root().join("docs/histories").join(name).display().to_string();
     let (stale, skew) = (history("stale-read.jsonl"), history("write-skew.jsonl"));
-    let ended = folder.run(&["history", "check", &stale, "--html", "stale.html"]);
-    check(&ended, 1, &["violation", "linearizable"]);
+    let output = folder.run(&["history", "check", &stale, "--html", "stale.html"]);
+    check(&output, 1, &["violation", "linearizable"]);
     let page = folder.read("stale.html");
     assert!(page.contains("class=\"bar wrong\"") && page.contains("<li class=\"wrong\">process 2&#39;s read 1"), "{page}");
     check(&folder.run(&["history", "check", &skew, &stale, "--html", "both.html"]), 1, &["2 violated"]);
@@ -116,7 +116,7 @@ fn violations_are_drawn_on_a_page() {
 
 #[test]
 fn assumptions_about_keys_find_more_violations() {
-    // The second process reads an old value, which a serial order explains if nothing is known about the key.
+    // The second process reads an old value, which is serializable unless the key is assumed to be linearizable.
     let transaction = |id: u32, access: &str| {
         format!(
             "{{\"id\":{id},\"process\":{id},\"op\":\"txn\",\"value\":[{}],\"result\":[{access}],\"status\":\"ok\",\"invoke\":{id},\"return\":{id}}}\n",
@@ -144,8 +144,8 @@ fn invalid_histories_are_reported_with_their_line() {
     check(&check_text(valid.replace("\"return\":5", "\"return\":0"), &[]), 2, &["h.jsonl:2:", "is before \"invoke\""]);
     check(&check_text(valid.replace("register", "registre"), &[]), 2, &["h.jsonl:1:", "\"registre\""]);
     check(&check_text(valid.clone() + &write(0, 6, "7"), &[]), 2, &["h.jsonl:3:", "is already used"]);
-    let twice = valid.clone() + &write(1, 2, "7").replace("\"process\":1", "\"process\":0");
-    check(&check_text(&twice, &[]), 2, &["h.jsonl:3:", "two operations open"]);
+    let overlapping = valid.clone() + &write(1, 2, "7").replace("\"process\":1", "\"process\":0");
+    check(&check_text(&overlapping, &[]), 2, &["h.jsonl:3:", "two operations open"]);
     check(&check_text(&valid, &["--check", "serializable"]), 2, &["does not support register histories", "linearizable"]);
     check(&check_text(&valid, &["--check", "serialisable"]), 2, &["serializable"]);
     check(&check_text(&valid, &["--model", "registr"]), 2, &["register"]);
@@ -157,22 +157,21 @@ fn invalid_histories_are_reported_with_their_line() {
     assert!(document["verdict"].is_null() && document["error"]["line"] == 1, "{document}");
 }
 
-#[test]
-fn an_endless_pipe_gives_the_verdict_unknown() {
-    let mut command = quorate(&["history", "check", "-", "--memory", "4MB"]);
+/// Checks an endless history on standard input. `chunk` gives the text with each index, until the command stops reading.
+fn check_endless_input(flags: &[&str], chunk: fn(u32) -> String) -> std::process::Output {
+    let mut command = quorate(&[&["history", "check", "-"], flags].concat());
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut pipe = child.stdin.take().unwrap();
-    let writer = std::thread::spawn(move || {
-        let mut id = 0;
-        // The writer ends when the command stops reading.
-        let mut pipe_is_open = pipe.write_all(HEADER.as_bytes()).is_ok();
-        while pipe_is_open {
-            pipe_is_open = pipe.write_all(write(id, id, &id.to_string()).as_bytes()).is_ok();
-            id += 1;
-        }
-    });
+    let writer = std::thread::spawn(move || (0..).try_for_each(|index| pipe.write_all(chunk(index).as_bytes())));
     let output = child.wait_with_output().unwrap();
-    writer.join().unwrap();
+    writer.join().unwrap().unwrap_err();
+    output
+}
+
+#[test]
+fn an_endless_pipe_gives_the_verdict_unknown() {
+    let line = |index: u32| index.checked_sub(1).map_or(HEADER.to_string(), |id| write(id, id, &id.to_string()));
+    let output = check_endless_input(&["--memory", "4MB"], line);
     assert_eq!(output.status.code(), Some(3));
     let output = String::from_utf8(output.stdout).unwrap();
     assert!(output.contains("the 4000000 bytes of memory allowed are used up"), "{output}");
@@ -180,14 +179,9 @@ fn an_endless_pipe_gives_the_verdict_unknown() {
 
 #[test]
 fn endless_lines_are_rejected() {
-    let mut child =
-        quorate(&["history", "check", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut pipe = child.stdin.take().unwrap();
-    let writer = std::thread::spawn(move || while pipe.write_all(&[b' '; 1 << 16]).is_ok() {});
-    let output = child.wait_with_output().unwrap();
-    writer.join().unwrap();
+    let output = check_endless_input(&[], |_| " ".repeat(1 << 16));
     assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8(output.stderr).unwrap().contains("-:1:"), "names the line");
+    assert!(String::from_utf8(output.stderr).unwrap().contains("-:1:"), "the error must name the line");
 }
 
 #[test]
@@ -200,10 +194,10 @@ fn runs_with_clients_write_histories() {
     let header = "{\"history\":\"quorate/1\",\"model\":\"multi-register\",\"init\":null,\"source\":\"quorate, ";
     assert!(folder.read("one/history.jsonl").starts_with(header));
     check(&folder.run(&["run", &file, "--seeds", "2", "--out", "many"]), 0, &[]);
-    let judged = folder.run(&["history", "check", "many/histories", "--format", "json"]).json();
-    let verdicts: Vec<&str> = judged.as_array().unwrap().iter().map(|judged| judged["verdict"].as_str().unwrap()).collect();
-    assert_eq!(verdicts, ["ok", "ok"], "{judged}");
-    // If a check fails in the run, it also fails for the recorded history.
+    let results = folder.json(&["history", "check", "many/histories"]);
+    let verdicts: Vec<&str> = items(&results).iter().map(|result| result["verdict"].as_str().unwrap()).collect();
+    assert_eq!(verdicts, ["ok", "ok"], "{results}");
+    // A failing run also writes a history that can be checked.
     let stale = folder.run(&["run", &file, "--set", "variant=recover-without-replay", "--seed", "1", "--out", "one"]);
     let check_status = check_history().status;
     assert!(stale.status == 1 && check_status <= 1, "{} {check_status}", stale.status);
@@ -215,32 +209,30 @@ fn histories_from_other_sources_get_the_expected_verdicts() {
         return eprintln!("skipped: QUORATE_HISTORIES names no folder");
     };
     let mut script = std::process::Command::new(root().join("scripts/check-histories"));
-    let ended = end(script.arg(&folder).arg(env!("CARGO_BIN_EXE_quorate")));
-    check(&ended, 0, &[" passed, 0 failed"]);
+    let output = capture(script.arg(&folder).arg(env!("CARGO_BIN_EXE_quorate")));
+    check(&output, 0, &[" passed, 0 failed"]);
 }
 
-/// A write that timed out, and took effect before process 1 read it.
-const EVENTS: &str = "{:type :invoke, :process 0, :f :write, :value 3}\n\
+/// A Jepsen history in which a write times out, but takes effect before process 1 reads it.
+const JEPSEN_HISTORY: &str = "{:type :invoke, :process 0, :f :write, :value 3}\n\
                       {:type :info, :process :nemesis, :f :start, :value [:isolated {\"n1\" #{\"n2\"}}]}\n\
                       {:type :info, :process 0, :f :write, :value 3, :error :timeout}\n\
                       {:type :invoke, :process 1, :f :read}\n\
                       {:type :ok, :process 1, :f :read, :value 3}\n";
 
 #[test]
-fn a_stored_test_of_jepsen_is_one_history() {
+fn each_test_in_a_jepsen_store_is_one_history() {
     let folder = TestFolder::new();
-    folder.write("store/register/1/history.edn", EVENTS);
+    folder.write("store/register/1/history.edn", JEPSEN_HISTORY);
     folder.write("store/register/1/history.txt", "unread");
     folder.write("store/register/1/results.edn", "{:valid? true}");
     folder.write("store/register/1/independent/0/history.edn", "unread");
-    folder.write(
-        "store/register/2/history.txt",
-        "0\t:invoke\t:write\t3\n0\t:ok\t:write\t3\n0\t:invoke\t:read\tnil\n0\t:ok\t:read\t4\n",
-    );
+    let stale_read = "0\t:invoke\t:write\t3\n0\t:ok\t:write\t3\n0\t:invoke\t:read\tnil\n0\t:ok\t:read\t4\n";
+    folder.write("store/register/2/history.txt", stale_read);
     let one = folder.run(&["history", "check", "store/register/1"]);
     let guess = "  guessed from write, read: register; --model chooses another\n";
     check(&one, 0, &["ok         linearizable  store/register/1/history.edn (2 operations, register)\n", guess]);
-    let document = folder.run(&["history", "check", "store/register/1", "--format", "json"]).json();
+    let document = folder.json(&["history", "check", "store/register/1"]);
     assert_eq!((&document["verdict"], &document["guessed_from"]), (&"ok".into(), &vec!["write", "read"].into()));
     check(&folder.run(&["history", "check", "store"]), 1, &["2/history.txt", "1 ok, 1 violated"]);
 }
@@ -248,27 +240,24 @@ fn a_stored_test_of_jepsen_is_one_history() {
 #[test]
 fn histories_may_be_compressed() {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-    encoder.write_all(EVENTS.as_bytes()).unwrap();
+    encoder.write_all(JEPSEN_HISTORY.as_bytes()).unwrap();
     let folder = TestFolder::with("a/history.edn.gz", encoder.finish().unwrap());
     check(&folder.run(&["history", "check", "a"]), 0, &["(2 operations, register)"]);
     let file = fs::File::open(folder.path("a/history.edn.gz")).unwrap();
-    check(&end(quorate(&["history", "check", "-"]).stdin(file)), 0, &["(2 operations, register)"]);
+    check(&capture(quorate(&["history", "check", "-"]).stdin(file)), 0, &["(2 operations, register)"]);
 }
 
 #[test]
 fn histories_can_be_converted() {
-    let folder = TestFolder::with("history.edn", EVENTS);
+    let folder = TestFolder::with("history.edn", JEPSEN_HISTORY);
     check(&folder.run(&["history", "convert", "history.edn", "--out", "history.jsonl"]), 0, &[]);
-    assert!(
-        folder
-            .read("history.jsonl")
-            .starts_with("{\"history\":\"quorate/1\",\"model\":\"register\",\"init\":null,\"source\":\"history.edn\"")
-    );
+    let header = "{\"history\":\"quorate/1\",\"model\":\"register\",\"init\":null,\"source\":\"history.edn\"";
+    assert!(folder.read("history.jsonl").starts_with(header));
     check(&folder.run(&["history", "check", "history.jsonl"]), 0, &["(2 operations, register)\n"]);
     let text = folder.run(&["history", "convert", "history.jsonl", "--to", "text", "--init", "5"]);
     check(&text, 0, &["warning: events cannot express the initial value 5"]);
     assert_eq!(text.stdout, "0\t:invoke\t:write\t3\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\t3\n0\t:info\t:write\t3\n");
-    folder.write("mixed.edn", EVENTS.replace(":f :read, :value 3", ":f :read, :value :three"));
+    folder.write("mixed.edn", JEPSEN_HISTORY.replace(":f :read, :value 3", ":f :read, :value :three"));
     check(
         &folder.run(&["history", "convert", "mixed.edn"]),
         2,

@@ -2,7 +2,7 @@
 
 mod common;
 
-use common::{TestFolder, json, scenario};
+use common::{TestFolder, file_names, json, scenario};
 use std::fs;
 use std::process::Stdio;
 
@@ -10,7 +10,7 @@ use std::process::Stdio;
 fn built_in_scenarios_and_tables_run_in_an_empty_folder() {
     let folder = TestFolder::new();
     for (name, file) in [("gossip/push", "gossip/push.toml"), ("scenarios/raft/regions.toml", "raft/regions.toml")] {
-        let report = folder.run(&["run", name, "--format", "json"]).json();
+        let report = folder.json(&["run", name]);
         assert_eq!(report["digest"], json(&["run", &scenario(file), "--format", "json"])["digest"]);
     }
     assert!(folder.run(&["run", "gossip/push"]).stdout.contains("quorate run gossip/push --seed"));
@@ -26,7 +26,7 @@ fn built_in_scenarios_and_tables_run_in_an_empty_folder() {
 fn files_take_precedence_over_built_in_scenarios() {
     let changed_scenario = fs::read_to_string(scenario("gossip/push.toml")).unwrap().replace("seed = ", "seed = 1000");
     let folder = TestFolder::with("gossip/push.toml", changed_scenario);
-    let report = folder.run(&["run", "gossip/push.toml", "--format", "json"]).json();
+    let report = folder.json(&["run", "gossip/push.toml"]);
     assert!(report["seed"].as_u64().unwrap() >= 1_000);
 }
 
@@ -38,10 +38,7 @@ fn a_new_result_replaces_the_previous_one_and_keeps_other_files() {
     let run_into_folder = |args: &[&str]| {
         let output = folder.run(&[&["run", "raft/steady", "--out", "out"], args].concat());
         assert_eq!(output.status, 0, "{}", output.stderr);
-        let mut names: Vec<String> =
-            fs::read_dir(&out).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
-        names.sort();
-        (names.join(" "), output.stderr)
+        (file_names(&out).join(" "), output.stderr)
     };
     assert_eq!(run_into_folder(&["--seeds", "3"]), ("histories notes.txt report.json runs.jsonl".to_string(), String::new()));
     let (names, messages) = run_into_folder(&["--seed", "9", "--seeds", "2"]);

@@ -1,39 +1,40 @@
-//! Tests that every planted mistake is caught by the scenario and seed that `scenarios/planted.tsv` lists for it. If a seed no
-//! longer catches its mistake, `QUORATE_BLESS=1 cargo test -p quorate --test planted` searches for a new seed.
+//! Tests that every planted mistake (a protocol variant with one deliberate bug) is caught by the scenario and seed that
+//! `scenarios/planted.tsv` lists. `QUORATE_BLESS=1 cargo test -p quorate --test planted` replaces outdated seeds.
 
 mod common;
 
+use common::items;
 use serde_json::Value;
 
+/// The column `own` says whether the scenario runs the protocol without an override.
 const TSV_HEADER: &str = "protocol\tvariant\tscenario\tseed\town\n";
 
 /// Maximum number of seeds to search.
 const SEEDS_MAX: u32 = 1_000;
 
 #[test]
-fn every_planted_mistake_is_revealed_by_its_run() {
+fn every_planted_mistake_is_caught_by_its_listed_run() {
     let path = common::root().join("scenarios/planted.tsv");
-    let bless = common::blesses();
+    let bless = common::is_blessing();
     let listed = std::fs::read_to_string(&path).unwrap_or_default();
     let mut lines = String::from(TSV_HEADER);
     for protocol in common::json(&["list", "protocols", "--format", "json"]).as_array().unwrap() {
         let name = protocol["name"].as_str().unwrap();
-        for planted in protocol["variants"].as_array().unwrap() {
+        for planted in items(&protocol["variants"]) {
             let variant = planted["name"].as_str().unwrap();
             let listed_line = listed.lines().find(|line| line.starts_with(&format!("{name}\t{variant}\t")));
-            let revealing_line = listed_line.filter(|line| {
+            let catching_line = listed_line.filter(|line| {
                 let [_, _, scenario, seed, _] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
                 first_violation(scenario, name, planted, seed.parse().unwrap(), 1).is_some()
             });
-            let line = match (revealing_line, bless) {
+            let line = match (catching_line, bless) {
                 (Some(line), _) => line.to_string(),
                 (None, true) => {
-                    find_revealing_run(protocol, planted).unwrap_or_else(|| panic!("no scenario shows {variant} of {name}"))
+                    find_catching_run(protocol, planted).unwrap_or_else(|| panic!("no scenario catches {variant} of {name}"))
                 }
-                (None, false) => panic!("{variant} of {name} is not shown by {listed_line:?}; bless {}", path.display()),
+                (None, false) => panic!("{variant} of {name} is not caught by {listed_line:?}; use QUORATE_BLESS=1"),
             };
-            lines += &line;
-            lines.push('\n');
+            lines += &format!("{line}\n");
         }
     }
     if bless {
@@ -43,11 +44,11 @@ fn every_planted_mistake_is_revealed_by_its_run() {
     }
 }
 
-/// Searches for a scenario and seed that reveal a planted variant, and returns them as a line of `planted.tsv`. Tries the
-/// protocol's swarm and museum scenarios, or all its scenarios if it has none of those.
-fn find_revealing_run(protocol: &Value, planted: &Value) -> Option<String> {
+/// Searches for a scenario and seed that catch a planted mistake, and returns them as a line of `planted.tsv`. Tries the
+/// protocol's swarm (random faults) and museum (known bugs) scenarios, or all its scenarios if it has neither.
+fn find_catching_run(protocol: &Value, planted: &Value) -> Option<String> {
     let (name, variant) = (protocol["name"].as_str().unwrap(), planted["name"].as_str().unwrap());
-    let files: Vec<&str> = protocol["scenarios"].as_array().unwrap().iter().map(|file| file.as_str().unwrap()).collect();
+    let files: Vec<&str> = items(&protocol["scenarios"]).iter().map(|file| file.as_str().unwrap()).collect();
     let is_preferred = |file: &&str| file.ends_with("swarm.toml") || file.starts_with("museum/");
     let preferred: Vec<&str> = files.iter().copied().filter(is_preferred).collect();
     let files = if preferred.is_empty() { files } else { preferred };
@@ -79,9 +80,9 @@ fn first_violation(scenario: &str, protocol: &str, planted: &Value, first_seed: 
     if !runs_by_default(scenario, protocol) {
         flags.extend(["--set", &protocol_override]);
     }
-    let report: Value = serde_json::from_str(&common::run(&flags).stdout).unwrap();
+    let report = common::run(&flags).json();
     let is_about_catching_metric = |expectation: &&Value| expectation["text"].as_str().unwrap().starts_with(caught_by);
-    let expectations = report["expectations"].as_array().unwrap().iter().filter(is_about_catching_metric);
-    let results = report["checks"].as_array().unwrap().iter().chain(expectations);
+    let expectations = items(&report["expectations"]).iter().filter(is_about_catching_metric);
+    let results = items(&report["checks"]).iter().chain(expectations);
     results.filter_map(|result| result["first_failed_seed"].as_u64()).min()
 }

@@ -2,7 +2,7 @@
 
 mod common;
 
-use common::{TestFolder, json};
+use common::{TestFolder, assert_contains, check, json, words};
 use std::collections::BTreeMap;
 use std::fs;
 
@@ -56,12 +56,10 @@ fn every_kind_of_figure_has_its_labels_and_is_reproducible() {
         ("coordination-patterns --kind costs --y messages --seeds 1", &["number of nodes n", "closed form", "n^"]),
         ("split-votes --seeds 3", &["measured", "published"]),
     ] {
-        let args: Vec<&str> = args.split(' ').collect();
+        let args = words(args);
         let (svg, csv) = draw(&folder, &args);
         assert_well_formed(&svg);
-        for part in labels {
-            assert!(svg.contains(part), "{part:?} is not in the figure of {args:?}");
-        }
+        assert_contains(&svg, labels);
         assert!(svg.contains("prefers-color-scheme:dark") && csv.lines().count() > 2, "{args:?}: {csv}");
         assert_eq!(draw(&folder, &[&args[..], &["--threads", "1"]].concat()), (svg, csv), "{args:?}");
     }
@@ -70,9 +68,7 @@ fn every_kind_of_figure_has_its_labels_and_is_reproducible() {
 #[test]
 fn figures_show_the_numbers_of_the_reports() {
     let folder = TestFolder::new();
-    let swept =
-        folder.run(&["sweep", "raft/wan-failover", "--vary", "parameters.timeout=150ms,300ms", "--seeds", "30", "--out", "s"]);
-    assert_eq!(swept.status, 0, "{}", swept.stderr);
+    check(&folder.run(&words("sweep raft/wan-failover --vary parameters.timeout=150ms,300ms --seeds 30 --out s")), 0, &[]);
     let text = folder.read("s/scenario.toml");
     assert!(text.contains("name = \"raft-wan-failover\""));
     let summary = folder.read("s/summary.csv");
@@ -115,9 +111,8 @@ fn a_result_and_its_scenario_give_the_same_figure() {
 #[test]
 fn impossible_figures_are_rejected_with_help() {
     let folder = TestFolder::new();
-    let sweep =
-        "sweep gossip/push --vary nodes=4,5 --vary network.loss=0,0.1 --vary protocol.gossip.fanout=1,2 --seeds 2 --out s";
-    folder.run(&sweep.split(' ').collect::<Vec<_>>());
+    let grid = "--vary nodes=4,5 --vary network.loss=0,0.1 --vary protocol.gossip.fanout=1,2";
+    folder.run(&words(&format!("sweep gossip/push {grid} --seeds 2 --out s")));
     fs::create_dir(folder.path("empty")).unwrap();
     let cases: &[(&[&str], i32, &str)] = &[
         (&["s", "-o", "x.pdf"], 2, "write -o x.svg and convert it"),
@@ -136,7 +131,7 @@ fn impossible_figures_are_rejected_with_help() {
     ];
     for (args, status, message) in cases {
         let output = folder.run(&[&["plot"], *args].concat());
-        common::check(&output, *status, &[message]);
+        check(&output, *status, &[message]);
         assert!(output.stdout.is_empty(), "{args:?}: {}", output.stdout);
     }
 }

@@ -4,7 +4,7 @@
 mod common;
 
 #[test]
-fn the_reference_is_what_the_command_prints() {
+fn the_reference_is_up_to_date() {
     let printed = common::run(&["schema", "--format", "markdown"]).stdout;
     common::assert_golden(&common::root().join("docs/reference.md"), &printed);
 }

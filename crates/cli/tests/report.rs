@@ -2,7 +2,7 @@
 
 mod common;
 
-use common::TestFolder;
+use common::{TestFolder, assert_contains, words};
 use std::fs;
 
 /// Runs `quorate report`, which must exit with `status`, and returns the page. Asserts that the page loads no external resource
@@ -13,20 +13,13 @@ fn write_page(folder: &TestFolder, status: i32, args: &[&str]) -> String {
     assert_eq!((output.status, &*output.stderr, &*output.stdout), (status, "", ""), "{args:?}");
     let page = folder.read("page.html");
     for reference in [" src=", " href=", "@import", "url("] {
-        assert!(!page.contains(reference), "{args:?}: the page needs {reference}");
+        assert!(!page.contains(reference), "{args:?}: the page loads a resource with {reference}");
     }
     for element in ["section", "table", "tbody", "tr", "p", "div", "details", "figure", "pre", "svg", "script", "style"] {
         let opened = page.matches(&format!("<{element}>")).count() + page.matches(&format!("<{element} ")).count();
         assert_eq!(opened, page.matches(&format!("</{element}>")).count(), "{args:?}: <{element}>");
     }
     page
-}
-
-#[track_caller]
-fn assert_contains(page: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(page.contains(part), "{part:?} is not on the page");
-    }
 }
 
 #[test]
@@ -63,7 +56,7 @@ fn a_result_and_its_scenario_give_the_same_page() {
     ];
     assert_contains(&scenario_page, &parts);
     assert_contains(&scenario_page, &["quorate run gossip/push-pull-100 --seed 42 --seeds 5"]);
-    let report = folder.run(&["run", "gossip/push-pull-100", "--seeds", "5", "--out", "r", "--format", "json"]).json();
+    let report = folder.json(&["run", "gossip/push-pull-100", "--seeds", "5", "--out", "r"]);
     let result_page = write_page(&folder, 0, &["r"]);
     assert_contains(&result_page, &parts);
     for page in [&scenario_page, &result_page] {
@@ -100,7 +93,7 @@ fn the_page_of_a_sweep_shows_its_points_and_first_failure() {
     assert_contains(&held_page, &parts);
     assert_contains(&held_page, &[digest]);
     assert_contains(&held_page, &["quorate sweep gossip/push --vary nodes=10,20 --vary network.loss=0,0.1 --seeds 3"]);
-    assert!(!held_page.contains("<script") && !held_page.contains("<canvas"), "no run failed, so none is shown");
+    assert!(!held_page.contains("<script") && !held_page.contains("<canvas"), "no run failed, so the page must show none");
 
     sweep("failed", &["--set", "expect.never=\"messages.total <= 1\""]);
     let failed_page = write_page(&folder, 0, &["failed"]);
@@ -114,21 +107,16 @@ fn the_page_of_a_sweep_shows_its_points_and_first_failure() {
 fn the_page_of_a_table_shows_its_cells_and_figures() {
     let folder = TestFolder::new();
     let page = write_page(&folder, 0, &["split-votes", "--seeds", "3"]);
-    assert_contains(
-        &page,
-        &["<th scope=\"rowgroup\"", "<th>published</th>", "<svg", "quorate table split-votes --seeds 3", "[[rows]]"],
-    );
+    let parts = ["<th scope=\"rowgroup\"", "<th>published</th>", "<svg", "quorate table split-votes --seeds 3", "[[rows]]"];
+    assert_contains(&page, &parts);
 }
 
 #[test]
 fn pages_escape_all_text() {
     let hostile = r#""</script></style></pre><script>alert(1)</script>@@script@@\"'&\u202E\u001B]]>\\}""#;
-    let folder = TestFolder::with_texts(hostile, r#""<b>&\"</td>\u202E""#);
-    for args in [
-        &["run", "hostile.toml", "--out", "r"][..],
-        &["sweep", "hostile.toml", "--vary", "nodes=3,4", "--seeds", "2", "--out", "s"],
-    ] {
-        assert!(folder.run(args).status <= 1, "{args:?}");
+    let folder = TestFolder::with_hostile_texts(hostile, r#""<b>&\"</td>\u202E""#);
+    for command in ["run hostile.toml --out r", "sweep hostile.toml --vary nodes=3,4 --seeds 2 --out s"] {
+        assert!(folder.run(&words(command)).status <= 1, "{command}");
     }
     for (subject, status) in [("hostile.toml", 1), ("r", 1), ("s", 0), ("table.toml", 0)] {
         let page = write_page(&folder, status, &[subject]);
@@ -176,8 +164,6 @@ fn pages_have_the_citation_of_the_repository() {
     let citation = fs::read_to_string(common::root().join("CITATION.cff")).unwrap();
     let citation_field =
         |key: &str| citation.lines().find_map(|line| line.trim().strip_prefix(key)).unwrap().trim().trim_matches('"').to_string();
-    assert_contains(
-        &page,
-        &[&format!("{}. {}. Version {}", citation_field("- name:"), citation_field("title:"), citation_field("version:"))],
-    );
+    let [author, title, version] = ["- name:", "title:", "version:"].map(citation_field);
+    assert_contains(&page, &[&format!("{author}. {title}. Version {version}")]);
 }

@@ -59,29 +59,26 @@ fn parser_accepts(scenario: &Value, key: &str) -> bool {
     }
 }
 
-/// Returns the JSON pointer of every table in `value`, including `value` itself, which is located at `pointer`.
-fn table_pointers(value: &Value, pointer: &str) -> Vec<String> {
-    let children: Vec<(String, &Value)> = match value {
+/// The members of an object or the items of an array, each with its segment of a JSON pointer.
+fn children(value: &Value) -> Vec<(String, &Value)> {
+    match value {
         Value::Object(table) => table.iter().map(|(key, value)| (key.replace('~', "~0").replace('/', "~1"), value)).collect(),
         Value::Array(items) => items.iter().enumerate().map(|(index, item)| (index.to_string(), item)).collect(),
         _ => Vec::new(),
-    };
-    let own_pointer = value.is_object().then(|| pointer.to_string());
-    own_pointer
-        .into_iter()
-        .chain(children.into_iter().flat_map(|(key, value)| table_pointers(value, &format!("{pointer}/{key}"))))
-        .collect()
+    }
+}
+
+/// Returns the JSON pointer of every table in `value`, including `value` itself, which is located at `pointer`.
+fn table_pointers(value: &Value, pointer: &str) -> Vec<String> {
+    let nested = children(value).into_iter().flat_map(|(key, child)| table_pointers(child, &format!("{pointer}/{key}")));
+    value.is_object().then(|| pointer.to_string()).into_iter().chain(nested).collect()
 }
 
 /// Editors that support only older JSON Schema drafts ignore every sibling of `$ref`, including descriptions.
 #[test]
 fn references_have_no_siblings() {
     fn assert_no_siblings(schema: &Value, path: &str) {
-        let children: Vec<(String, &Value)> = match schema {
-            Value::Object(children) => children.iter().map(|(key, child)| (key.clone(), child)).collect(),
-            Value::Array(children) => children.iter().enumerate().map(|(index, child)| (index.to_string(), child)).collect(),
-            _ => Vec::new(),
-        };
+        let children = children(schema);
         assert!(schema.get("$ref").is_none() || children.len() == 1, "{path}: {schema}");
         children.into_iter().for_each(|(key, child)| assert_no_siblings(child, &format!("{path}/{key}")));
     }

@@ -1,8 +1,9 @@
-//! Tests the commands for debugging a failing run: `run --record`, `replay`, `shrink` and `why`.
+//! Tests the commands for debugging a failing run: `run --record`, `replay`, `shrink` (minimise the run) and `why` (find the
+//! faults that matter).
 
 mod common;
 
-use common::{TestFolder, check, run};
+use common::{TestFolder, check, items, run};
 
 #[test]
 fn a_recorded_run_is_replayed() {
@@ -35,17 +36,14 @@ fn a_failing_run_is_reduced_to_a_file_that_fails_by_itself() {
     // The result does not depend on the number of threads.
     let on_one_thread = folder.run(&[&["shrink"], &failing_args[..], &["--threads", "1"]].concat());
     assert_eq!(on_one_thread.stdout, folder.read("small.toml"));
-    let why = folder.run(&["why", "small.toml", "--seeds", "5", "--format", "json"]).json();
+    let why = folder.json(&["why", "small.toml", "--seeds", "5"]);
     assert_eq!((&why["property"], &why["with_all"]["in_seed"]), (&"promise-monotone".into(), &true.into()));
-    let faults = why["faults"].as_array().unwrap();
-    assert!(
-        !faults.is_empty() && faults.iter().all(|fault| fault["without"]["in_seed"] == false),
-        "each fault matters: {faults:?}"
-    );
+    let faults = items(&why["faults"]);
+    assert!(!faults.is_empty() && faults.iter().all(|fault| fault["without"]["in_seed"] == false), "superfluous: {faults:?}");
 }
 
 #[test]
-fn a_run_that_holds_cannot_be_shrunk() {
+fn a_passing_run_cannot_be_shrunk() {
     for command in ["shrink", "why"] {
         let output = run(&[command, "gossip/push"]);
         check(&output, 2, &["gossip/push.toml, seed 1", "choose a failing seed"]);

@@ -1,9 +1,10 @@
-//! Tests that a sweep gives the same rows however it is interrupted or sharded, and that parts of different sweeps never mix.
+//! Tests that a sweep gives the same rows however it is interrupted or sharded, and that parts of different sweeps never mix. A
+//! sweep runs many seeds at each point of a parameter grid. It writes one row per run into Parquet files, called parts.
 #![cfg(feature = "parquet")]
 
 mod common;
 
-use common::{Ended, TestFolder};
+use common::{Output, TestFolder, assert_has_values, file_names, words};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
 use serde_json::Value;
@@ -24,24 +25,28 @@ impl TestFolder {
     }
 
     /// Sweeps over [`GRID`], and writes the parts to the folder `out`.
-    fn sweep(&self, out: &str, extra_args: &[&str]) -> Ended {
+    fn sweep(&self, out: &str, extra_args: &[&str]) -> Output {
         self.run(&[&["sweep", "three.toml", "--out", out], &GRID[..], extra_args].concat())
     }
 
     /// Like `sweep`, but asserts success and returns standard output.
     #[track_caller]
     fn sweep_successfully(&self, out: &str, extra_args: &[&str]) -> String {
-        let output = self.sweep(out, extra_args);
-        assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{extra_args:?}: {}", output.stdout);
-        output.stdout
+        self.sweep(out, extra_args).success()
+    }
+
+    /// Runs a sweep that must succeed, and returns its standard error with the folder name removed from paths.
+    #[track_caller]
+    fn sweep_warnings(&self, out: &str) -> String {
+        let output = self.sweep(out, &[]);
+        assert_eq!(output.status, 0, "{}", output.stderr);
+        output.stderr.replace(&format!("{out}/"), "")
     }
 
     /// Runs `quorate merge`, asserts success, and returns the JSON document.
     #[track_caller]
     fn merge(&self, out: &str) -> Value {
-        let output = self.run(&["merge", out, "--format", "json"]);
-        assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{}", output.stdout);
-        output.json()
+        serde_json::from_str(&self.run(&["merge", out, "--format", "json"]).success()).unwrap()
     }
 
     /// Asserts that merging fails with these messages and changes no file.
@@ -56,13 +61,8 @@ impl TestFolder {
 
 /// Returns the name and bytes of every file in a folder, sorted by name. A missing folder counts as empty.
 fn read_all_files(folder: &Path) -> Vec<(String, Vec<u8>)> {
-    let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
-    let mut files: Vec<_> = entries
-        .map(|entry| entry.unwrap().path())
-        .map(|path| (path.file_name().unwrap().to_str().unwrap().to_string(), fs::read(&path).unwrap()))
-        .collect();
-    files.sort();
-    files
+    let names = if folder.is_dir() { file_names(folder) } else { Vec::new() };
+    names.into_iter().map(|name| (name.clone(), fs::read(folder.join(name)).unwrap())).collect()
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn a_killed_sweep_resumes_with_the_same_rows() {
             child.wait().unwrap();
         }
         assert_eq!(folder.sweep_successfully(&out, &["--threads", threads]), expected_output.replace("whole", &out));
-        assert!(read_all_files(&folder.path(&out)) == expected, "{out} has other files");
+        assert!(read_all_files(&folder.path(&out)) == expected, "the files in {out} differ from those of an uninterrupted sweep");
     }
 }
 
@@ -134,9 +134,8 @@ fn merge_rejects_unrelated_parts() {
     folder.assert_merge_fails("one", 2, &["part-00003.parquet", "truncated or damaged", "--out one"]);
     fs::write(part("one", 3), b"").unwrap();
     folder.assert_merge_fails("one", 2, &["part-00003.parquet", "truncated or damaged"]);
-    for offset in
-        [0, 5, 100, undamaged.len() / 2, undamaged.len() - 300, undamaged.len() - 100, undamaged.len() - 6, undamaged.len() - 1]
-    {
+    let size = undamaged.len();
+    for offset in [0, 5, 100, size / 2, size - 300, size - 100, size - 6, size - 1] {
         let mut flipped = undamaged.clone();
         flipped[offset] ^= 16;
         fs::write(part("one", 3), &flipped).unwrap();
@@ -172,16 +171,6 @@ fn merge_rejects_unrelated_parts() {
     folder.assert_merge_fails("three.toml", 4, &["three.toml"]);
 }
 
-impl TestFolder {
-    /// Runs a sweep that must succeed, and returns its standard error with the folder name removed from paths.
-    #[track_caller]
-    fn sweep_warnings(&self, out: &str) -> String {
-        let output = self.sweep(out, &[]);
-        assert_eq!(output.status, 0, "{}", output.stderr);
-        output.stderr.replace(&format!("{out}/"), "")
-    }
-}
-
 #[test]
 fn a_folder_rejects_a_different_sweep() {
     let folder = TestFolder::with_scenario();
@@ -200,8 +189,7 @@ fn a_folder_rejects_a_different_sweep() {
     // A sweep is identified by the content of its scenario, not by the file's path.
     fs::create_dir(folder.path("moved")).unwrap();
     fs::rename(folder.path("three.toml"), folder.path("moved/3.toml")).unwrap();
-    let moved = folder.run(&[&["sweep", "moved/3.toml", "--out", "out"], &GRID[..]].concat());
-    assert_eq!((moved.status, moved.stderr.as_str()), (0, ""));
+    folder.run(&[&["sweep", "moved/3.toml", "--out", "out"], &GRID[..]].concat()).success();
     assert!(read_all_files(&folder.path("out")) == before);
     folder.write("three.toml", SCENARIO.replace("\"1s\"", "\"2s\""));
     let changed = folder.sweep("out", &[]);
@@ -260,9 +248,7 @@ fn unwritable_folders_are_reported() {
 fn rows_and_summaries_match_single_runs() {
     let folder = TestFolder::with_scenario();
     let output = folder.sweep_successfully("out", &[]);
-    let json = |args: &[&str]| folder.run(args).json();
-    let second_point = ["--set", "nodes=3", "--set", "network.loss=0.2", "--format", "json"];
-    let point_report = json(&[&["run", "three.toml", "--seeds", "1000"], &second_point[..]].concat());
+    let point_report = folder.json(&words("run three.toml --seeds 1000 --set nodes=3 --set network.loss=0.2"));
 
     let file = fs::File::open(folder.path("out/part-00004.parquet")).unwrap();
     let reader = SerializedFileReader::new(file).unwrap();
@@ -272,9 +258,7 @@ fn rows_and_summaries_match_single_runs() {
     // A row holds enough to reproduce its run.
     let Field::ULong(seed) = cell("seed") else { panic!("{:?}", cell("seed")) };
     let (Field::Double(nodes), Field::Double(loss)) = (cell("nodes"), cell("network.loss")) else { panic!("{cells:?}") };
-    let set = [format!("nodes={nodes}"), format!("network.loss={loss}")];
-    let run_report =
-        json(&["run", "three.toml", "--seed", &seed.to_string(), "--set", &set[0], "--set", &set[1], "--format", "json"]);
+    let run_report = folder.json(&words(&format!("run three.toml --seed {seed} --set nodes={nodes} --set network.loss={loss}")));
     assert_eq!(cell("digest"), Field::Str(run_report["digest"].as_str().unwrap().to_string()));
     assert_eq!(cell("verdict"), Field::Str(run_report["verdict"].as_str().unwrap().to_string()));
     for (name, value) in run_report["metrics"].as_object().unwrap() {
@@ -311,7 +295,7 @@ fn rows_and_summaries_match_single_runs() {
     // The printed command replays the failure.
     let replay =
         output.lines().find_map(|line| line.strip_prefix("the first failure: quorate ")).expect("the line of the first failure");
-    assert_eq!(folder.run(&replay.split(' ').collect::<Vec<_>>()).status, 1, "{replay}");
+    assert_eq!(folder.run(&words(replay)).status, 1, "{replay}");
 }
 
 #[test]
@@ -333,9 +317,6 @@ fn points_may_run_different_protocols() {
 #[test]
 fn the_quick_benchmark_measures_the_overhead_of_a_sweep() {
     let output = TestFolder::with_scenario().run(&["bench", "sweep", "--quick", "--format", "json"]);
-    assert_eq!((output.status, output.stderr.as_str()), (0, ""));
-    let report: Value = serde_json::from_str(&output.stdout).unwrap();
-    for key in ["runs", "bare_per_second", "swept_per_second", "cost", "merge", "bytes_per_run_and_metric", "digest"] {
-        assert!(!report["sweep"][key].is_null(), "{key}: {report}");
-    }
+    let report: Value = serde_json::from_str(&output.success()).unwrap();
+    assert_has_values(&report["sweep"], "runs bare_per_second swept_per_second cost merge bytes_per_run_and_metric digest");
 }

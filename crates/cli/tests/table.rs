@@ -1,8 +1,9 @@
-//! Tests `quorate table`: its JSON document, the sharing of runs between cells, its layout, and the examples in the manual.
+//! Tests `quorate table`, which compares published values with measurements: its JSON document, the sharing of runs between
+//! cells, its layout, and the examples in the manual. A museum is a table of known bugs that the checks must find.
 
 mod common;
 
-use common::{Ended, TestFolder, end, json, quorate, root, run, scenario};
+use common::{Output, TestFolder, assert_fits_80_columns, capture, check, items, json, quorate, root, run, scenario};
 use quorate_lab::text::schema::{BUG, COLUMN, MUSEUM, ROW, TABLE};
 use serde_json::Value;
 use std::fs;
@@ -29,20 +30,18 @@ fn folder_with_table(table: &str) -> TestFolder {
 }
 
 /// Saves `table` to a file, and runs `quorate table` on it from a different working directory.
-fn run_table(table: &str, flags: &[&str]) -> Ended {
+fn run_table(table: &str, flags: &[&str]) -> Output {
     let folder = folder_with_table(table);
-    end(quorate(&["table", folder.path("small.toml").to_str().unwrap()]).args(flags))
+    capture(quorate(&["table", folder.path("small.toml").to_str().unwrap()]).args(flags))
 }
 
 fn run_table_as_json(table: &str, flags: &[&str]) -> Value {
-    let output = run_table(table, &[&["--format", "json"], flags].concat());
-    assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{table}");
-    output.json()
+    serde_json::from_str(&run_table(table, &[&["--format", "json"], flags].concat()).success()).unwrap()
 }
 
 /// All cells of the document, row by row.
 fn cells(document: &Value) -> Vec<&Value> {
-    document["rows"].as_array().unwrap().iter().flat_map(|row| row["cells"].as_array().unwrap()).collect()
+    items(&document["rows"]).iter().flat_map(|row| items(&row["cells"])).collect()
 }
 
 #[test]
@@ -55,23 +54,19 @@ fn fewer_seeds_never_make_a_claim_differ_by_chance() {
 }
 
 #[test]
-fn every_table_runs_and_fits_eighty_columns() {
+fn every_table_runs_and_fits_80_columns() {
     let tables = common::tables();
     assert!(!tables.is_empty());
     for (index, name) in tables.iter().enumerate() {
         let file = scenario(name);
         // The largest column of `growth` keeps 16 million messages in flight.
         let size = if name.ends_with("/growth.toml") { &["--quick"][..] } else { &[] };
-        let output = run(&[&["table", &file, "--seeds", "1"], size].concat());
-        assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{name}");
-        for line in output.stdout.lines() {
-            assert!(line.chars().count() <= 80, "{name}: {line}");
-        }
+        assert_fits_80_columns(&run(&[&["table", &file, "--seeds", "1"], size].concat()).success());
         let document = json(&[&["table", &file, "--seeds", "2", "--format", "json"], size].concat());
         let stem = Path::new(name).file_stem().unwrap().to_str().unwrap();
-        assert_eq!(document["table"], stem, "a table is found by its name");
-        let (rows, columns) = (document["rows"].as_array().unwrap(), document["columns"].as_array().unwrap());
-        assert!(rows.iter().all(|row| row["cells"].as_array().unwrap().len() == columns.len()), "{name}");
+        assert_eq!(document["table"], stem, "a table's name must equal its file name");
+        let (rows, columns) = (items(&document["rows"]), items(&document["columns"]));
+        assert!(rows.iter().all(|row| items(&row["cells"]).len() == columns.len()), "{name}");
         // To save time, test the other formats with the first table only.
         let formats = if index == 0 { &[("csv", 1 + rows.len() * columns.len()), ("md", 6)][..] } else { &[] };
         for &(format, min_lines) in formats {
@@ -84,8 +79,7 @@ fn every_table_runs_and_fits_eighty_columns() {
         let is_museum = stem == "museum";
         for cell in cells(&document).into_iter().filter(|cell| !is_museum || cell["set"] == serde_json::json!([])) {
             let is_skeen = cell["set"].to_string().contains("termination = \\\"skeen\\\"");
-            let failed: Vec<&str> =
-                cell["failed_checks"].as_array().unwrap().iter().map(|check| check["name"].as_str().unwrap()).collect();
+            let failed: Vec<&str> = items(&cell["failed_checks"]).iter().map(|check| check["name"].as_str().unwrap()).collect();
             assert_eq!(failed, if is_skeen { vec!["atomic-agreement", "money-conserved"] } else { vec![] }, "{name}: {cell}");
         }
     }
@@ -93,11 +87,9 @@ fn every_table_runs_and_fits_eighty_columns() {
 
 #[test]
 fn the_json_document_has_all_keys() {
-    let document = run_table_as_json(
-        &small_table("claimed = [50, \"\"]\nclosed = \"nodes * 10\"\ntolerance = \"20%\"\nnote = \"Read.\""),
-        &[],
-    );
-    let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>().join(" ");
+    let row = "claimed = [50, \"\"]\nclosed = \"nodes * 10\"\ntolerance = \"20%\"\nnote = \"Read.\"";
+    let document = run_table_as_json(&small_table(row), &[]);
+    let keys = |value: &Value| common::keys(value).join(" ");
     assert_eq!(keys(&document), "quorate commit table summary question answer source word note runs columns rows");
     assert_eq!(keys(&document["rows"][0]), "name measure note cells");
     let cell = &document["rows"][0]["cells"][0];
@@ -107,14 +99,10 @@ fn the_json_document_has_all_keys() {
     );
     assert_eq!((&cell["claimed"], &cell["closed_form"], &cell["unit"]), (&50.into(), &40.into(), &"".into()));
     assert_eq!((&cell["seeds"], &cell["first_seed"], &cell["scenario"]), (&3.into(), &1.into(), &"small/scenario.toml".into()));
-    assert!(
-        cell["interval"][0].as_f64() <= cell["measured"].as_f64() && cell["measured"].as_f64() <= cell["interval"][1].as_f64()
-    );
+    assert!([&cell["interval"][0], &cell["measured"], &cell["interval"][1]].map(Value::as_f64).is_sorted(), "{cell}");
     let other_cell = &document["rows"][0]["cells"][1];
-    assert_eq!(
-        (&other_cell["claimed"], &other_cell["closed_form"], &other_cell["set"]),
-        (&Value::Null, &60.into(), &serde_json::json!(["nodes=6"]))
-    );
+    assert_eq!((&other_cell["claimed"], &other_cell["closed_form"]), (&Value::Null, &60.into()));
+    assert_eq!(other_cell["set"], serde_json::json!(["nodes=6"]));
     assert_ne!(cell["digest"], other_cell["digest"]);
     assert_eq!((&document["columns"], &document["word"]), (&serde_json::json!(["four", "six"]), &"claimed".into()));
 }
@@ -122,10 +110,9 @@ fn the_json_document_has_all_keys() {
 #[test]
 fn cells_match_runs_of_their_scenario() {
     let folder = folder_with_table(&small_table("\n[[rows]]\nname = \"soon\"\nmeasure = \"p50(convergence.time)\"\nseeds = 5"));
-    let run_in_folder = |args: &[&str]| folder.run(&[args, &["--format", "json"]].concat()).json();
-    let document = run_in_folder(&["table", "small.toml"]);
+    let document = folder.json(&["table", "small.toml"]);
     for (row, seeds, metric, statistic) in [(0, "3", "messages.total", "mean"), (1, "5", "convergence.time", "p50")] {
-        let report = run_in_folder(&["run", "small/scenario.toml", "--seeds", seeds, "--set", "nodes=6"]);
+        let report = folder.json(&["run", "small/scenario.toml", "--seeds", seeds, "--set", "nodes=6"]);
         let cell = &document["rows"][row]["cells"][1];
         assert_eq!(cell["measured"], report["metrics"][metric][statistic], "{metric}");
         assert_eq!(cell["digest"], report["digest"], "{metric}");
@@ -138,12 +125,8 @@ fn cells_match_runs_of_their_scenario() {
 fn output_does_not_depend_on_the_number_of_threads() {
     let table = small_table("");
     for format in ["text", "json", "csv", "md"] {
-        let single_threaded = run_table(&table, &["--threads", "1", "--seeds", "20", "--format", format]).stdout;
-        assert_eq!(
-            single_threaded,
-            run_table(&table, &["--threads", "4", "--seeds", "20", "--format", format]).stdout,
-            "{format}"
-        );
+        let print = |threads| run_table(&table, &["--threads", threads, "--seeds", "20", "--format", format]).stdout;
+        assert_eq!(print("1"), print("4"), "{format}");
     }
 }
 
@@ -160,7 +143,7 @@ fn quick_limits_the_seeds_and_leaves_out_columns_and_rows() {
 }
 
 #[test]
-fn an_answer_has_measured_values_and_appears_only_for_the_runs_of_the_file() {
+fn the_answer_quotes_measurements_and_is_omitted_if_flags_change_the_runs() {
     let keys = "seeds = 3\nset = { \"network.loss\" = 0 }\nquestion = \"How many?\"\nanswer = \"Six send {messages | six}.\"\n";
     let table = small_table("").replace("seeds = 3\n", keys);
     let document = run_table_as_json(&table, &[]);
@@ -213,7 +196,7 @@ fn growth_is_fitted_to_the_columns_that_a_row_runs() {
 
 /// Every built-in table is replaced by a small one of the same name, so that the test takes no time.
 #[test]
-fn all_prints_every_table_whatever_the_number_of_threads() {
+fn the_all_flag_prints_every_table_regardless_of_the_thread_count() {
     let folder = TestFolder::with("scenarios/tables/small/scenario.toml", SCENARIO);
     let listed = json(&["table", "--format", "json"]);
     let names: Vec<&str> = listed.as_array().unwrap().iter().map(|table| table["name"].as_str().unwrap()).collect();
@@ -227,10 +210,7 @@ fn all_prints_every_table_whatever_the_number_of_threads() {
         assert_eq!((one.status, one.stdout), (0, four.stdout), "{format}: {}", one.stderr);
     }
     let documents = all("json", "1").json();
-    assert_eq!(
-        documents.as_array().unwrap().iter().map(|document| document["table"].as_str().unwrap()).collect::<Vec<_>>(),
-        names
-    );
+    assert_eq!(items(&documents).iter().map(|document| document["table"].as_str().unwrap()).collect::<Vec<_>>(), names);
     assert_eq!(all("csv", "1").stdout.lines().count(), 1 + 2 * names.len(), "one header, and two cells for each table");
     assert_eq!(folder.run(&["table", "--all", "rumors"]).status, 2);
 }
@@ -294,13 +274,11 @@ fn violated_checks_are_reported() {
     let [right_messages, wrong_messages, right_rate, wrong_rate] = cells(&document)[..] else { panic!("{document}") };
     assert_eq!((&right_messages["failed_checks"], &right_messages["note"]), (&serde_json::json!([]), &Value::Null));
     let lost_update_check =
-        wrong_messages["failed_checks"].as_array().unwrap().iter().find(|check| check["name"] == "no-lost-update").unwrap();
+        items(&wrong_messages["failed_checks"]).iter().find(|check| check["name"] == "no-lost-update").unwrap();
     assert_eq!(lost_update_check["first_failed_seed"], 4);
     assert!(wrong_messages["note"].as_str().unwrap().contains("no-lost-update FAILED in "), "{wrong_messages}");
-    assert_eq!(
-        (&right_rate["measured"], &right_rate["verdict"], &wrong_rate["verdict"]),
-        (&1.into(), &"agrees".into(), &"differs".into())
-    );
+    assert_eq!((&right_rate["measured"], &right_rate["verdict"]), (&1.into(), &"agrees".into()));
+    assert_eq!(wrong_rate["verdict"], "differs");
     let failed = lost_update_check["failed"].as_f64().unwrap();
     assert_eq!(wrong_rate["measured"].as_f64().unwrap(), 1.0 - failed / 20.0);
     let text = run_table(&table, &[]).stdout;
@@ -345,28 +323,20 @@ fn the_last_setting_wins_and_flags_override_all() {
     assert_eq!(without_flags["runs"], 3, "the row's override must make both columns share their runs");
     let with_flag = run_table_as_json(&table, &["--set", "nodes=7"]);
     assert_eq!(set(&with_flag, 1), serde_json::json!(["network.loss=0", "nodes=7"]));
-    let output = run_table(&table, &["--set", "network.los=0"]);
-    assert_eq!(output.status, 2);
-    assert!(
-        output.stderr.contains("--set network.los=0") && output.stderr.contains("did you mean \"loss\"?"),
-        "{}",
-        output.stderr
-    );
+    check(&run_table(&table, &["--set", "network.los=0"]), 2, &["--set network.los=0", "did you mean \"loss\"?"]);
 }
 
 #[test]
 fn files_named_by_a_table_are_relative_to_it() {
     let folder = folder_with_table(&small_table("set = { \"network.latency\" = { empirical = { file = \"samples.txt\" } } }"));
     folder.write("samples.txt", "5ms\n7ms\n");
-    let file = folder.path("small.toml");
-    let output = run(&["table", file.to_str().unwrap()]);
-    assert_eq!(output.status, 0, "{}", output.stderr);
+    check(&run(&["table", folder.path("small.toml").to_str().unwrap()]), 0, &[]);
 }
 
 #[test]
 fn table_names_are_found_from_subfolders() {
     let subfolder = root().join("crates/cli");
-    let output = end(quorate(&["table", "split-votes", "--seeds", "1"]).current_dir(&subfolder));
+    let output = capture(quorate(&["table", "split-votes", "--seeds", "1"]).current_dir(&subfolder));
     assert_eq!(output.status, 0, "{}", output.stderr);
     let built_in = TestFolder::new().run(&["table", "split-votes", "--seeds", "1"]);
     assert_eq!((built_in.status, built_in.stdout), (0, output.stdout), "{}", built_in.stderr);
@@ -389,7 +359,7 @@ fn table_names_are_found_from_subfolders() {
 
 /// Uses 30 columns with long names and long values.
 #[test]
-fn wide_tables_fit_eighty_columns() {
+fn wide_tables_fit_80_columns() {
     let columns: String = (0..30)
         .map(|number| format!("[[columns]]\nname = \"{number}, {}\"\nset = {{ seed = {number} }}\n", "x".repeat(34)))
         .collect();
@@ -397,8 +367,14 @@ fn wide_tables_fit_eighty_columns() {
     let (before, rest) = table.split_once("[[columns]]").unwrap();
     let (_, rows) = rest.split_once("[[rows]]").unwrap();
     let text = run_table(&format!("{before}{columns}[[rows]]{rows}"), &[]).stdout;
-    assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+    assert_fits_80_columns(&text);
     assert_eq!(text.lines().filter(|line| line.ends_with("differs")).count(), 30, "{text}");
+}
+
+/// The TOML blocks of a manual, with their relative scenario paths made absolute.
+fn toml_examples(manual: &str) -> Vec<String> {
+    let blocks = manual.split("```toml\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    blocks.map(|block| block.replace("\"../", &format!("\"{}/scenarios/", root().display()))).collect()
 }
 
 #[test]
@@ -407,29 +383,22 @@ fn the_manual_is_correct_and_covers_every_key() {
     for key in TABLE.iter().chain(COLUMN).chain(ROW) {
         assert!(manual.contains(&format!("`{}`", key.name)) || manual.contains(&format!("`[[{}]]`", key.name)), "{}", key.name);
     }
-    let blocks: Vec<&str> = manual.split("```toml\n").skip(1).map(|rest| rest.split("```").next().unwrap()).collect();
-    assert!(blocks.len() >= 2, "{} blocks", blocks.len());
-    for block in blocks {
-        let table = block.replace("\"../", &format!("\"{}/scenarios/", root().display()));
-        let output = run_table(&table, &["--seeds", "2"]);
-        assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{block}");
+    let examples = toml_examples(&manual);
+    assert!(examples.len() >= 2, "{} examples", examples.len());
+    for example in examples {
+        run_table(&example, &["--seeds", "2"]).success();
     }
 }
 
 #[test]
 fn the_manual_of_the_museum_is_correct_and_covers_every_key() {
     let manual = fs::read_to_string(root().join("docs/museum.md")).unwrap();
-    let block = manual.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
+    let example = toml_examples(&manual).remove(0);
     for key in MUSEUM.iter().chain(BUG).filter(|key| !["note", "set", "question", "answer", "quick"].contains(&key.name)) {
-        assert!(
-            block.contains(&format!("\n{} = ", key.name)) || block.starts_with(key.name) || key.name == "bugs",
-            "{}",
-            key.name
-        );
+        let is_shown = example.contains(&format!("\n{} = ", key.name)) || example.starts_with(key.name);
+        assert!(is_shown || key.name == "bugs", "the example lacks {}", key.name);
     }
-    let museum = block.replace("\"../", &format!("\"{}/scenarios/", root().display()));
-    let output = run_table(&museum, &["--seeds", "2"]);
-    assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{block}");
+    run_table(&example, &["--seeds", "2"]).success();
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Generates the list of tables in `docs/tables.md` from the table files and their results in `results/tables/`.
+//! Tests that the list of tables in `docs/tables.md` matches the table files and their results in `results/tables/`.
+//! `QUORATE_BLESS=1 cargo test -p quorate --test table_list` updates the list.
 
 mod common;
 
@@ -48,7 +49,7 @@ fn committed_cell(table: &str, row: &str, column: &str) -> Option<Cell> {
     Some(Cell { measured: line[index("measured")].parse().ok(), unit: Some(unit), ..Cell::default() })
 }
 
-fn list_line(file: &str) -> String {
+fn markdown_row(file: &str) -> String {
     let bytes = fs::read(scenario(file)).unwrap();
     let table = parse(&Source { name: file.to_string(), bytes: &bytes }).unwrap_or_else(|errors| panic!("{errors:?}"));
     let name = &table.name;
@@ -67,6 +68,6 @@ fn the_manual_lists_every_table_with_its_answer() {
     let manual = fs::read_to_string(&path).unwrap();
     let (before, rest) = manual.split_once(START).unwrap();
     let (_, after) = rest.split_once(END).unwrap();
-    let list: String = common::tables().iter().map(|file| list_line(file)).collect();
+    let list: String = common::tables().iter().map(|file| markdown_row(file)).collect();
     assert_golden(&path, &format!("{before}{START}| table | question | answer |\n|---|---|---|\n{list}{END}{after}"));
 }

@@ -2,9 +2,10 @@
 
 mod common;
 
-use common::{TestFolder, check, run};
+use common::{TestFolder, check, items, run};
 use quorate_engine::NodeId;
 use quorate_engine::trace::{TraceEventKind, TraceSelection};
+use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, run_seed, trace_seed};
 use quorate_lab::text::{Files, Source, parse};
 use quorate_trace::shiviz::EXPRESSION;
@@ -17,17 +18,19 @@ const SPLIT_DECISION: [&str; 4] = ["trace", "commit/partition", "--set", "varian
 /// Runs a command that must succeed, and returns its standard output.
 #[track_caller]
 fn run_successfully(args: &[&str], extra_args: &[&str]) -> String {
-    let output = run(&[args, extra_args].concat());
-    assert_eq!((output.status, &*output.stderr), (0, ""), "{args:?}");
-    output.stdout
+    run(&[args, extra_args].concat()).success()
+}
+
+fn load_plan(name: &str) -> Plan {
+    let bytes = std::fs::read(common::scenario(&format!("{name}.toml"))).unwrap();
+    parse(&Source { name: name.to_string(), bytes: &bytes }, &[], &Files::default())
+        .unwrap_or_else(|_| panic!("{name} is invalid"))
 }
 
 #[test]
 fn recording_does_not_change_the_run_and_is_bounded() {
     for name in ["gossip/push-pull-100", "commit/coordinator-crash", "raft/minority-partition", "world/relay"] {
-        let bytes = std::fs::read(common::scenario(&format!("{name}.toml"))).unwrap();
-        let source = Source { name: name.to_string(), bytes: &bytes };
-        let plan = parse(&source, &[], &Files::default()).unwrap_or_else(|_| panic!("{name} is invalid"));
+        let plan = load_plan(name);
         let untraced = run_seed(&plan, 3, Verify::IfExpected).unwrap();
         let limited_selection = TraceSelection { events_max: 100, ..TraceSelection::default() };
         let (report, trace) = trace_seed(&plan, 3, limited_selection).unwrap();
@@ -42,20 +45,16 @@ fn events_have_their_causes() {
     let text = run_successfully(&SPLIT_DECISION, &["--to", "jsonl"]);
     let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let (header, events) = lines.split_first().unwrap();
-    assert_eq!(
-        (&header["nodes"], &header["left_out"], &header["failures"][0]["check"]),
-        (&4.into(), &0.into(), &"atomic-agreement".into())
-    );
+    assert_eq!((&header["nodes"], &header["left_out"]), (&4.into(), &0.into()));
+    assert_eq!(header["failures"][0]["check"], "atomic-agreement");
     let event_with_id = |id: &Value| &events[id.as_u64().unwrap() as usize];
     let mut receive_count = 0;
     for (id, event) in events.iter().enumerate() {
         assert_eq!(event["id"], id);
         if event["event"] == "receive" {
             let send_event = event_with_id(&event["cause"]);
-            assert_eq!(
-                (&send_event["event"], &send_event["message"], &send_event["to"]),
-                (&"send".into(), &event["message"], &event["node"])
-            );
+            assert_eq!(send_event["event"], "send");
+            assert_eq!((&send_event["message"], &send_event["to"]), (&event["message"], &event["node"]));
             assert_eq!(send_event["arrives_ns"], event["at_ns"]);
             receive_count += 1;
         }
@@ -102,7 +101,7 @@ fn shiviz_reads_the_log() {
 #[test]
 fn perfetto_reads_the_trace() {
     let trace: Value = serde_json::from_str(&run_successfully(&["trace", "crdt/alice-and-bob"], &["--to", "chrome"])).unwrap();
-    let events = trace["traceEvents"].as_array().unwrap();
+    let events = items(&trace["traceEvents"]);
     let number = |event: &Value, key: &str| event[key].as_u64().unwrap_or_else(|| panic!("{event} has no {key}"));
     let nanos = |event: &Value, key: &str| match event[key].as_u64() {
         Some(micros) => micros * 1_000,
@@ -234,16 +233,13 @@ fn invalid_flags_are_reported() {
         (&["--nodes", "3..1"], "write numbers and ranges, such as 0,3..6"),
         (&["--past"], "violates no check"),
     ] {
-        let output = run(&[&["trace", "crdt/alice-and-bob"], flags].concat());
-        check(&output, 2, &[message]);
+        check(&run(&[&["trace", "crdt/alice-and-bob"], flags].concat()), 2, &[message]);
     }
 }
 
 #[test]
-fn selections_by_time_and_node_work() {
-    let bytes = std::fs::read(common::scenario("raft/minority-partition.toml")).unwrap();
-    let plan = parse(&Source { name: String::new(), bytes: &bytes }, &[], &Files::default())
-        .unwrap_or_else(|_| panic!("raft/minority-partition is invalid"));
+fn events_can_be_selected_by_time_and_node() {
+    let plan = load_plan("raft/minority-partition");
     let (from, until) = (quorate_engine::Time(6_000_000_000), quorate_engine::Time(6_100_000_000));
     let nodes = Some(quorate_engine::NodeSet::one(NodeId(1)));
     let (_, trace) = trace_seed(&plan, 1, TraceSelection { from, until, nodes, ..TraceSelection::default() }).unwrap();
@@ -266,7 +262,7 @@ fn the_extension_of_the_output_file_selects_the_format() {
     for (file, format) in [("run.html", "html"), ("run.jsonl", "jsonl"), ("run.svg", "svg"), ("run", "svg")] {
         check(&folder.run(&["trace", "crdt/alice-and-bob", "--out", file]), 0, &[]);
         let expected = run_successfully(&["trace", "crdt/alice-and-bob"], &["--to", format]);
-        assert_eq!(std::fs::read_to_string(folder.path(file)).unwrap(), expected, "{file}");
+        assert_eq!(folder.read(file), expected, "{file}");
     }
 }
 

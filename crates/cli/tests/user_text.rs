@@ -3,7 +3,7 @@
 
 mod common;
 
-use common::{Ended, TestFolder, end};
+use common::{Output, TestFolder, capture};
 use serde_json::Value;
 
 /// Combines a spreadsheet formula, GitHub Actions workflow commands, markup, 7-bit and 8-bit escape sequences, and a
@@ -18,17 +18,22 @@ impl TestFolder {
     /// A folder with a scenario and a table that contain hostile text.
     fn hostile() -> TestFolder {
         let [text, name] = [HOSTILE, HOSTILE_NAME].map(|text| Value::from(text).to_string());
-        TestFolder::with_texts(&text, &name)
+        TestFolder::with_hostile_texts(&text, &name)
     }
 
     /// Runs a command that may fail only on an expectation. Asserts that both output streams are harmless, and returns standard
     /// output.
     fn run_and_check_escaping(&self, args: &[&str]) -> String {
-        let Ended { status, stdout, stderr } = self.run(args);
+        let Output { status, stdout, stderr } = self.run(args);
         assert!(status <= 1, "{args:?}: {stderr}");
         assert_harmless(&format!("{args:?}"), &stdout);
         assert_harmless(&format!("{args:?}"), &stderr);
         stdout
+    }
+
+    /// Like `run_and_check_escaping`, with `--format json`. Parses the output.
+    fn escaped_json(&self, args: &[&str]) -> Value {
+        serde_json::from_str(&self.run_and_check_escaping(&[args, &["--format", "json"]].concat())).unwrap()
     }
 }
 
@@ -63,12 +68,8 @@ fn text_of_scenarios_is_escaped_in_every_format() {
     for args in [&["run", "hostile.toml"][..], &["run", "hostile.toml", "--seeds", "3"], &["check", "hostile.toml"]] {
         let text = folder.run_and_check_escaping(args);
         assert!(text.contains("messages.total <="), "{text}");
-        let document: Value =
-            serde_json::from_str(&folder.run_and_check_escaping(&[args, &["--format", "json"]].concat())).unwrap();
-        assert!(
-            document.to_string().contains(&Value::from(HOSTILE).to_string()),
-            "{args:?}: JSON must preserve the name exactly"
-        );
+        let document = folder.escaped_json(args).to_string();
+        assert!(document.contains(&Value::from(HOSTILE).to_string()), "{args:?}: JSON must preserve the name exactly");
     }
     let text = folder.run_and_check_escaping(&["run", "hostile.toml", "--full"]);
     assert!(text.contains(r"\u{1b}[31mred\u{9b}32m \u{202e}txt.exe"), "{text}");
@@ -77,8 +78,7 @@ fn text_of_scenarios_is_escaped_in_every_format() {
         let shown = folder.run_and_check_escaping(&["show", "hostile.toml", "--format", format]);
         folder.write("shown", &shown);
         assert_eq!(folder.run_and_check_escaping(&["show", "shown", "--format", format]), shown);
-        let document: Value =
-            serde_json::from_str(&folder.run_and_check_escaping(&["show", "shown", "--format", "json"])).unwrap();
+        let document = folder.escaped_json(&["show", "shown"]);
         assert_eq!((document["summary"].as_str(), document["expect"].get(HOSTILE).is_some()), (Some(HOSTILE), true));
     }
 }
@@ -89,7 +89,7 @@ fn text_of_scenarios_is_escaped_in_ci_files() {
     folder.run_and_check_escaping(&["check", "hostile.toml", "--junit", "junit.xml", "--summary", "summary.md"]);
     assert_harmless("JUnit", &folder.read("junit.xml"));
     assert_plain_markdown(&folder.read("summary.md"));
-    let job = end(folder.command(&["check", "hostile.toml"]).env("GITHUB_STEP_SUMMARY", "job.md"));
+    let job = capture(folder.command(&["check", "hostile.toml"]).env("GITHUB_STEP_SUMMARY", "job.md"));
     assert_plain_markdown(&folder.read("job.md"));
     let annotations: Vec<&str> = job.stderr.lines().collect();
     assert!(annotations.len() == 1 && annotations[0].starts_with("::error file=hostile.toml,line="), "{}", job.stderr);
@@ -108,7 +108,6 @@ fn text_of_tables_is_escaped_in_every_format() {
     let lines: Vec<&str> = csv.lines().collect();
     assert!(lines.len() == 2 && lines[1].starts_with("table,'=1+1 ::error::one | <b>two</b>"), "{csv}");
     assert!(!csv.contains(",="), "{csv}");
-    let document: Value =
-        serde_json::from_str(&folder.run_and_check_escaping(&["table", "table.toml", "--format", "json"])).unwrap();
+    let document = folder.escaped_json(&["table", "table.toml"]);
     assert_eq!((document["summary"].as_str(), document["rows"][0]["name"].as_str()), (Some(HOSTILE), Some(HOSTILE_NAME)));
 }

@@ -4,7 +4,7 @@
 
 mod common;
 
-use common::{assert_golden, end, quorate, root};
+use common::{assert_golden, capture, file_names, quorate, root};
 use std::path::{Path, PathBuf};
 
 fn invalid_scenarios_folder() -> PathBuf {
@@ -17,19 +17,16 @@ const JSON_POSITIONS: [(&str, &str); 4] =
 
 /// Lists the TOML and JSON files of a folder, sorted by name. Skips the data files that they include.
 fn invalid_files(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let mut files: Vec<String> = entries.filter(|name| name.ends_with(".toml") || name.ends_with(".json")).collect();
-    files.sort_unstable();
-    files
+    file_names(folder).into_iter().filter(|name| name.ends_with(".toml") || name.ends_with(".json")).collect()
 }
 
 #[test]
 fn invalid_scenarios_are_rejected_with_the_golden_messages() {
     let files = invalid_files(&invalid_scenarios_folder());
-    assert!(files.len() >= 60, "{} wrong files", files.len());
+    assert!(files.len() >= 60, "only {} invalid scenarios", files.len());
     let mut messages = String::new();
     for file in &files {
-        let output = end(quorate(&["validate", file]).current_dir(invalid_scenarios_folder()));
+        let output = capture(quorate(&["validate", file]).current_dir(invalid_scenarios_folder()));
         assert_eq!((output.status, output.stdout.as_str()), (2, ""), "{file}: {}", output.stderr);
         // `# 3:5` is a position in the file itself, and `# other.csv:3:5` is a position in an included file.
         let text = std::fs::read_to_string(invalid_scenarios_folder().join(file)).unwrap();
@@ -55,10 +52,10 @@ const ERRORS_WITHOUT_LINE: [&str; 4] = ["empty", "rows-missing", "scenario-itsel
 fn invalid_tables_are_rejected_with_the_golden_messages() {
     let folder = root().join("crates/cli/tests/wrong-tables");
     let files = invalid_files(&folder);
-    assert!(files.len() >= 40, "{} wrong tables", files.len());
+    assert!(files.len() >= 40, "only {} invalid tables", files.len());
     let mut messages = String::new();
     for file in &files {
-        let output = end(quorate(&["table", file]).current_dir(&folder));
+        let output = capture(quorate(&["table", file]).current_dir(&folder));
         assert_eq!((output.status, output.stdout.as_str()), (2, ""), "{file}: {}", output.stderr);
         let line = output.stderr.split(':').nth(1).and_then(|line| line.parse::<u32>().ok());
         let has_line = !ERRORS_WITHOUT_LINE.iter().any(|name| *file == format!("{name}.toml"));

@@ -1,4 +1,4 @@
-//! Computes positions on an axis, and ticks at round numbers.
+//! Maps values to positions on an axis, and places ticks at round numbers.
 
 use crate::number::{self, format_decimal, power_of_ten};
 use crate::{Axis, Scale, Unit};
@@ -15,7 +15,7 @@ pub(crate) struct ScaledAxis {
     pub(crate) label: String,
 }
 
-/// A tick mark on an axis. Minor ticks have an empty label.
+/// A tick mark. Minor ticks have an empty label.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Tick {
     pub(crate) position: f64,
@@ -35,7 +35,7 @@ impl ScaledAxis {
         let (low, high) = values.filter(is_usable).fold(extremes, |(low, high), value| (low.min(value), high.max(value)));
         let (low, high) = if low <= high { (low, high) } else { (1.0, 2.0) };
         match &axis.scale {
-            Scale::Names(names) => ScaledAxis::with_names(axis, names),
+            Scale::Names(names) => ScaledAxis::categorical(axis, names),
             _ if !axis.ticks.is_empty() => ScaledAxis::with_given_ticks(axis, low, high),
             Scale::Linear => ScaledAxis::linear(axis, low, high, tick_count),
             Scale::Log => ScaledAxis::log(axis, low, high, tick_count),
@@ -67,7 +67,7 @@ impl ScaledAxis {
         ScaledAxis { scale: axis.scale.clone(), low, high, ticks: Vec::new(), label: axis.label.clone() }
     }
 
-    fn with_names(axis: &Axis, names: &[String]) -> ScaledAxis {
+    fn categorical(axis: &Axis, names: &[String]) -> ScaledAxis {
         let scaled_axis = ScaledAxis::without_ticks(axis, -0.5, names.len() as f64 - 0.5);
         scaled_axis.with_ticks((0..).map(f64::from).zip(names.iter().cloned()))
     }
@@ -122,17 +122,16 @@ impl ScaledAxis {
         let (first_index, last_index) = if first_index < last_index {
             (first_index, last_index)
         } else {
+            // An axis needs at least two ticks.
             (first_index.saturating_sub(1), (last_index + 1).min(candidates.len() - 1))
         };
         let ticks = &candidates[first_index..=last_index];
         let power_count = ticks.iter().filter(|tick| tick.0 == 1).count();
         let label_interval = power_count.div_ceil(tick_count.max(2)) as i32;
-        let tick_label = |(digit, exponent): (i64, i32)| match digit {
-            1 if ticks.len() <= tick_count + 1 || exponent.rem_euclid(label_interval.max(1)) == 0 => {
-                log_label(axis.unit, (1, exponent))
-            }
-            2 | 5 if ticks.len() <= tick_count + 1 => log_label(axis.unit, (digit, exponent)),
-            _ => String::new(),
+        let labels_all_ticks = ticks.len() <= tick_count + 1;
+        let tick_label = |(digit, exponent): (i64, i32)| {
+            let is_labelled = labels_all_ticks || (digit == 1 && exponent.rem_euclid(label_interval.max(1)) == 0);
+            if is_labelled { log_label(axis.unit, (digit, exponent)) } else { String::new() }
         };
         let scaled_axis =
             ScaledAxis::without_ticks(axis, libm::log10(tick_value(ticks[0])), libm::log10(tick_value(ticks[ticks.len() - 1])));
@@ -160,7 +159,7 @@ fn count_nines(share: f64) -> f64 {
     if share >= 1.0 { f64::INFINITY } else { -libm::log10(1.0 - share) }
 }
 
-/// Rounds `step_min` up to 1, 2 or 5 times a power of ten. Returns (digit, exponent).
+/// Rounds `step_min` up to 1, 2 or 5 times a power of ten. Returns (digit, exponent) for digit * 10^exponent.
 fn round_up_step(step_min: f64) -> (i64, i32) {
     let exponent = libm::floor(libm::log10(step_min) + 1e-9) as i32;
     let is_large_enough = |digit: &i64| number::scale_digits(*digit, exponent) >= step_min * 0.999_999;
@@ -197,19 +196,15 @@ mod tests {
             (Unit::Seconds, &[9.1, 9.4], &["9.10", "9.15", "9.20", "9.25", "9.30", "9.35", "9.40"], "x (s)"),
         ] {
             let (tick_labels, axis_label) = labels(unit, Scale::Linear, values);
-            assert_eq!(
-                (tick_labels.iter().map(String::as_str).collect::<Vec<_>>(), axis_label.as_str()),
-                (expected.to_vec(), label)
-            );
+            assert_eq!(tick_labels, expected);
+            assert_eq!(axis_label, label);
         }
     }
 
     #[test]
     fn narrow_and_wide_log_axes_have_ticks() {
-        assert_eq!(
-            labels(Unit::Seconds, Scale::Log, &[0.012, 0.7]).0,
-            ["10 ms", "20 ms", "50 ms", "100 ms", "200 ms", "500 ms", "1 s"]
-        );
+        let narrow_labels = labels(Unit::Seconds, Scale::Log, &[0.012, 0.7]).0;
+        assert_eq!(narrow_labels, ["10 ms", "20 ms", "50 ms", "100 ms", "200 ms", "500 ms", "1 s"]);
         assert_eq!(labels(Unit::Count, Scale::Log, &[3.0]).0, ["2", "5"]);
         let wide_labels = labels(Unit::Seconds, Scale::Log, &[1e-6, 100.0]).0;
         assert!(wide_labels.iter().filter(|label| !label.is_empty()).count() <= 7, "{wide_labels:?}");

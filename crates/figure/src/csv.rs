@@ -1,8 +1,8 @@
-//! Writes the numbers of a figure as CSV, for pgfplots, matplotlib, R and others.
+//! Writes the data of a figure as CSV, for plotting tools such as pgfplots, matplotlib and R.
 
 use crate::{Axis, Figure, Panel, Scale, Unit};
 
-/// Writes one CSV line for each point of a series and for each period of a lane.
+/// Writes one CSV line for each point of a series and for each shaded period.
 pub(crate) fn format_csv(figure: &Figure) -> String {
     let mut text = String::from("panel,line,x,y,low,high\n");
     for panel in &figure.panels {
@@ -26,18 +26,18 @@ pub(crate) fn format_csv(figure: &Figure) -> String {
     text
 }
 
-/// Names a panel by its axes, with the units of the numbers.
+/// Names a panel after its axes and their units, such as "latency (s) by number of nodes".
 fn panel_name(panel: &Panel) -> String {
-    let (measured_axis, base_axis) = if panel.is_sideways() { (&panel.x, &panel.y) } else { (&panel.y, &panel.x) };
+    let (measured_axis, parameter_axis) = if panel.is_horizontal() { (&panel.x, &panel.y) } else { (&panel.y, &panel.x) };
     let label_with_unit = |axis: &Axis| match (&axis.scale, axis.unit) {
         (Scale::Names(_), _) | (_, Unit::Count) => axis.label.clone(),
         (_, Unit::Seconds) => format!("{} (s)", axis.label),
         (_, Unit::Bytes) => format!("{} (bytes)", axis.label),
         (_, Unit::Share) => format!("{} (share)", axis.label),
     };
-    match (label_with_unit(measured_axis), label_with_unit(base_axis)) {
-        (measured_label, base_label) if base_label.is_empty() => measured_label,
-        (measured_label, base_label) => format!("{measured_label} by {base_label}"),
+    match (label_with_unit(measured_axis), label_with_unit(parameter_axis)) {
+        (measured_label, parameter_label) if parameter_label.is_empty() => measured_label,
+        (measured_label, parameter_label) => format!("{measured_label} by {parameter_label}"),
     }
 }
 

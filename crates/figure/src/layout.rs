@@ -2,12 +2,12 @@
 //! data.
 
 use crate::canvas::{Anchor, Canvas, POINT, Position, TextStyle};
-use crate::look::{self, MUTED_COLOUR, TEXT_COLOUR};
+use crate::palette::{self, MUTED_COLOUR, TEXT_COLOUR};
 use crate::panel;
 use crate::{Figure, Mark, Width, text};
 
 pub(crate) const MARGIN: i32 = 4 * POINT;
-/// The style of ordinary text. (The backend writes font sizes without a fraction only if they are multiples of 25.)
+/// The style of ordinary text. Keep font sizes multiples of 25, or the backend writes them with a fraction.
 pub(crate) const TEXT_STYLE: TextStyle = TextStyle { size: 15 * POINT / 2, colour: TEXT_COLOUR, is_bold: false };
 /// The distance between lines of ordinary text.
 pub(crate) const LINE_HEIGHT: i32 = 19 * POINT / 2;
@@ -17,8 +17,8 @@ const NOTE_STYLE: TextStyle = TextStyle { size: 25 * POINT / 4, colour: MUTED_CO
 const SAMPLE_WIDTH: i32 = 19 * POINT;
 
 impl Width {
-    /// The width in the units of [`Position`].
-    fn in_units(self) -> i32 {
+    /// The width in canvas units (twentieths of a point).
+    fn in_canvas_units(self) -> i32 {
         match self {
             Width::Single => 34 * 72 * POINT / 10,
             Width::Double => 7 * 72 * POINT,
@@ -28,7 +28,7 @@ impl Width {
 
 /// Draws a figure. Returns the canvas and the height of the figure.
 pub(crate) fn draw_figure(figure: &Figure) -> (Canvas, i32) {
-    let mut canvas = Canvas::new(figure.width.in_units());
+    let mut canvas = Canvas::new(figure.width.in_canvas_units());
     let text_width = canvas.width - 2 * MARGIN;
     let mut y = MARGIN;
     // Bold text is about 8 % wider than measured.
@@ -104,7 +104,7 @@ fn draw_sample(canvas: &mut Canvas, entry: LegendEntry<'_>, (left, middle): Posi
     match entry.mark {
         Mark::Line | Mark::Dots => canvas.marker(centre, entry.series_style, false),
         Mark::Rings => canvas.marker(centre, entry.series_style, true),
-        Mark::Crosses => panel::draw_cross(canvas, centre, look::colour(entry.series_style)),
+        Mark::Crosses => panel::draw_cross(canvas, centre, palette::colour(entry.series_style)),
         Mark::Band | Mark::Steps | Mark::Formula => {}
     }
 }

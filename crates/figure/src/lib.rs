@@ -1,27 +1,27 @@
-//! Draws figures for papers as SVG, and exports their data. A [`Figure`] has panels with axes and series. [`Figure::to_svg`]
-//! draws it one or two columns wide, and [`Figure::to_csv`] writes its numbers. The crate does no I/O and loads no fonts: it
-//! measures text with a table of character widths, and uses integer coordinates. The output is therefore byte-identical on every
-//! machine.
+//! Draws publication-quality figures as SVG, and exports their data. A [`Figure`] has panels with axes and series.
+//! [`Figure::to_svg`] draws it one or two columns wide, and [`Figure::to_csv`] writes its data. The crate does no I/O, measures
+//! text with a table of character widths instead of fonts, and uses integer coordinates. The output is therefore byte-identical
+//! on every machine.
 
 mod axis;
 mod canvas;
 mod csv;
 mod layout;
-mod look;
 mod number;
+mod palette;
 mod panel;
 mod styles;
 mod text;
 
-pub use look::NEUTRAL;
 pub use number::{Unit, format_value};
+pub use palette::NEUTRAL;
 
 /// A title, a legend, and vertically stacked panels.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Figure {
     /// One or two lines that state what the figure shows.
     pub title: String,
-    /// What readers must know to interpret the figure, such as the number of runs. Printed small below the panels.
+    /// Small print below the panels that helps to interpret the figure, such as the number of runs.
     pub note: String,
     /// The panels from top to bottom. Must not be empty.
     pub panels: Vec<Panel>,
@@ -47,14 +47,14 @@ pub struct Panel {
     pub y: Axis,
     /// The series in drawing order.
     pub series: Vec<Series>,
-    /// Shaded periods. Each lane also has its own row of bars above the axes.
+    /// Periods to shade in the plot area. Each lane also has its own row of bars above the plot area.
     pub lanes: Vec<Lane>,
 }
 
-/// What an axis measures, and how it shows values.
+/// The label, unit and scale of an axis.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Axis {
-    /// What the axis measures, without the unit.
+    /// The name of the quantity, without the unit.
     pub label: String,
     pub unit: Unit,
     pub scale: Scale,
@@ -79,12 +79,12 @@ pub enum Scale {
     Names(Vec<String>),
 }
 
-/// Related points with a common style.
+/// A data series: points that share a name and a style.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Series {
-    /// The name in the data and the legend.
+    /// The name in the CSV and the legend.
     pub name: String,
-    /// Whether the legend lists the series. Markers of one kind need only one entry for all series.
+    /// Whether the legend lists the series. Several series with the same mark can share one entry instead.
     pub in_legend: bool,
     /// An index that selects the colour, dash pattern and marker.
     pub style: usize,
@@ -122,7 +122,7 @@ pub struct Point {
     pub interval: Option<(f64, f64)>,
 }
 
-/// Periods in which a condition held, such as a crash.
+/// The periods during which a condition held, such as a node being down.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Lane {
     /// The name of the condition.
@@ -150,15 +150,15 @@ impl Axis {
 }
 
 impl Panel {
-    /// Whether the panel is rotated: categories run down the vertical axis, and values along the horizontal axis.
-    fn is_sideways(&self) -> bool {
+    /// Whether categories run down the vertical axis and values along the horizontal axis, as in a horizontal bar chart.
+    fn is_horizontal(&self) -> bool {
         matches!(self.y.scale, Scale::Names(_))
     }
 }
 
 /// CSS that adapts the figures within elements of this class to dark pages.
 pub fn dark_page_css(class: &str) -> String {
-    look::dark_page_css(&format!(".{class} "))
+    palette::dark_page_css(&format!(".{class} "))
 }
 
 impl Figure {
@@ -174,7 +174,7 @@ impl Figure {
         canvas.element(height, &self.title, "")
     }
 
-    /// All points as CSV: `panel,line,x,y,low,high`, in seconds, bytes, shares of 1 or plain numbers.
+    /// All points as CSV: `panel,line,x,y,low,high`, in seconds, bytes, fractions of 1 or plain numbers.
     pub fn to_csv(&self) -> String {
         csv::format_csv(self)
     }

@@ -46,8 +46,8 @@ impl Unit {
     }
 }
 
-/// Formats a value with its unit and at most three significant digits, or all digits before the point: `432 ms`, `0.5 %`,
-/// `12,300`.
+/// Formats a value with its unit: `432 ms`, `0.5 %`, `12,345`. Rounds to three significant digits, but keeps all digits before
+/// the decimal point.
 pub fn format_value(value: f64, unit: Unit) -> String {
     let (unit_size, unit_symbol) = unit.value_unit(value);
     let scaled = value / unit_size;
@@ -68,12 +68,12 @@ pub(crate) fn power_of_ten(exponent: i32) -> f64 {
     if exponent < 0 { 1.0 / power } else { power }
 }
 
-/// The float nearest to `digits` times a power of ten.
+/// The float nearest to `digits * 10^exponent`.
 pub(crate) fn scale_digits(digits: i64, exponent: i32) -> f64 {
     if exponent < 0 { digits as f64 / power_of_ten(-exponent) } else { digits as f64 * power_of_ten(exponent) }
 }
 
-/// Writes `digits` times a power of ten in full, with commas between thousands.
+/// Formats `digits * 10^exponent` without an exponent, with commas between thousands.
 pub(crate) fn format_decimal(digits: i64, exponent: i32) -> String {
     let decimals = exponent.min(0).unsigned_abs() as usize;
     let mut text = digits.unsigned_abs().to_string();
@@ -89,11 +89,7 @@ pub(crate) fn format_decimal(digits: i64, exponent: i32) -> String {
         }
         formatted.push(digit);
     }
-    if decimals > 0 {
-        formatted.push('.');
-        formatted.push_str(fraction);
-    }
-    formatted
+    if decimals > 0 { format!("{formatted}.{fraction}") } else { formatted }
 }
 
 #[cfg(test)]

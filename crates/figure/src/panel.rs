@@ -1,14 +1,14 @@
-//! Draws a panel: the label of the vertical axis, lanes of shaded periods, grid, series, and the horizontal axis.
+//! Draws one panel of a figure: its axes, grid, series and lanes. A lane is a named set of periods, shaded in the plot area.
 
 use crate::axis::{ScaledAxis, Tick};
 use crate::canvas::{Anchor, Canvas, POINT, Position, TextStyle};
 use crate::layout::{LINE_HEIGHT, MARGIN, TEXT_STYLE};
-use crate::look::{self, Colour, GRID_COLOUR, LANE_COLOUR, MUTED_COLOUR, SHADE_COLOUR, TEXT_COLOUR};
+use crate::palette::{self, Colour, GRID_COLOUR, LANE_COLOUR, MUTED_COLOUR, SHADE_COLOUR, TEXT_COLOUR};
 use crate::{Mark, Panel, Point, Scale, Series, text};
 
 const LANE_HEIGHT: i32 = 8 * POINT;
 /// Lines with more points than this have no markers.
-const MARKERS_MAX: usize = 24;
+const MARKED_POINTS_MAX: usize = 24;
 
 /// The plot area, with the axes that map values to canvas positions.
 struct PlotArea {
@@ -18,7 +18,7 @@ struct PlotArea {
     bottom: i32,
     x: ScaledAxis,
     y: ScaledAxis,
-    is_sideways: bool,
+    is_horizontal: bool,
 }
 
 impl PlotArea {
@@ -37,7 +37,7 @@ impl PlotArea {
 
     /// Converts a fraction of the vertical axis (0 to 1) to a canvas coordinate. Categories run downwards, and values upwards.
     fn y_at(&self, position: f64) -> i32 {
-        let from_top = if self.is_sideways { position } else { 1.0 - position };
+        let from_top = if self.is_horizontal { position } else { 1.0 - position };
         self.top + libm::round(from_top * f64::from(self.bottom - self.top)) as i32
     }
 
@@ -48,13 +48,13 @@ impl PlotArea {
 
     /// Returns the positions of both ends of a point's interval. An infinite end is drawn a short distance from the point or, for
     /// a band, at the end of the axis.
-    fn interval(&self, point: &Point, shift: i32, is_band: bool) -> Option<IntervalEnds> {
+    fn interval_ends(&self, point: &Point, shift: i32, is_band: bool) -> Option<IntervalEnds> {
         let (low, high) = point.interval?;
         let (x, y) = self.position_of(point, shift);
         let end_position = |value: f64| {
             let is_finite = value.is_finite();
             let offset = if value > 0.0 { 11 * POINT } else { -11 * POINT };
-            let position = match (self.is_sideways, is_finite || is_band) {
+            let position = match (self.is_horizontal, is_finite || is_band) {
                 (true, true) => (self.x_of(value), y),
                 (true, false) => ((x + offset).clamp(self.left, self.right), y),
                 (false, true) => (x, self.y_of(value)),
@@ -71,7 +71,7 @@ type IntervalEnds = [(Position, bool); 2];
 
 /// Draws a panel below `top`, and returns the y coordinate of its bottom edge.
 pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Panel, mut top: i32) -> i32 {
-    let is_sideways = panel.is_sideways();
+    let is_horizontal = panel.is_horizontal();
     // Intervals extend only the axis along which they lie. The other axis gets NaN, which it ignores.
     let points = || panel.series.iter().flat_map(|series| &series.points);
     let interval_ends = |is_along_axis: bool| {
@@ -83,11 +83,13 @@ pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Panel, mut top: i32) -> i3
     let spans = panel.lanes.iter().flat_map(|lane| &lane.spans).flat_map(|(from, to)| [*from, *to]);
     let width = canvas.width - 2 * MARGIN;
     let x_tick_count = (width / (38 * POINT)) as usize;
-    let x = ScaledAxis::new(&panel.x, points().map(|point| point.x).chain(interval_ends(is_sideways)).chain(spans), x_tick_count);
+    let x =
+        ScaledAxis::new(&panel.x, points().map(|point| point.x).chain(interval_ends(is_horizontal)).chain(spans), x_tick_count);
     let y_tick_count = if panel.y.scale == Scale::Log { 8 } else { 5 };
-    let y = ScaledAxis::new(&panel.y, points().map(|point| point.y).chain(interval_ends(!is_sideways)), y_tick_count);
+    let y = ScaledAxis::new(&panel.y, points().map(|point| point.y).chain(interval_ends(!is_horizontal)), y_tick_count);
     let wrap_name = |tick: &Tick| text::wrap(&tick.label, TEXT_STYLE.size, width * 42 / 100, 3);
-    let row_lines: Vec<Vec<String>> = if is_sideways { y.ticks.iter().map(wrap_name).collect() } else { Vec::new() };
+    // The wrapped name of each category, if categories run down the vertical axis.
+    let row_names: Vec<Vec<String>> = if is_horizontal { y.ticks.iter().map(wrap_name).collect() } else { Vec::new() };
     if !y.label.is_empty() {
         for line in text::wrap(&y.label, TEXT_STYLE.size, width, 3) {
             top += LINE_HEIGHT;
@@ -95,12 +97,13 @@ pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Panel, mut top: i32) -> i3
         }
     }
     // Half of the top tick's label extends above the axes.
-    top += if is_sideways { 2 * POINT } else { 5 * POINT };
+    top += if is_horizontal { 2 * POINT } else { 5 * POINT };
     let labels = y.ticks.iter().map(|tick| tick.label.as_str()).chain(panel.lanes.iter().map(|lane| lane.name.as_str()));
     // Renderers without Helvetica or Arial fall back to DejaVu Sans, which is about a seventh wider.
-    let name_widths = row_lines.iter().flatten().map(|line| text::width(line, TEXT_STYLE.size) * 8 / 7);
-    let label_width = if is_sideways { name_widths.max() } else { labels.map(|label| text::width(label, TEXT_STYLE.size)).max() };
-    let left = MARGIN + label_width.unwrap_or(0).min(width / 2) + if is_sideways { 9 } else { 4 } * POINT;
+    let name_widths = row_names.iter().flatten().map(|line| text::width(line, TEXT_STYLE.size) * 8 / 7);
+    let label_width =
+        if is_horizontal { name_widths.max() } else { labels.map(|label| text::width(label, TEXT_STYLE.size)).max() };
+    let left = MARGIN + label_width.unwrap_or(0).min(width / 2) + if is_horizontal { 9 } else { 4 } * POINT;
     // The last label of the horizontal axis is centred below its tick, so half of it may extend beyond the axis.
     let overhang =
         x.ticks.iter().filter(|tick| tick.position > 0.9).map(|tick| text::width(&tick.label, TEXT_STYLE.size) / 2).max();
@@ -108,25 +111,25 @@ pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Panel, mut top: i32) -> i3
         canvas.width - MARGIN - if matches!(panel.x.scale, Scale::Names(_)) { 0 } else { overhang.unwrap_or(0).min(width / 6) };
     let lanes_top = top;
     top += LANE_HEIGHT * panel.lanes.len() as i32 + if panel.lanes.is_empty() { 0 } else { 5 * POINT };
-    let height = if is_sideways { total_row_height(panel, &row_lines) } else { ((right - left) * 58 / 100).min(160 * POINT) };
-    let area = PlotArea { left, right, top, bottom: top + height, x, y, is_sideways };
+    let height = if is_horizontal { total_row_height(panel, &row_names) } else { ((right - left) * 58 / 100).min(160 * POINT) };
+    let area = PlotArea { left, right, top, bottom: top + height, x, y, is_horizontal };
     draw_lanes(canvas, panel, &area, lanes_top);
-    draw_axes(canvas, &area, &row_lines);
-    let shifts = series_shifts(panel, is_sideways);
+    draw_axes(canvas, &area, &row_names);
+    let shifts = series_shifts(panel, is_horizontal);
     panel.series.iter().zip(&shifts).for_each(|(series, shift)| draw_intervals(canvas, &area, series, *shift));
     panel.series.iter().zip(&shifts).for_each(|(series, shift)| draw_series(canvas, &area, series, *shift));
     draw_horizontal_axis(canvas, &area)
 }
 
-/// The total height of the category rows in a sideways panel. All rows get the same height: the largest that any row needs for
+/// The total height of the category rows in a horizontal panel. All rows get the same height: the largest that any row needs for
 /// its wrapped name or its stacked points.
-fn total_row_height(panel: &Panel, row_lines: &[Vec<String>]) -> i32 {
+fn total_row_height(panel: &Panel, row_names: &[Vec<String>]) -> i32 {
     let mut vertical_values: Vec<f64> = panel.series.iter().flat_map(|series| &series.points).map(|point| point.y).collect();
     vertical_values.sort_unstable_by(f64::total_cmp);
     vertical_values.dedup();
     let count_in_row = |row: usize| vertical_values.iter().filter(|value| libm::round(**value) as usize == row).count() as i32;
-    let row_height = |row: usize| (count_in_row(row) * 6 * POINT).max(row_lines[row].len() as i32 * 8 * POINT);
-    (((0..row_lines.len()).map(row_height).max()).unwrap_or(0) + 5 * POINT) * row_lines.len() as i32
+    let row_height = |row: usize| (count_in_row(row) * 6 * POINT).max(row_names[row].len() as i32 * 8 * POINT);
+    (((0..row_names.len()).map(row_height).max()).unwrap_or(0) + 5 * POINT) * row_names.len() as i32
 }
 
 /// Shades the periods of the lanes, and draws their bars above the axes.
@@ -146,18 +149,18 @@ fn draw_lanes(canvas: &mut Canvas, panel: &Panel, area: &PlotArea, lanes_top: i3
 }
 
 /// Draws the grid, the labels of the vertical axis, and the line of the horizontal axis.
-fn draw_axes(canvas: &mut Canvas, area: &PlotArea, row_lines: &[Vec<String>]) {
+fn draw_axes(canvas: &mut Canvas, area: &PlotArea, row_names: &[Vec<String>]) {
     let PlotArea { left, right, top, bottom, .. } = *area;
     for (index, tick) in area.y.ticks.iter().enumerate() {
         let y = area.y_at(tick.position);
-        if area.is_sideways {
-            let lines = &row_lines[index];
+        if area.is_horizontal {
+            let lines = &row_names[index];
             let first_baseline = y - (lines.len() as i32 - 1) * 4 * POINT + 5 * POINT / 2;
             for (line, line_index) in lines.iter().zip(0..) {
                 canvas.text(line, (left - 9 * POINT, first_baseline + line_index * 8 * POINT), Anchor::End, TEXT_STYLE);
             }
             if index > 0 {
-                let border = top + (bottom - top) * index as i32 / row_lines.len() as i32;
+                let border = top + (bottom - top) * index as i32 / row_names.len() as i32;
                 canvas.line(&[(MARGIN, border), (right, border)], GRID_COLOUR, POINT / 2, "");
             }
         } else if tick.label.is_empty() {
@@ -167,7 +170,7 @@ fn draw_axes(canvas: &mut Canvas, area: &PlotArea, row_lines: &[Vec<String>]) {
             canvas.text(&tick.label, (left - 3 * POINT, y + 5 * POINT / 2), Anchor::End, TEXT_STYLE);
         }
     }
-    if area.is_sideways {
+    if area.is_horizontal {
         for tick in area.x.ticks.iter().filter(|tick| !tick.label.is_empty()) {
             let x = area.x_at(tick.position);
             canvas.line(&[(x, top), (x, bottom)], GRID_COLOUR, POINT / 2, "");
@@ -229,10 +232,10 @@ fn draw_names(canvas: &mut Canvas, area: &PlotArea, names: &[String], top_baseli
 
 /// Returns a horizontal offset for each series, so that error bars do not overlap. All offsets are 0 if exact positions matter,
 /// such as next to a formula's curve.
-fn series_shifts(panel: &Panel, is_sideways: bool) -> Vec<i32> {
+fn series_shifts(panel: &Panel, is_horizontal: bool) -> Vec<i32> {
     let count = panel.series.len() as i32;
     let can_shift = |series: &Series| matches!(series.mark, Mark::Line | Mark::Dots);
-    if is_sideways || count < 2 || !panel.series.iter().all(can_shift) {
+    if is_horizontal || count < 2 || !panel.series.iter().all(can_shift) {
         return vec![0; panel.series.len()];
     }
     let step = (3 * POINT).min(16 * POINT / count);
@@ -242,14 +245,15 @@ fn series_shifts(panel: &Panel, is_sideways: bool) -> Vec<i32> {
 /// Draws the intervals of a series, as a band or as error bars.
 fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, series: &Series, shift: i32) {
     let is_band = matches!(series.mark, Mark::Band | Mark::Steps);
-    let intervals: Vec<IntervalEnds> = series.points.iter().filter_map(|point| area.interval(point, shift, is_band)).collect();
-    let colour = look::colour(series.style);
+    let intervals: Vec<IntervalEnds> =
+        series.points.iter().filter_map(|point| area.interval_ends(point, shift, is_band)).collect();
+    let colour = palette::colour(series.style);
     if is_band && intervals.len() > 1 {
         let is_stepped = series.mark == Mark::Steps;
         let lower = line_points(intervals.iter().map(|ends| ends[0].0), is_stepped);
         let mut upper = line_points(intervals.iter().map(|ends| ends[1].0), is_stepped);
         upper.reverse();
-        return canvas.area(&[lower, upper].concat(), colour, 22);
+        return canvas.polygon(&[lower, upper].concat(), colour, 22);
     }
     for ends in intervals.iter().filter(|[low, high]| low.0 != high.0) {
         canvas.line(&ends.map(|(position, _)| position), colour, POINT * 3 / 4, "");
@@ -257,12 +261,12 @@ fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, series: &Series, shift: 
             // Draw a bar across a finite end, and an arrowhead at an infinite one. `direction` is -1 at the lower end and 1 at
             // the upper one.
             let arrow_length = if *is_finite { 0 } else { direction * 40 };
-            let tip = if area.is_sideways {
+            let cap = if area.is_horizontal {
                 [(x - arrow_length, y - 26), (*x, *y), (x - arrow_length, y + 26)]
             } else {
                 [(x - 26, y + arrow_length), (*x, *y), (x + 26, y + arrow_length)]
             };
-            canvas.line(&tip, colour, POINT * 3 / 4, "");
+            canvas.line(&cap, colour, POINT * 3 / 4, "");
         }
     }
 }
@@ -274,11 +278,11 @@ fn draw_series(canvas: &mut Canvas, area: &PlotArea, series: &Series, shift: i32
         draw_line(canvas, &positions, series.style, series.mark);
     }
     match series.mark {
-        Mark::Line | Mark::Dots if series.points.len() <= MARKERS_MAX || series.mark == Mark::Dots => {
+        Mark::Line | Mark::Dots if series.points.len() <= MARKED_POINTS_MAX || series.mark == Mark::Dots => {
             positions.iter().for_each(|position| canvas.marker(*position, series.style, false));
         }
         Mark::Rings => positions.iter().for_each(|position| canvas.marker(*position, series.style, true)),
-        Mark::Crosses => positions.iter().for_each(|position| draw_cross(canvas, *position, look::colour(series.style))),
+        Mark::Crosses => positions.iter().for_each(|position| draw_cross(canvas, *position, palette::colour(series.style))),
         _ => {}
     }
 }
@@ -287,9 +291,9 @@ fn draw_series(canvas: &mut Canvas, area: &PlotArea, series: &Series, shift: i32
 pub(crate) fn draw_line(canvas: &mut Canvas, points: &[Position], series_style: usize, mark: Mark) {
     match mark {
         Mark::Line | Mark::Band | Mark::Steps => {
-            canvas.line(points, look::colour(series_style), 6 * POINT / 5, look::dashes(series_style))
+            canvas.line(points, palette::colour(series_style), 6 * POINT / 5, palette::dashes(series_style))
         }
-        Mark::Formula => canvas.line(points, look::colour(series_style), POINT * 9 / 10, "20 40"),
+        Mark::Formula => canvas.line(points, palette::colour(series_style), POINT * 9 / 10, "20 40"),
         Mark::Dots | Mark::Rings | Mark::Crosses => {}
     }
 }
@@ -305,11 +309,8 @@ pub(crate) fn draw_cross(canvas: &mut Canvas, (x, y): Position, colour: Colour) 
 fn line_points(positions: impl Iterator<Item = Position>, is_stepped: bool) -> Vec<Position> {
     let mut points: Vec<Position> = Vec::new();
     for position in positions {
-        if let Some(last) = points.last().copied()
-            && is_stepped
-            && last.1 != position.1
-        {
-            points.push((position.0, last.1));
+        if let Some(&(_, last_y)) = points.last().filter(|last| is_stepped && last.1 != position.1) {
+            points.push((position.0, last_y));
         }
         if points.last() != Some(&position) {
             points.push(position);

@@ -1,7 +1,7 @@
-//! Describes colours, strokes and fonts to the SVG backend.
+//! Implements the style traits of the `plotters` SVG backend for this crate's colours, strokes and fonts.
 
 use crate::canvas::{Anchor, TextStyle};
-use crate::look::Colour;
+use crate::palette::Colour;
 use crate::text::FONT_FAMILY;
 use plotters_backend::text_anchor::{HPos, Pos, VPos};
 use plotters_backend::{BackendColor, BackendCoord, BackendStyle, BackendTextStyle, FontFamily, FontStyle};

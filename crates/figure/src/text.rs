@@ -23,8 +23,9 @@ fn character_width(character: char) -> i64 {
         ' '..='~' => i64::from(CHARACTER_WIDTHS[character as usize - 0x20]),
         '\u{a0}' => 278,
         '\u{300}'..='\u{36f}' => 0,
-        // An estimate for the letters of other alphabets, which are rarely wider. Chinese and Japanese characters are square.
+        // An estimate for the letters of other alphabets, which are rarely wider.
         '\u{80}'..='\u{10ff}' => 650,
+        // Chinese and Japanese characters are square.
         _ => 1_000,
     }
 }
@@ -41,7 +42,7 @@ pub(crate) fn wrap(text: &str, size: i32, width_max: i32, lines_max: usize) -> V
     // Use a no-break space, so that a number and its per cent sign stay on one line.
     let text = text.replace(" %", "\u{a0}%");
     for word in text.split(' ').filter(|word| !word.is_empty()) {
-        let last = lines.last_mut().expect("the current line");
+        let last = lines.last_mut().expect("there is always a current line");
         let extended = if last.is_empty() { word.to_string() } else { format!("{last} {word}") };
         if last.is_empty() || width(&extended, size) <= width_max {
             *last = extended;
@@ -57,7 +58,7 @@ pub(crate) fn wrap(text: &str, size: i32, width_max: i32, lines_max: usize) -> V
     lines.into_iter().map(|line| shorten(&line.replace('\u{a0}', " "), size, width_max)).collect()
 }
 
-/// Cuts a text to at most `width_max`, with an ellipsis.
+/// Truncates a text to at most `width_max`, and marks the truncation with an ellipsis.
 pub(crate) fn shorten(text: &str, size: i32, width_max: i32) -> String {
     if width(text, size) <= width_max {
         return text.to_string();

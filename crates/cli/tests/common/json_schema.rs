@@ -1,6 +1,7 @@
 //! A JSON Schema validator for the keywords that `quorate schema` uses. It panics on any other keyword, so that no constraint is
 //! silently ignored.
 
+use crate::common::items;
 use regex_lite::Regex;
 use serde_json::Value;
 
@@ -23,7 +24,7 @@ pub(crate) fn check(root: &Value, schema: &Value, value: &Value, path: &str) -> 
                 type_name => has_type(value, type_name.as_str().unwrap()),
             },
             "const" => value == argument,
-            "enum" => argument.as_array().unwrap().contains(value),
+            "enum" => items(argument).contains(value),
             "minimum" => value.as_f64().is_none_or(|number| number >= argument.as_f64().unwrap()),
             "maximum" => value.as_f64().is_none_or(|number| number <= argument.as_f64().unwrap()),
             "pattern" => value.as_str().is_none_or(|text| Regex::new(argument.as_str().unwrap()).unwrap().is_match(text)),
@@ -47,9 +48,9 @@ pub(crate) fn check(root: &Value, schema: &Value, value: &Value, path: &str) -> 
                 }
                 true
             }
-            "required" => value
-                .as_object()
-                .is_none_or(|table| argument.as_array().unwrap().iter().all(|key| table.contains_key(key.as_str().unwrap()))),
+            "required" => {
+                value.as_object().is_none_or(|table| items(argument).iter().all(|key| table.contains_key(key.as_str().unwrap())))
+            }
             "minProperties" => value.as_object().is_none_or(|table| table.len() as u64 >= argument.as_u64().unwrap()),
             "maxProperties" => value.as_object().is_none_or(|table| table.len() as u64 <= argument.as_u64().unwrap()),
             "maxItems" => value.as_array().is_none_or(|list| list.len() as u64 <= argument.as_u64().unwrap()),
@@ -61,31 +62,28 @@ pub(crate) fn check(root: &Value, schema: &Value, value: &Value, path: &str) -> 
                 true
             }
             "allOf" => {
-                for subschema in argument.as_array().unwrap() {
+                for subschema in items(argument) {
                     check(root, subschema, value, path)?;
                 }
                 true
             }
             "anyOf" | "oneOf" => {
                 let results: Vec<Result<(), String>> =
-                    argument.as_array().unwrap().iter().map(|subschema| check(root, subschema, value, path)).collect();
+                    items(argument).iter().map(|subschema| check(root, subschema, value, path)).collect();
                 let match_count = results.iter().filter(|result| result.is_ok()).count();
                 if match_count == 0 {
                     let reasons: Vec<String> = results.into_iter().filter_map(Result::err).collect();
-                    return error(&format!("none of {keyword} ({})", reasons.join("; ")));
+                    return error(&format!("no alternative of {keyword} matches ({})", reasons.join("; ")));
                 }
                 keyword == "anyOf" || match_count == 1
             }
             annotation => {
-                assert!(
-                    ANNOTATIONS.contains(&annotation),
-                    "the printed schema uses {annotation:?}, which this test does not know"
-                );
+                assert!(ANNOTATIONS.contains(&annotation), "this validator does not support the keyword {annotation:?}");
                 true
             }
         };
         if !is_valid {
-            return error(&format!("against {keyword} {argument}"));
+            return error(&format!("violates {keyword} {argument}"));
         }
     }
     Ok(())

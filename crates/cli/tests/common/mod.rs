@@ -1,6 +1,6 @@
 //! Helpers that run `quorate` as a child process, and that manage temporary folders and golden files.
 
-#![allow(dead_code, reason = "every test file uses its own part")]
+#![allow(dead_code, reason = "each test file uses only some of the helpers")]
 
 use serde_json::Value;
 use std::fs;
@@ -9,28 +9,78 @@ use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
 /// The exit status and the output of a finished process.
-pub(crate) struct Ended {
+pub(crate) struct Output {
     pub(crate) status: i32,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
 }
 
-impl Ended {
+impl Output {
     /// Parses standard output as JSON.
     #[track_caller]
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("{error}: {}{}", self.stdout, self.stderr))
     }
+
+    /// Asserts that the process succeeded and wrote nothing to standard error. Returns standard output.
+    #[track_caller]
+    pub(crate) fn success(self) -> String {
+        assert_eq!((self.status, self.stderr.as_str()), (0, ""), "{}", self.stdout);
+        self.stdout
+    }
 }
 
 /// Asserts that the process exited with `status`, did not panic, and printed each of `messages` to standard error.
 #[track_caller]
-pub(crate) fn check(output: &Ended, status: i32, messages: &[&str]) {
+pub(crate) fn check(output: &Output, status: i32, messages: &[&str]) {
     assert_eq!(output.status, status, "stdout: {}\nstderr: {}", output.stdout, output.stderr);
-    for part in messages {
-        assert!(output.stderr.contains(part), "{part:?} is not in {}", output.stderr);
-    }
+    assert_contains(&output.stderr, messages);
     assert!(!output.stderr.contains("panicked"), "{}", output.stderr);
+}
+
+#[track_caller]
+pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part:?} is not in {text:.4000}");
+    }
+}
+
+#[track_caller]
+pub(crate) fn assert_fits_80_columns(text: &str) {
+    assert_eq!(text.lines().find(|line| line.chars().count() > 80), None, "a line exceeds 80 columns");
+}
+
+/// Asserts that a JSON object has a non-null value for each of the space-separated `keys`.
+#[track_caller]
+pub(crate) fn assert_has_values(object: &Value, keys: &str) {
+    assert_eq!(keys.split(' ').find(|key| object[*key].is_null()), None, "{object}");
+}
+
+#[track_caller]
+pub(crate) fn items(array: &Value) -> &[Value] {
+    array.as_array().unwrap()
+}
+
+pub(crate) fn keys(object: &Value) -> Vec<&str> {
+    object.as_object().unwrap().keys().map(String::as_str).collect()
+}
+
+/// Splits a command line into its arguments. Does not support quoting.
+pub(crate) fn words(line: &str) -> Vec<&str> {
+    line.split_whitespace().collect()
+}
+
+/// Joins the words of a text by single spaces, so that assertions do not depend on where lines wrap.
+pub(crate) fn collapse_whitespace(text: &str) -> String {
+    words(text).join(" ")
+}
+
+/// The sorted names of a folder's entries.
+pub(crate) fn file_names(folder: &Path) -> Vec<String> {
+    let mut names: Vec<_> =
+        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    names.sort_unstable();
+    names
 }
 
 /// A temporary working directory for commands.
@@ -50,7 +100,7 @@ impl TestFolder {
 
     /// Creates a folder with the scenario `hostile.toml` and the table `table.toml`. `text` fills their free-text fields, and
     /// `name` names the table's row and column. Both arguments are quoted TOML strings.
-    pub(crate) fn with_texts(text: &str, name: &str) -> TestFolder {
+    pub(crate) fn with_hostile_texts(text: &str, name: &str) -> TestFolder {
         let scenario = format!(
             "schema = 1\nname = \"hostile\"\nsummary = {text}\nteaches = {text}\nduration = \"5s\"\nnodes = 4\n\n[protocol.gossip]\n\n\
              [[workload.updates]]\nat = \"1s\"\nfrom = 1\n\n\
@@ -85,29 +135,31 @@ impl TestFolder {
         command
     }
 
-    pub(crate) fn run(&self, args: &[&str]) -> Ended {
-        end(&mut self.command(args))
+    pub(crate) fn run(&self, args: &[&str]) -> Output {
+        capture(&mut self.command(args))
+    }
+
+    /// Runs a command with `--format json`, and parses its output.
+    #[track_caller]
+    pub(crate) fn json(&self, args: &[&str]) -> Value {
+        self.run(&[args, &["--format", "json"]].concat()).json()
     }
 }
 
 /// Whether `QUORATE_BLESS=1` is set, which makes the tests update golden files instead of comparing with them.
-pub(crate) fn blesses() -> bool {
+pub(crate) fn is_blessing() -> bool {
     std::env::var_os("QUORATE_BLESS").is_some_and(|value| value == "1")
 }
 
 /// Asserts that a golden file has this content. With `QUORATE_BLESS=1`, updates the file first.
 #[track_caller]
 pub(crate) fn assert_golden(path: &Path, content: &str) {
-    if blesses() {
+    if is_blessing() {
         fs::write(path, content).unwrap();
     }
     let golden = fs::read_to_string(path).unwrap_or_default();
     let difference = content.lines().zip(golden.lines()).find(|(new, old)| new != old);
-    assert!(
-        content == golden,
-        "{} is out of date, first difference: {difference:?}; update it with QUORATE_BLESS=1",
-        path.display()
-    );
+    assert!(content == golden, "{path:?} is out of date; update it with QUORATE_BLESS=1. First difference: {difference:?}");
 }
 
 /// The root folder of the repository.
@@ -128,17 +180,17 @@ pub(crate) fn quorate(args: &[&str]) -> Command {
 }
 
 /// Runs a command to completion, and captures its output.
-pub(crate) fn end(command: &mut Command) -> Ended {
+pub(crate) fn capture(command: &mut Command) -> Output {
     let output = command.output().unwrap();
-    Ended {
+    Output {
         status: output.status.code().expect("the command was killed by a signal"),
         stdout: String::from_utf8(output.stdout).unwrap(),
         stderr: String::from_utf8(output.stderr).unwrap(),
     }
 }
 
-pub(crate) fn run(args: &[&str]) -> Ended {
-    end(&mut quorate(args))
+pub(crate) fn run(args: &[&str]) -> Output {
+    capture(&mut quorate(args))
 }
 
 /// Runs `quorate`, asserts that standard error is empty, and parses standard output as JSON.
@@ -149,8 +201,10 @@ pub(crate) fn json(args: &[&str]) -> Value {
     output.json()
 }
 
-/// Scenarios that take minutes in test builds.
-pub(crate) const LONG: [&str; 1] = ["crdt/million.toml"];
+/// Like [`scenarios`], without the one that takes minutes in test builds.
+pub(crate) fn fast_scenarios() -> Vec<String> {
+    scenarios().into_iter().filter(|name| name != "crdt/million.toml").collect()
+}
 
 /// All scenario files, relative to `scenarios/` and sorted.
 pub(crate) fn scenarios() -> Vec<String> {
@@ -167,7 +221,7 @@ fn toml_files() -> Vec<String> {
     let mut names = Vec::new();
     let mut pending_folders = vec![scenarios_folder.clone()];
     while let Some(folder) = pending_folders.pop() {
-        for entry in std::fs::read_dir(folder).unwrap() {
+        for entry in fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
                 pending_folders.push(path);

@@ -1,10 +1,10 @@
-//! Tests of retries, timeouts, redirects and retry budgets.
+//! Tests of client retries, timeouts, redirects and retry budgets. A client's home is the replica that it contacts first.
 
 use crate::store::*;
-use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
+use crate::support::{constant_ms, crash, fault_at, probability, single_node};
+use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::random::Probability;
 use quorate_engine::setup::{Population, Setup};
 use quorate_engine::simulate::Run;
 use quorate_engine::time::MILLISECOND;
@@ -18,7 +18,7 @@ fn single_write(retries: Option<RetryPolicy>) -> Population {
     Population { operations: Some(1), mix: ONLY_WRITES, retries, ..closed_loop(0, 1, 1, constant_ms(1)) }
 }
 
-/// Open-loop clients with home replica 0. Together they start one operation every `interval_ms`.
+/// Open-loop clients whose home is replica 0. Together they start one operation every `interval_ms`.
 fn open_loop(clients: u32, interval_ms: u64, retries: RetryPolicy) -> Population {
     let load_model = LoadModel::Open { interval: constant_ms(interval_ms).into() };
     Population { retries: Some(retries), ..Population::plain(0, clients, NodeSet::range(0, 1), load_model) }
@@ -47,7 +47,7 @@ fn retries_happen_at_the_configured_times() {
     let silent_replica = with_silent_replicas(&[0]);
     let mut setup = cluster_setup(1, 1, vec![single_write(Some(RETRY_POLICY))]);
     setup.duration = 400 * MILLISECOND;
-    // A request takes 5 ms, and the client waits 30 ms for the response. The waits between attempts are 10, 20, 35 and 35 ms.
+    // A request takes 5 ms and times out after 30 ms. The backoffs between attempts are 10, 20, 35 and 35 ms.
     assert_eq!(request_arrivals_ms(&setup, &silent_replica), [6, 46, 96, 161, 226]);
     let run = run_checked(&setup, &silent_replica);
     let op = &run.outcome.operations[0];
@@ -67,7 +67,7 @@ fn jitter_gives_uniform_waits() {
     let backoff = Backoff { jitter: true, ..constant_backoff(40) };
     let retries = RetryPolicy { attempts: 2, backoff, use_next_replica: true, ..RETRY_POLICY };
     let run = run_checked(&cluster_setup(2, 20, vec![open_loop(10, 1, retries)]), &with_silent_replicas(&[0]));
-    // The first attempt fails after 30 ms, the jittered wait is up to 40 ms, and the second attempt takes 10 ms.
+    // The first attempt fails after 30 ms, the jittered backoff is up to 40 ms, and the second attempt takes 10 ms.
     let durations = run.outcome.operations.iter().filter_map(|op| Some(op.completed()?.since(op.invoked()?)));
     let mut waits: Vec<f64> = durations.map(|nanos| nanos as f64 / (40 * MILLISECOND) as f64 - 1.0).collect();
     waits.sort_by(f64::total_cmp);
@@ -91,7 +91,7 @@ fn retries_can_use_another_replica_and_the_first_response_counts() {
     let short_timeout = RetryPolicy { attempt_timeout: 25 * MILLISECOND, attempts: 2, ..retries };
     let mut slow_setup = cluster_setup(2, 1, vec![single_write(Some(short_timeout))]);
     slow_setup.network.client_latency = Some(constant_ms(20).into());
-    let run = run_checked(&slow_setup, &Config::default());
+    let run = run_default(&slow_setup);
     assert_eq!(times_ms(&run.outcome.operations), [(1, Some(41))]);
     let responses = message_counts(&run, "response");
     assert_eq!((responses.sent, responses.delivered), (2, 2));
@@ -105,7 +105,7 @@ fn refused_operations_are_only_retried_if_configured() {
     let next_replica = RetryPolicy { use_next_replica: true, ..RETRY_POLICY };
     let retry_refused = RetryPolicy { retry_refused: true, ..next_replica };
     let two_attempts = RetryPolicy { attempts: 2, ..retry_refused };
-    // The first two of three replicas refuse. Each attempt takes 10 ms, and the waits after them are 10 and 20 ms.
+    // The first two of three replicas refuse. Each attempt takes 10 ms, and the backoffs after them are 10 and 20 ms.
     let refusing = Config { refusing: vec![0, 1], ..Config::default() };
     // The silent replica may have executed the first attempt, so the result is unknown even though the second is refused.
     let silent_then_refusing = Config { silent: vec![0], refusing: vec![1], ..Config::default() };
@@ -124,26 +124,16 @@ fn refused_operations_are_only_retried_if_configured() {
 
 #[test]
 fn redirects_are_followed_up_to_a_limit() {
-    // Returns the status, the last replica, the numbers of attempts, redirects and message delays, the completion time in ms, and
-    // the number of requests.
+    // Returns (status, last replica, attempts, redirects, message delays, completion time in ms, requests sent).
     let run_with_redirects = |redirects: Vec<(u32, u32)>, retries| {
-        let options = Config { redirects, ..Config::default() };
-        let run = run_checked(&cluster_setup(4, 1, vec![single_write(retries)]), &options);
-        let op = run.outcome.operations[0].clone();
-        (
-            op.status,
-            op.to.0,
-            op.attempts,
-            op.redirects,
-            op.delays,
-            times_ms(&run.outcome.operations)[0].1,
-            message_counts(&run, "request").sent,
-        )
+        let run = run_checked(&cluster_setup(4, 1, vec![single_write(retries)]), &Config { redirects, ..Config::default() });
+        let (op, completed_ms) = (&run.outcome.operations[0], times_ms(&run.outcome.operations)[0].1);
+        (op.status, op.to.0, op.attempts, op.redirects, op.delays, completed_ms, message_counts(&run, "request").sent)
     };
     assert_eq!(run_with_redirects(vec![(0, 2), (2, 3)], None), (OperationStatus::Ok, 3, 1, 2, 6, Some(31), 3));
     // In a redirect loop, the client follows eight redirects and gives up at the ninth. The operation has no effect.
     assert_eq!(run_with_redirects(vec![(0, 1), (1, 0)], None), (OperationStatus::Refused, 0, 1, 8, 18, Some(91), 9));
-    // The second attempt uses another replica outside the cycle.
+    // The second attempt uses another replica outside the loop.
     let retries = RetryPolicy { attempts: 2, use_next_replica: true, attempt_timeout: 20 * MILLISECOND, ..RETRY_POLICY };
     assert_eq!(run_with_redirects(vec![(0, 3), (3, 0)], Some(retries)), (OperationStatus::Ok, 1, 2, 8, 2, Some(111), 10));
 }
@@ -153,12 +143,8 @@ fn retry_budgets_are_exact() {
     // All 1,000 operations fail. The token bucket starts full with 10 tokens, so the first operation adds none; each of the other
     // 999 adds `budget`.
     for (budget, expected_retries) in [(0.0, 10), (0.25, 10 + 999 / 4), (1.0, 1_000)] {
-        let retries = RetryPolicy {
-            attempts: 2,
-            attempt_timeout: MILLISECOND,
-            budget: Some(Probability::from_f64(budget).unwrap()),
-            ..RETRY_POLICY
-        };
+        let retries =
+            RetryPolicy { attempts: 2, attempt_timeout: MILLISECOND, budget: Some(probability(budget)), ..RETRY_POLICY };
         let population = Population { until: Time(100_000 * MILLISECOND + 1), ..open_loop(7, 100, retries) };
         let run = run_checked(&cluster_setup(1, 200, vec![population]), &with_silent_replicas(&[0]));
         assert_eq!((run.outcome.operations.len(), count_retries(&run)), (1_000, expected_retries), "budget {budget}");
@@ -170,11 +156,10 @@ fn retry_budgets_are_exact() {
 #[test]
 fn the_retry_budget_does_not_grow_beyond_its_capacity() {
     // After 1,000 successful operations, all fail. The budget allows ten retries, plus one for every ten further operations.
-    let retries = RetryPolicy { attempts: 2, budget: Some(Probability::from_f64(0.1).unwrap()), ..RETRY_POLICY };
+    let retries = RetryPolicy { attempts: 2, budget: Some(probability(0.1)), ..RETRY_POLICY };
     let mut setup = cluster_setup(1, 150, vec![open_loop(1, 100, retries)]);
-    let crash = Fault::Crash(NodeSet::range(0, 1), UnsyncedTail::Lost);
-    setup.faults = vec![ScheduledFault::new(Time(100_050 * MILLISECOND), crash)];
-    let run = run_checked(&setup, &Config::default());
+    setup.faults = vec![fault_at(100_050, crash(single_node(0)))];
+    let run = run_default(&setup);
     // The bucket is still full at the first failed operation.
     let failed_count = 1_499 - 1_000;
     assert_eq!(count_retries(&run), 10 + (failed_count - 1) / 10);
@@ -184,26 +169,23 @@ fn the_retry_budget_does_not_grow_beyond_its_capacity() {
 fn clients_retry_during_a_partition() {
     let retries = RetryPolicy { attempts: 20, ..RETRY_POLICY };
     let mut setup = cluster_setup(2, 1, vec![single_write(Some(retries))]);
-    // The node number of the client follows those of the replicas.
-    let sides = vec![NodeSet::range(0, 1), NodeSet::range(2, 3)];
-    setup.faults = vec![
-        ScheduledFault::new(Time(0), Fault::Partition(0, Partition::Groups(sides))),
-        ScheduledFault::new(Time(100 * MILLISECOND), Fault::Heal(0)),
-    ];
-    let run = run_checked(&setup, &Config::default());
+    // Clients are numbered after the replicas, so the client is node 2.
+    let partition = Partition::Groups(vec![single_node(0), single_node(2)]);
+    setup.faults = vec![fault_at(0, Fault::Partition(0, partition)), fault_at(100, Fault::Heal(0))];
+    let run = run_default(&setup);
     // The attempts at 1, 41 and 91 ms fail, and the one at 156 ms succeeds.
     assert_eq!((times_ms(&run.outcome.operations), run.outcome.operations[0].attempts), (vec![(1, Some(166))], 4));
-    let request = message_counts(&run, "request");
-    assert_eq!((request.sent, request.dropped[DropCause::Partition as usize], request.delivered), (4, 3, 1));
+    let requests = message_counts(&run, "request");
+    assert_eq!((requests.sent, requests.dropped[DropCause::Partition as usize], requests.delivered), (4, 3, 1));
 }
 
 #[test]
-fn clients_next_to_their_replica_detect_its_crash() {
+fn colocated_clients_detect_the_crash_of_their_replica() {
     let retries = RetryPolicy { retry_refused: true, use_next_replica: true, ..RETRY_POLICY };
     let mut setup = cluster_setup(2, 1, vec![single_write(Some(retries))]);
     setup.network.client_latency = None;
-    setup.faults = vec![ScheduledFault::new(Time(0), Fault::Crash(NodeSet::range(0, 1), UnsyncedTail::Lost))];
-    let run = run_checked(&setup, &Config::default());
+    setup.faults = vec![fault_at(0, crash(NodeSet::range(0, 1)))];
+    let run = run_default(&setup);
     assert_eq!(times_ms(&run.outcome.operations), [(1, Some(11))], "refused at once, and retried at another replica after 10 ms");
     assert_eq!(run.outcome.operations[0].delays, 0);
 }
@@ -216,7 +198,7 @@ fn deduplication_makes_retries_exactly_once() {
         let clients = closed_loop(0, 10, 1, constant_ms(1));
         let population = Population { operations: Some(100), mix: ONLY_WRITES, retries: Some(retries), ..clients };
         let mut setup = cluster_setup(1, 100, vec![population]);
-        setup.network.links[0].loss = Probability::from_f64(0.2).unwrap();
+        setup.network.links[0].loss = probability(0.2);
         let run = run_checked(&setup, &Config { deduplicates, ..Config::default() });
         assert_eq!(count_with_status(&run.outcome, OperationStatus::Ok), 1_000);
         let attempts: u64 = run.outcome.operations.iter().map(|op| u64::from(op.attempts)).sum();

@@ -1,6 +1,7 @@
-//! Tests of clients during exhaustive exploration, of duplicate updates, and of the memory that operations take.
+//! Tests of clients under exhaustive exploration, of duplicate updates, and of the memory used per operation.
 
 use crate::store::*;
+use crate::support::{constant_ms, crash, fault_at, single_node};
 use quorate_engine::explore::{SearchBounds, explore};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::OperationStatus;
@@ -35,7 +36,7 @@ impl Monitor<Counter> for UpdateLimit {
 }
 
 impl Actor for Counter {
-    /// The maximum number of updates.
+    /// The limit that [`UpdateLimit`] enforces.
     type Options = u32;
     type Message = NoMessage;
     type Timer = NoTimer;
@@ -85,7 +86,7 @@ fn exploration_finds_the_effects_of_retries() {
         cluster_setup(1, 1, vec![population])
     };
     let bounds = SearchBounds { depth: 20, states: 100_000, losses: 0, duplications: 0, crashes: 0 };
-    let search = |setup: &Setup, limit| explore::explore::<Counter>(setup, &limit, workload(), &bounds);
+    let search = |setup: &Setup, limit| explore::<Counter>(setup, &limit, workload(), &bounds);
     let without_retries = search(&setup_with(3, None), 3);
     // There are 10 states: the initial state, and three per operation (sent, accepted, completed).
     assert_eq!((without_retries.complete, without_retries.violation.is_none(), without_retries.states), (true, true, 10));
@@ -93,7 +94,7 @@ fn exploration_finds_the_effects_of_retries() {
     assert_eq!((violation.broken.property, path.len()), ("at-most", 8));
     let with_retries = setup_with(1, Some(TWO_ATTEMPTS));
     let (violation, path) = search(&with_retries, 1).violation.expect("the retry is accepted as a second update");
-    // The five steps: the client starts the operation, times out, sends the retry, and both requests arrive.
+    // The five steps: the operation starts, the attempt times out, the client retries, and two requests arrive.
     assert_eq!(path.len(), 5);
     assert_eq!(explore::follow::<Counter>(&with_retries, &1, workload(), &path), Some(violation));
     let within_limit = search(&with_retries, 2);
@@ -106,10 +107,7 @@ fn duplicate_update_numbers_are_violations() {
     let mut setup = Setup { clients: 1, ..Setup::plain(1, 2, time::SECOND, constant_ms(1)) };
     let update_at =
         |at_ms: u64, to| PlannedOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), request: 0, timeout: None };
-    setup.faults = vec![
-        fault::ScheduledFault::new(Time(20 * MILLISECOND), fault::Fault::Crash(NodeSet::range(0, 1), fault::UnsyncedTail::Lost)),
-        fault::ScheduledFault::new(Time(30 * MILLISECOND), fault::Fault::Restart(NodeSet::range(0, 1))),
-    ];
+    setup.faults = vec![fault_at(20, crash(single_node(0))), fault_at(30, fault::Fault::Restart(single_node(0)))];
     let run = simulate::<Counter>(&setup, &9, vec![update_at(10, 0), update_at(40, 0), update_at(50, 1)]).unwrap();
     let [violation] = &run.outcome.violations[..] else { panic!("{:?}", run.outcome.violations) };
     assert_eq!((violation.broken.property, violation.at, violation.node), (UNIQUE_UPDATES, Time(40 * MILLISECOND), NodeId(0)));
@@ -128,7 +126,7 @@ fn retries_can_cause_several_updates() {
 }
 
 #[test]
-fn records_of_operations_are_small() {
+fn an_operation_record_takes_40_bytes() {
     // 8 of the 40 bytes order simultaneous events, which the strict history checkers need.
     assert_eq!(size_of::<outcome::OperationOutcome>(), 40);
     let setup = cluster_setup(3, 10, vec![closed_loop(0, 100, 3, constant_ms(1))]);

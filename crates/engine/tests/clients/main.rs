@@ -1,8 +1,10 @@
-//! Tests of clients: populations, retries, redirects, and protocols with several rounds of requests.
+//! Tests of simulated clients: load generation, retries, redirects, and protocols with several rounds of requests.
 
 mod attempts;
 mod distance;
 mod drivers;
-mod paces;
+mod load;
 mod quorums;
 mod store;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,12 +1,11 @@
 //! Tests of protocols whose clients combine several responses: either f + 1 matching responses, or two majority rounds with a
 //! write-back.
 
-use crate::store::{RETRY_POLICY, closed_loop, constant_backoff, constant_ms, message_counts};
+use crate::store::{RETRY_POLICY, closed_loop, cluster_setup, constant_backoff, message_counts};
+use crate::support::{constant_ms, probability, simulate_and_replay};
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::random::Probability;
-use quorate_engine::replay::replay;
 use quorate_engine::setup::{Population, Setup, Workload};
-use quorate_engine::simulate::{Run, simulate};
+use quorate_engine::simulate::Run;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::workload::{Backoff, ClientOperation, RetryPolicy};
 use quorate_engine::*;
@@ -26,7 +25,7 @@ struct Options {
     rule: QuorumRule,
     /// Number of replicas that return wrong values.
     faulty_count: u32,
-    /// A replica that responds slowly to writes, and its delay in ms.
+    /// A replica that responds slowly to writes, as (node, delay in ms).
     slow_replica: Option<(u32, u64)>,
 }
 
@@ -128,25 +127,22 @@ impl Actor for Register {
     }
 }
 
-fn workload() -> Workload<Request> {
+fn run_register(setup: &Setup, options: Options) -> Run<Register> {
     let read_or_write =
         |value, operation: &ClientOperation| Request::Read(matches!(operation, ClientOperation::Update { .. }).then_some(value));
-    Workload { planned: Vec::new(), make_request: Rc::new(read_or_write) }
+    simulate_and_replay(setup, &options, Workload { planned: Vec::new(), make_request: Rc::new(read_or_write) })
 }
 
-/// Runs the scenario, and checks that it can be replayed.
-fn run_checked(setup: &Setup, options: &Options) -> Run<Register> {
-    let run = simulate::<Register>(setup, options, workload()).unwrap();
-    assert_eq!(replay::<Register>(setup, options, workload()).unwrap().1, None);
-    run
+fn matching(needed: usize, faulty_count: u32) -> Options {
+    Options { rule: QuorumRule::Matching(needed), faulty_count, slow_replica: None }
 }
 
 #[test]
 fn equal_responses_outvote_faulty_replicas() {
     let clients = Population { operations: Some(10), ..closed_loop(0, 1, 1, constant_ms(1)) };
-    let setup = crate::store::cluster_setup(4, 5, vec![clients]);
+    let setup = cluster_setup(4, 5, vec![clients]);
     let run_with_faulty = |faulty_count| {
-        let run = run_checked(&setup, &Options { rule: QuorumRule::Matching(2), faulty_count, slow_replica: None });
+        let run = run_register(&setup, matching(2, faulty_count));
         let responses: Vec<Version> =
             run.history().map(|entry| *entry.response.expect("two equal responses are enough")).collect();
         assert_eq!((message_counts(&run, "request").sent, message_counts(&run, "response").delivered), (40, 40));
@@ -156,7 +152,7 @@ fn equal_responses_outvote_faulty_replicas() {
     assert_eq!(run_with_faulty(1), run_with_faulty(0));
     // Faulty replicas return different values, so the two correct ones decide.
     assert_eq!(run_with_faulty(2), run_with_faulty(0));
-    let run = run_checked(&setup, &Options { rule: QuorumRule::Matching(2), faulty_count: 3, slow_replica: None });
+    let run = run_register(&setup, matching(2, 3));
     assert!(run.outcome.operations.iter().all(|operation| operation.status == OperationStatus::Unknown));
 }
 
@@ -165,7 +161,7 @@ fn quorum_latency_is_that_of_the_slowest_required_response() {
     let clients = Population { operations: Some(1), ..closed_loop(0, 1, 1, constant_ms(1)) };
     for (needed, ms) in [(1, 0), (2, 30), (3, 70)] {
         let setup = crate::distance::three_sites_setup(vec![clients.clone()]);
-        let run = run_checked(&setup, &Options { rule: QuorumRule::Matching(needed), faulty_count: 0, slow_replica: None });
+        let run = run_register(&setup, matching(needed, 0));
         let operation = &run.outcome.operations[0];
         assert_eq!(operation.completed().unwrap().since(operation.invoked().unwrap()), ms * MILLISECOND, "{needed} of three");
     }
@@ -173,7 +169,7 @@ fn quorum_latency_is_that_of_the_slowest_required_response() {
 
 fn two_rounds_setup() -> Setup {
     let clients = Population { operations: Some(50), ..closed_loop(0, 5, 5, constant_ms(3)) };
-    crate::store::cluster_setup(5, 20, vec![clients])
+    cluster_setup(5, 20, vec![clients])
 }
 
 const TWO_ROUNDS: Options = Options { rule: QuorumRule::TwoRounds, faulty_count: 0, slow_replica: None };
@@ -192,7 +188,7 @@ fn assert_atomic(run: &Run<Register>) {
 
 #[test]
 fn two_round_operations_are_atomic_and_take_four_delays() {
-    let run = run_checked(&two_rounds_setup(), &TWO_ROUNDS);
+    let run = run_register(&two_rounds_setup(), TWO_ROUNDS);
     assert_eq!(run.outcome.operations.len(), 250);
     assert!(run.outcome.operations.iter().all(|operation| (operation.status, operation.delays) == (OperationStatus::Ok, 4)));
     // The responses of the two slower replicas arrive late but are counted as well.
@@ -205,11 +201,10 @@ fn lost_rounds_are_retried_and_late_responses_are_ignored() {
     let backoff = Backoff { jitter: true, ..constant_backoff(1) };
     let mut setup = two_rounds_setup();
     setup.populations[0].retries = Some(RetryPolicy { attempts: 60, backoff, ..RETRY_POLICY });
-    setup.network.client_latency =
-        Some(quorate_engine::latency::Distribution::Uniform { low_ns: MILLISECOND, high_ns: 40 * MILLISECOND }.into());
-    setup.network.links[0].loss = Probability::from_f64(0.3).unwrap();
+    setup.network.client_latency = Some(latency::Distribution::Uniform { low_ns: MILLISECOND, high_ns: 40 * MILLISECOND }.into());
+    setup.network.links[0].loss = probability(0.3);
     setup.duration *= 20;
-    let run = run_checked(&setup, &Options { slow_replica: Some((4, 15)), ..TWO_ROUNDS });
+    let run = run_register(&setup, Options { slow_replica: Some((4, 15)), ..TWO_ROUNDS });
     assert!(run.outcome.operations.iter().all(|operation| operation.status == OperationStatus::Ok));
     let retried_count = run.outcome.operations.iter().filter(|operation| operation.retries() > 0).count();
     assert!(retried_count > 100, "{retried_count}");

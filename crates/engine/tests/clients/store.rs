@@ -1,12 +1,12 @@
 //! A test protocol without replication. Each replica has its own registers, and responds, refuses, redirects or stays silent as
 //! configured.
 
+use crate::support::{constant_ms, simulate_and_replay};
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::MessageCounts;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
-use quorate_engine::replay::replay;
 use quorate_engine::setup::{Population, Setup, Workload};
-use quorate_engine::simulate::{Run, simulate};
+use quorate_engine::simulate::Run;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, ClientOperation, LoadModel, RetryPolicy};
 use quorate_engine::*;
@@ -17,7 +17,9 @@ use std::rc::Rc;
 pub(crate) struct Config {
     /// Whether replicas execute repeated requests of an operation only once.
     pub(crate) deduplicates: bool,
+    /// Replicas that never respond.
     pub(crate) silent: Vec<u32>,
+    /// Replicas that refuse every operation.
     pub(crate) refusing: Vec<u32>,
     /// Each pair `(from, to)` makes replica `from` redirect clients to replica `to`.
     pub(crate) redirects: Vec<(u32, u32)>,
@@ -31,7 +33,7 @@ pub(crate) struct Store {
     pub(crate) writes: u32,
 }
 
-/// A requested operation with its unique number, which is also the value that it writes.
+/// A requested operation with its unique number, from which the written value is derived.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Request {
     pub(crate) number: u64,
@@ -121,10 +123,6 @@ pub(crate) fn cluster_setup(nodes: u32, seconds: u64, populations: Vec<Populatio
     Setup { populations, ..setup }
 }
 
-pub(crate) fn constant_ms(ms: u64) -> Distribution {
-    Distribution::Constant { ns: ms * MILLISECOND }
-}
-
 /// Closed-loop clients, which wait for each response and then for a think time. Their homes are the first `home_count` replicas.
 /// `number` identifies the population.
 pub(crate) fn closed_loop(number: u32, clients: u32, home_count: u32, think: Distribution) -> Population {
@@ -145,21 +143,21 @@ pub(crate) const fn constant_backoff(wait_ms: u64) -> Backoff {
     Backoff { initial: wait_ms * MILLISECOND, factor: 1_000, max: wait_ms * MILLISECOND, jitter: false }
 }
 
-pub(crate) fn workload() -> Workload<Request> {
-    Workload { planned: Vec::new(), make_request: Rc::new(|number, operation| Request { number, operation: operation.clone() }) }
-}
-
 /// Runs the scenario, and checks that it can be replayed and that the history is consistent.
 pub(crate) fn run_checked(setup: &Setup, options: &Config) -> Run<Store> {
-    let run = simulate::<Store>(setup, options, workload()).unwrap();
-    let (_, difference) = replay::<Store>(setup, options, workload()).unwrap();
-    assert_eq!(difference, None);
+    let make_request = |number, operation: &ClientOperation| Request { number, operation: operation.clone() };
+    let run = simulate_and_replay::<Store>(setup, options, Workload { planned: Vec::new(), make_request: Rc::new(make_request) });
     for (entry, operation) in run.history().zip(&run.outcome.operations) {
         assert_eq!(entry.response.is_some(), entry.status == OperationStatus::Ok);
         assert_eq!(entry.returned.is_some(), matches!(entry.status, OperationStatus::Ok | OperationStatus::Refused));
         assert!(entry.returned.is_none_or(|at| at >= entry.invoked) && operation.attempts > 0);
     }
     run
+}
+
+/// Like [`run_checked`], with replicas that execute every request.
+pub(crate) fn run_default(setup: &Setup) -> Run<Store> {
+    run_checked(setup, &Config::default())
 }
 
 pub(crate) fn message_counts<A: Actor>(run: &Run<A>, kind: &str) -> MessageCounts {

@@ -1,12 +1,11 @@
-//! Tests of corrupted bits and wiped disks, which only recovery detects.
+//! Tests of flipped bits and wiped disks. A node notices such damage only when it recovers from its log.
 
 use crate::log_node::*;
+use crate::support::crash;
 use quorate_engine::disk::Damage;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
-
-const MS: u64 = MILLISECOND;
 
 #[test]
 fn recovery_detects_flipped_bits() {
@@ -16,14 +15,14 @@ fn recovery_detects_flipped_bits() {
     let mut damaged_counts = [0u32; 3];
     let run_count = 5_000;
     for seed in 0..run_count {
-        let corruption = fault_at(200 * MS, |nodes| Fault::Corrupt(nodes, 1));
+        let corruption = fault_at(200, corrupt(1));
         let setup = Setup { seed, faults: vec![corruption.clone()], ..cluster_setup(1, 1) };
         if seed < 50 {
             let without_crash = run_checked(&setup, Options::default(), &operations[..3]);
             assert_eq!(events(&without_crash), events(&without_fault), "seed {seed}: a running node does not notice the fault");
             assert_eq!((without_crash.outcome.disks.bits_flipped, without_crash.outcome.disks.corrupt), (1, 0));
         }
-        let faults = vec![corruption, fault_at(210 * MS, crash), fault_at(220 * MS, Fault::Restart)];
+        let faults = vec![corruption, fault_at(210, crash), fault_at(220, Fault::Restart)];
         let run = run_checked(&Setup { faults, ..setup }, Options::default(), &operations);
         // Recovery returns the entries before the damaged entry, and reports how many entries after it are intact.
         let (readable, damage) = recoveries(&run).remove(0);
@@ -47,18 +46,13 @@ fn recovery_detects_flipped_bits() {
 #[test]
 fn only_durable_records_can_be_corrupted() {
     // When the bits flip, one of three entries is durable.
-    let operations = [append(100, 0), append(109, 0), append(109, 0)];
+    let operations = appends([100, 109, 109]);
     for seed in 0..200 {
-        let faults = vec![
-            fault_at(110 * MS + 1, |nodes| Fault::Corrupt(nodes, 1)),
-            fault_at(200 * MS, crash),
-            fault_at(201 * MS, Fault::Restart),
-        ];
+        let faults = vec![fault_at_ns(110 * MILLISECOND + 1, corrupt(1)), fault_at(200, crash), fault_at(201, Fault::Restart)];
         let run = run_checked(&Setup { seed, faults, ..cluster_setup(1, 10) }, Options::default(), &operations);
         assert_eq!(recoveries(&run), [(vec![], Some(Damage { record: 0, readable_after: 2 }))], "seed {seed}");
     }
-    let faults =
-        vec![fault_at(105 * MS, |nodes| Fault::Corrupt(nodes, 5)), fault_at(200 * MS, crash), fault_at(201 * MS, Fault::Restart)];
+    let faults = vec![fault_at(105, corrupt(5)), fault_at(200, crash), fault_at(201, Fault::Restart)];
     let run = run_node(10, faults, &operations);
     assert_eq!((recoveries(&run), run.outcome.strikes[0].changed_count), (vec![(vec![0, 1, 2], None)], 0));
     assert_eq!(run.outcome.disks.bits_flipped, 0);
@@ -66,13 +60,9 @@ fn only_durable_records_can_be_corrupted() {
 
 #[test]
 fn disks_of_crashed_nodes_can_be_corrupted() {
-    let operations = [append(100, 0), append(101, 0)];
+    let operations = appends([100, 101]);
     for seed in 0..100 {
-        let faults = vec![
-            fault_at(200 * MS, crash),
-            fault_at(201 * MS, |nodes| Fault::Corrupt(nodes, 1)),
-            fault_at(202 * MS, Fault::Restart),
-        ];
+        let faults = vec![fault_at(200, crash), fault_at(201, corrupt(1)), fault_at(202, Fault::Restart)];
         let run = run_checked(&Setup { seed, faults, ..cluster_setup(1, 1) }, Options::default(), &operations);
         assert!(recoveries(&run)[0].1.is_some(), "seed {seed}");
     }
@@ -80,11 +70,11 @@ fn disks_of_crashed_nodes_can_be_corrupted() {
 
 #[test]
 fn damage_is_reported_until_the_node_writes() {
-    let mut faults = vec![fault_at(200 * MS, |nodes| Fault::Corrupt(nodes, 1))];
+    let mut faults = vec![fault_at(200, corrupt(1))];
     for crash_ms in [201, 203, 210] {
-        faults.extend([fault_at(crash_ms * MS, crash), fault_at((crash_ms + 1) * MS, Fault::Restart)]);
+        faults.extend([fault_at(crash_ms, crash), fault_at(crash_ms + 1, Fault::Restart)]);
     }
-    let run = run_node(1, faults, &[append(100, 0), append(101, 0), append(206, 0)]);
+    let run = run_node(1, faults, &appends([100, 101, 206]));
     let [(first, Some(damage)), (second, Some(repeated_damage)), (third, None)] = &recoveries(&run)[..] else {
         panic!("{:?}", recoveries(&run))
     };
@@ -95,12 +85,12 @@ fn damage_is_reported_until_the_node_writes() {
 
 #[test]
 fn running_nodes_do_not_notice_that_their_disk_is_wiped() {
-    // Two entries are written before the disk is wiped, and three after it. The node's numbering continues.
-    let operations = [append(100, 0), append(101, 0), append(200, 0), append(201, 0), append(202, 0), append(400, 0)];
-    let faults = vec![fault_at(150 * MS, Fault::Wipe), fault_at(300 * MS, crash), fault_at(301 * MS, Fault::Restart)];
+    // Two entries are written before the disk is wiped, and three after it. The node keeps counting records as before.
+    let operations = appends([100, 101, 200, 201, 202, 400]);
+    let faults = vec![fault_at(150, Fault::Wipe), fault_at(300, crash), fault_at(301, Fault::Restart)];
     let run = run_node(1, faults, &operations);
     assert_eq!(syncs(&run).iter().map(|(_, upto)| *upto).collect::<Vec<_>>(), [1, 2, 3, 4, 5, 4]);
-    assert_eq!(recoveries(&run), [(vec![2, 3, 4], None)], "the numbering restarts after the recovered entries");
+    assert_eq!(recoveries(&run), [(vec![2, 3, 4], None)], "only the entries written after the wipe are recovered");
     assert_eq!(acknowledged(&run), [0, 1, 2, 3, 4, 5]);
     let disks = run.outcome.disks;
     assert_eq!((disks.wiped, disks.records_lost, run.outcome.strikes[0].records_lost), (1, 2, 2));
@@ -110,42 +100,39 @@ fn running_nodes_do_not_notice_that_their_disk_is_wiped() {
 #[test]
 fn pending_writes_do_not_restore_wiped_records() {
     // Three writes are pending when the disk is wiped. A fourth entry is appended afterwards.
-    let operations = [append(100, 0), append(101, 0), append(102, 0), append(106, 0)];
-    for crash_at in [111, 121, 131, 139] {
-        let faults =
-            vec![fault_at(105 * MS, Fault::Wipe), fault_at(crash_at * MS, crash), fault_at((crash_at + 1) * MS, Fault::Restart)];
+    let operations = appends([100, 101, 102, 106]);
+    for crash_ms in [111, 121, 131, 139] {
+        let faults = vec![fault_at(105, Fault::Wipe), fault_at(crash_ms, crash), fault_at(crash_ms + 1, Fault::Restart)];
         let run = run_node(10, faults, &operations);
-        assert_eq!(recoveries(&run), [(vec![], None)], "crash at {crash_at} ms");
+        assert_eq!(recoveries(&run), [(vec![], None)], "crash at {crash_ms} ms");
         assert_eq!(run.outcome.disks.records_lost, 4);
     }
-    let faults = vec![fault_at(105 * MS, Fault::Wipe), fault_at(141 * MS, crash), fault_at(142 * MS, Fault::Restart)];
+    let faults = vec![fault_at(105, Fault::Wipe), fault_at(141, crash), fault_at(142, Fault::Restart)];
     let run = run_node(10, faults, &operations);
     assert_eq!(recoveries(&run), [(vec![3], None)]);
 }
 
 #[test]
 fn nodes_that_join_get_a_new_disk() {
-    // When the node leaves, two entries are durable and a third is pending. The old disk is slow and full; the new disk is
-    // neither.
-    let operations = [append(50, 0), append(70, 0), append(149, 0), append(300, 0)];
+    // When the node leaves, two entries are durable and one is pending. Its old disk is slow and full, unlike the new one.
+    let operations = appends([50, 70, 149, 300]);
     let faults = vec![
-        fault_at(100 * MS, |nodes| Fault::SlowDisk(nodes, 5_000)),
-        fault_at(150 * MS, Fault::FullDisk),
-        fault_at(160 * MS, Fault::Leave),
-        fault_at(170 * MS, Fault::RoomOnDisk),
-        fault_at(200 * MS, Fault::Join),
+        fault_at(100, slow_disk(5_000)),
+        fault_at(150, Fault::FullDisk),
+        fault_at(160, Fault::Leave),
+        fault_at(170, Fault::RoomOnDisk),
+        fault_at(200, Fault::Join),
     ];
     let run = run_node(10, faults, &operations);
     assert_eq!(recoveries(&run), [(vec![], None)], "free space does not restart nodes that have left");
-    let last_sync = *syncs(&run).last().unwrap();
-    assert_eq!(last_sync, (310 * MS, 1));
+    assert_eq!(syncs(&run).last(), Some(&(310 * MILLISECOND, 1)));
     assert_eq!(records_lost_by_fault(&run), [0, 0, 3, 0, 0]);
     assert_eq!((run.outcome.disks.records_lost, run.outcome.disks.wiped), (3, 1));
 }
 
 #[test]
-fn faults_of_empty_disks_have_no_effect() {
-    let faults = vec![fault_at(50 * MS, Fault::Wipe), fault_at(60 * MS, |nodes| Fault::Corrupt(nodes, 3))];
+fn wiping_or_corrupting_an_empty_disk_has_no_effect() {
+    let faults = vec![fault_at(50, Fault::Wipe), fault_at(60, corrupt(3))];
     let run = run_node(1, faults, &[append(100, 0)]);
     assert!(run.outcome.strikes.iter().all(|strike| strike.changed_count == 0 && strike.times_applied == 1));
     assert_eq!((run.outcome.disks.wiped, acknowledged(&run)), (0, vec![0]));

@@ -1,10 +1,10 @@
-//! Exhaustive exploration with disks. The order of writes matters, but not their duration.
+//! Tests of exhaustive exploration with disks, which considers the order of writes but not their duration.
 
 use crate::log_node::*;
 use quorate_engine::explore::{SearchBounds, SearchResult, explore, follow};
 use quorate_engine::setup::Setup;
 
-/// Explores all orders of events with up to two crashes, and checks that the path to a violation can be followed.
+/// Explores all orders of events with up to two crashes, and checks that replaying a counterexample reproduces its violation.
 fn explore_log(setup: &Setup, options: Options, entry_count: u64) -> SearchResult {
     let operations: Vec<_> = (0..entry_count).map(|at_ms| append(at_ms, 0)).collect();
     let bounds = SearchBounds { depth: 30, states: 200_000, losses: 0, duplications: 0, crashes: 2 };
@@ -27,7 +27,7 @@ fn explores_all_crash_points_of_a_small_log() {
 #[test]
 fn finds_the_shortest_path_to_a_reply_before_the_sync() {
     let counterexample = explore_log(&cluster_setup(1, 10), Options { replies_early: true, ..Options::default() }, 2).violation;
-    let (violation, path) = counterexample.expect("a crash between the reply and the sync");
+    let (violation, path) = counterexample.expect("a crash between the reply and the sync must lose the entry");
     assert_eq!((violation.broken.property, path.len()), ("durable", 3), "{path:?}");
 }
 

@@ -1,14 +1,13 @@
 //! Tests that entries rejected by a full disk are never acknowledged.
 
 use crate::log_node::*;
+use crate::support::{crash, single_node};
 use quorate_engine::fault::Fault;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::outcome::OperationStatus::{self, Ok, Refused};
 use quorate_engine::setup::Setup;
 use quorate_engine::simulate::Run;
-use quorate_engine::time::{MILLISECOND, SECOND};
+use quorate_engine::time::SECOND;
 use quorate_engine::*;
-
-const MS: u64 = MILLISECOND;
 
 /// Four entries that take 16, 21, 16 and 30 bytes.
 fn operations() -> Vec<setup::PlannedOperation<Entry>> {
@@ -26,7 +25,7 @@ fn only_durable_entries_are_acknowledged_for_every_capacity() {
     for capacity in 0..=ENTRY_SIZES.iter().sum() {
         use WhenFull::{Halt, Refuse, Retry};
         for (when_full, sync_ms) in [(Halt, 0), (Halt, 25), (Refuse, 0), (Refuse, 25), (Retry, 0), (Retry, 25)] {
-            let faults = vec![fault_at(SECOND, crash), fault_at(SECOND + 1, Fault::Restart)];
+            let faults = vec![fault_at_ns(SECOND, crash), fault_at_ns(SECOND + 1, Fault::Restart)];
             let mut setup = Setup { faults, ..cluster_setup(1, sync_ms) };
             setup.disks[0].capacity_bytes = Some(capacity);
             let run = run_checked(&setup, Options { when_full, ..Options::default() }, &operations());
@@ -76,7 +75,6 @@ fn numbers_of_rejected_records_are_reused() {
     // The first and third entries fit, with 16 bytes each.
     setup.disks[0].capacity_bytes = Some(36);
     let run = run_checked(&setup, Options { when_full: WhenFull::Refuse, ..Options::default() }, &operations());
-    use OperationStatus::{Ok, Refused};
     assert_eq!(statuses(&run), [Ok, Refused, Ok, Refused]);
     let mut log_events: Vec<_> = events(&run).into_iter().map(|(_, event)| event).collect();
     log_events.retain(|event| matches!(event, Event::Full(_) | Event::Synced(_)));
@@ -84,17 +82,15 @@ fn numbers_of_rejected_records_are_reused() {
 }
 
 #[test]
-fn free_space_restarts_only_nodes_that_stopped_because_of_full_disks() {
+fn freeing_space_restarts_only_nodes_that_a_full_disk_stopped() {
     // Node 0 stops because its disk is full, node 1 has crashed, and node 2 writes nothing.
-    let all_nodes = NodeSet::range(0, 3);
     let faults = vec![
-        fault::ScheduledFault::new(Time(50 * MS), Fault::FullDisk(all_nodes.clone())),
-        fault::ScheduledFault::new(Time(60 * MS), crash(NodeSet::one(NodeId(1)))),
-        fault::ScheduledFault::new(Time(500 * MS), Fault::RoomOnDisk(all_nodes)),
+        fault_at(50, |_| Fault::FullDisk(NodeSet::range(0, 3))),
+        fault_at(60, |_| crash(single_node(1))),
+        fault_at(500, |_| Fault::RoomOnDisk(NodeSet::range(0, 3))),
     ];
-    let operations = [40, 100, 200, 600].map(|at_ms| append(at_ms, 0));
+    let operations = appends([40, 100, 200, 600]);
     let run = run_checked(&Setup { faults, ..cluster_setup(3, 1) }, Options::default(), &operations);
-    use OperationStatus::{Ok, Refused};
     // The first operation after the fault fails because the disk is full, and the next one because the node is down.
     assert_eq!(statuses(&run), [Ok, Refused, Refused, Ok]);
     assert_eq!(recoveries(&run), [(vec![0], None)]);
@@ -106,23 +102,20 @@ fn free_space_restarts_only_nodes_that_stopped_because_of_full_disks() {
 
 #[test]
 fn freeing_space_restores_the_whole_capacity() {
-    let faults = vec![fault_at(500 * MS, Fault::RoomOnDisk)];
-    let mut setup = Setup { faults, ..cluster_setup(1, 0) };
+    let mut setup = Setup { faults: vec![fault_at(500, Fault::RoomOnDisk)], ..cluster_setup(1, 0) };
     setup.disks[0].capacity_bytes = Some(40);
-    let operations = [append(100, 0), append(110, 0), append(120, 0), append(600, 0), append(610, 0), append(620, 0)];
-    let run = run_checked(&setup, Options::default(), &operations);
-    use OperationStatus::{Ok, Refused};
+    let run = run_checked(&setup, Options::default(), &appends([100, 110, 120, 600, 610, 620]));
     assert_eq!(statuses(&run), [Ok, Ok, Refused, Ok, Ok, Refused]);
     assert_eq!(recoveries(&run), [(vec![0, 1], None)]);
 }
 
 #[test]
-fn free_space_does_not_restart_nodes_that_crashed_later() {
+fn freeing_space_does_not_restart_nodes_that_crashed_later() {
     let faults = vec![
-        fault_at(50 * MS, Fault::FullDisk),
-        fault_at(200 * MS, Fault::Restart),
-        fault_at(300 * MS, crash),
-        fault_at(400 * MS, Fault::RoomOnDisk),
+        fault_at(50, Fault::FullDisk),
+        fault_at(200, Fault::Restart),
+        fault_at(300, crash),
+        fault_at(400, Fault::RoomOnDisk),
     ];
     let run = run_node(0, faults, &[append(100, 0)]);
     assert_eq!((recoveries(&run).len(), run.replicas[0].is_some()), (1, false), "the second stop was a crash");
@@ -130,7 +123,7 @@ fn free_space_does_not_restart_nodes_that_crashed_later() {
 
 #[test]
 fn full_disks_do_not_affect_nodes_that_write_nothing() {
-    let faults = vec![fault_at(50 * MS, Fault::FullDisk)];
+    let faults = vec![fault_at(50, Fault::FullDisk)];
     let options = Options { sends_messages: true, ..Options::default() };
     let with_full_disk = run_checked(&Setup { faults, ..cluster_setup(3, 1) }, options, &[]);
     let without_fault = run_checked(&cluster_setup(3, 1), options, &[]);

@@ -1,11 +1,12 @@
-//! A test protocol. Each node appends the requested entries to its log, and reports every log event as a fact.
+//! A test protocol. Each node appends the requested entries to its log, and reports every log event as a fact (a statement that
+//! monitors and tests can read). A forced write, or sync, makes the appended entries durable.
 
+use crate::support::{constant_ms, simulate_and_replay, single_node};
 use quorate_engine::disk::{Damage, FRAME_BYTES};
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::replay::replay;
 use quorate_engine::setup::{DiskGroup, PlannedOperation, Setup};
-use quorate_engine::simulate::{Run, simulate};
+use quorate_engine::simulate::Run;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 use std::collections::BTreeSet;
@@ -51,18 +52,21 @@ pub(crate) enum WhenFull {
     Halt,
     /// Rejects the operations whose entries do not fit, and continues.
     Refuse,
-    /// Appends another entry instead.
+    /// Appends the short entry 999 instead.
     Retry,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Event {
+    /// The numbers of the recovered entries, and the damage that recovery found.
     Recovered(Vec<u32>, Option<Damage>),
+    /// A forced write completed, and this many records are durable.
     Synced(u64),
     Acknowledged(u32),
-    /// The log had no space for the record with this number.
+    /// The log had no space for the record with this index.
     Full(u64),
     Received(NodeId, u32),
+    /// The timer fired, and the node drew this random number.
     Ticked(u64),
     /// The handler continued after appending this entry.
     AfterAppend(u32),
@@ -74,7 +78,7 @@ impl Fact for Event {}
 /// forced writes complete in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Durability {
-    /// The entries of the first node that are durable according to the engine.
+    /// The entries of node 0 that are durable according to the engine.
     on_disk: Vec<u32>,
     acknowledged: BTreeSet<u32>,
     /// The number of durable records that node 0's last forced write reported.
@@ -170,7 +174,7 @@ impl Actor for LogNode {
     fn disk_full(&mut self, ctx: &mut Context<'_, LogNode>, from: u64) {
         assert_eq!(ctx.damage(), None);
         ctx.fact(Event::Full(from));
-        // The next record reuses this number.
+        // The next record reuses this index.
         self.appended = from;
         for (_, operation) in self.waiting.extract_if(.., |(number, _)| *number > from) {
             ctx.refuse(operation);
@@ -205,10 +209,10 @@ impl Actor for LogNode {
     }
 }
 
-/// A scenario of ten seconds with a client at the first node. Forced writes take `sync_ms`.
+/// A ten-second scenario with one client. Forced writes take `sync_ms`.
 pub(crate) fn cluster_setup(nodes: u32, sync_ms: u64) -> Setup {
     let latency = Distribution::Uniform { low_ns: MILLISECOND, high_ns: 9 * MILLISECOND };
-    let sync = Distribution::Constant { ns: sync_ms * MILLISECOND };
+    let sync = constant_ms(sync_ms);
     Setup { clients: 1, disks: disk_groups(nodes, Some(sync), None), ..Setup::plain(1, nodes, 10 * SECOND, latency) }
 }
 
@@ -216,32 +220,43 @@ pub(crate) fn disk_groups(nodes: u32, sync: Option<Distribution>, capacity_bytes
     vec![DiskGroup { nodes: NodeSet::range(0, nodes), sync: sync.map(Into::into), capacity_bytes }]
 }
 
-/// An operation that appends an entry at the first node.
+/// An operation that appends an entry at node 0.
 pub(crate) fn append(at_ms: u64, padding: u16) -> PlannedOperation<Entry> {
     let at = Time(at_ms * MILLISECOND);
     PlannedOperation { at, client: 0, to: NodeId(0), request: Entry { number: 0, padding }, timeout: None }
 }
 
-/// A fault of node 0 at `at_ns`.
-pub(crate) fn fault_at(at_ns: u64, fault: impl Fn(NodeSet) -> Fault) -> ScheduledFault {
-    ScheduledFault::new(Time(at_ns), fault(NodeSet::one(NodeId(0))))
+/// Operations that append entries without padding at node 0.
+pub(crate) fn appends(times_ms: impl IntoIterator<Item = u64>) -> Vec<PlannedOperation<Entry>> {
+    times_ms.into_iter().map(|at_ms| append(at_ms, 0)).collect()
 }
 
-/// Crashes nodes, which lose all records that are not durable.
-pub(crate) fn crash(nodes: NodeSet) -> Fault {
-    Fault::Crash(nodes, UnsyncedTail::Lost)
+/// Schedules a fault on node 0.
+pub(crate) fn fault_at(at_ms: u64, fault: impl Fn(NodeSet) -> Fault) -> ScheduledFault {
+    fault_at_ns(at_ms * MILLISECOND, fault)
 }
 
-/// Crashes nodes, which may leave a part of the pending records on disk.
+pub(crate) fn fault_at_ns(at_ns: u64, fault: impl Fn(NodeSet) -> Fault) -> ScheduledFault {
+    ScheduledFault::new(Time(at_ns), fault(single_node(0)))
+}
+
+pub(crate) fn corrupt(bit_count: u32) -> impl Fn(NodeSet) -> Fault {
+    move |nodes| Fault::Corrupt(nodes, bit_count)
+}
+
+/// Multiplies the duration of writes by `permille / 1000`. A value of 1,000 restores the normal speed.
+pub(crate) fn slow_disk(permille: u32) -> impl Fn(NodeSet) -> Fault {
+    move |nodes| Fault::SlowDisk(nodes, permille)
+}
+
+/// A crash that may leave a prefix of the pending bytes on disk.
 pub(crate) fn crash_with_torn_write(nodes: NodeSet) -> Fault {
     Fault::Crash(nodes, UnsyncedTail::Torn)
 }
 
 /// Runs the scenario, and checks that it can be replayed and that its statistics are consistent.
 pub(crate) fn run_checked(setup: &Setup, options: Options, operations: &[PlannedOperation<Entry>]) -> Run<LogNode> {
-    let run = simulate::<LogNode>(setup, &options, operations.to_vec()).unwrap();
-    let (_, difference) = replay::<LogNode>(setup, &options, operations.to_vec()).unwrap();
-    assert_eq!(difference, None);
+    let run = simulate_and_replay::<LogNode>(setup, &options, operations.to_vec().into());
     assert!(records_lost_by_fault(&run).iter().sum::<u64>() <= run.outcome.disks.records_lost, "{:?}", run.outcome.disks);
     run
 }
@@ -255,18 +270,18 @@ pub(crate) fn records_lost_by_fault(run: &Run<LogNode>) -> Vec<u64> {
     run.outcome.strikes.iter().map(|fault| fault.records_lost).collect()
 }
 
-/// The events of the first node and their times in ns.
+/// The events of node 0, as (time in ns, event).
 pub(crate) fn events(run: &Run<LogNode>) -> Vec<(u64, Event)> {
     run.facts.iter().filter(|(_, node, _)| *node == NodeId(0)).map(|(at, _, event)| (at.0, event.clone())).collect()
 }
 
-/// The times in ns at which forced writes of the first node completed, and the number of durable records.
+/// The completed forced writes of node 0, as (time in ns, number of durable records).
 pub(crate) fn syncs(run: &Run<LogNode>) -> Vec<(u64, u64)> {
     let sync_of = |(at, event): (u64, Event)| if let Event::Synced(upto) = event { Some((at, upto)) } else { None };
     events(run).into_iter().filter_map(sync_of).collect()
 }
 
-/// The results of all recoveries of the first node, except for the initial one.
+/// The recoveries of node 0 after its first start, as (recovered entries, damage).
 pub(crate) fn recoveries(run: &Run<LogNode>) -> Vec<(Vec<u32>, Option<Damage>)> {
     let recovery_of = |(_, event)| if let Event::Recovered(entries, damage) = event { Some((entries, damage)) } else { None };
     events(run).into_iter().filter_map(recovery_of).skip(1).collect()

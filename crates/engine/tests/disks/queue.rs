@@ -1,21 +1,21 @@
-//! Tests of the duration of forced writes. Each disk executes its writes one after the other.
+//! Tests of the duration of forced writes (`fsync`). Each disk executes its writes one at a time, in order.
 
 use crate::log_node::*;
+use crate::support::{constant_ms, crash, single_node};
 use quorate_engine::fault::Fault;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{DiskGroup, Setup};
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::*;
 
-/// The times in ms at which forced writes of the first node completed, and the number of durable records.
+/// The completed forced writes of node 0, as (time in ms, number of durable records).
 fn syncs_ms(run: &simulate::Run<LogNode>) -> Vec<(u64, u64)> {
     syncs(run).into_iter().map(|(at, upto)| (at / MILLISECOND, upto)).collect()
 }
 
 #[test]
 fn forced_writes_are_executed_in_order() {
-    let operations = [append(100, 0), append(103, 0), append(103, 0), append(150, 0)];
-    let run = run_checked(&cluster_setup(1, 10), Options::default(), &operations);
+    let run = run_node(10, Vec::new(), &appends([100, 103, 103, 150]));
     assert_eq!(syncs_ms(&run), [(110, 1), (120, 2), (130, 3), (160, 4)]);
     assert_eq!(acknowledged(&run), [0, 1, 2, 3]);
     let outcome = &run.outcome;
@@ -27,7 +27,7 @@ fn forced_writes_are_executed_in_order() {
 
 #[test]
 fn forced_writes_take_no_time_by_default() {
-    let operations: Vec<_> = (0..5).map(|index| append(100 + index, 0)).collect();
+    let operations = appends(100..105);
     let without_disks = Setup { disks: Vec::new(), ..cluster_setup(3, 0) };
     let options = Options { sends_messages: true, ..Options::default() };
     let baseline_run = run_checked(&without_disks, options, &operations);
@@ -50,23 +50,20 @@ fn completion_times_match_a_queue_with_one_server() {
         let setup = Setup { seed, disks: disk_groups(1, Some(sync.clone()), None), ..cluster_setup(1, 0) };
         // Measure the duration of each write in a run whose writes do not overlap. A run with overlapping writes draws the same
         // durations.
-        let separate_operations: Vec<_> = (0..40).map(|index| append(200 * (index + 1), 0)).collect();
+        let separate_operations = appends((1..=40).map(|index| 200 * index));
         let separate_run = run_checked(&setup, Options::default(), &separate_operations);
         let durations: Vec<u64> =
             syncs(&separate_run).iter().zip(&separate_operations).map(|((at, _), operation)| at - operation.at.0).collect();
         assert_eq!(separate_run.outcome.disk_waits.total, 0, "seed {seed}");
-        let overlapping_operations: Vec<_> = (0..40).map(|index| append(1_000 + 4 * index, 0)).collect();
+        let overlapping_operations = appends((0..40).map(|index| 1_000 + 4 * index));
         let run = run_checked(&setup, Options::default(), &overlapping_operations);
-        let (mut busy_until, mut total_wait) = (0, 0);
-        let expected: Vec<_> = (1..)
-            .zip(overlapping_operations.iter().zip(&durations))
-            .map(|(upto, (operation, duration))| {
-                let start = operation.at.0.max(busy_until);
-                total_wait += u128::from(start - operation.at.0);
-                busy_until = start + duration;
-                (busy_until, upto)
-            })
-            .collect();
+        let (mut busy_until, mut total_wait, mut expected) = (0, 0, Vec::new());
+        for (upto, (operation, duration)) in (1..).zip(overlapping_operations.iter().zip(&durations)) {
+            let start = operation.at.0.max(busy_until);
+            total_wait += u128::from(start - operation.at.0);
+            busy_until = start + duration;
+            expected.push((busy_until, upto));
+        }
         assert_eq!(syncs(&run), expected, "seed {seed}");
         assert_eq!(run.outcome.disk_waits.total, total_wait);
     }
@@ -74,42 +71,28 @@ fn completion_times_match_a_queue_with_one_server() {
 
 #[test]
 fn slow_disks_take_longer_until_the_next_change() {
-    let operations: Vec<_> = [100, 200, 300, 400].into_iter().map(|at_ms| append(at_ms, 0)).collect();
-    let faults = vec![
-        fault_at(150 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 2_500)),
-        fault_at(250 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 400)),
-        fault_at(350 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 1_000)),
-    ];
-    let run = run_node(10, faults, &operations);
+    let faults = vec![fault_at(150, slow_disk(2_500)), fault_at(250, slow_disk(400)), fault_at(350, slow_disk(1_000))];
+    let run = run_node(10, faults, &appends([100, 200, 300, 400]));
     assert_eq!(syncs_ms(&run), [(110, 1), (225, 2), (304, 3), (410, 4)]);
     assert!(run.outcome.strikes.iter().all(|strike| strike.changed_count == 1));
 }
 
 #[test]
-fn changes_of_speed_affect_pending_writes() {
-    // The first write has done 5 ms of its 10 ms of work when the disk slows down a millionfold. In the next 5 s it does only 5
-    // us more.
-    let faults = || {
-        vec![
-            fault_at(105 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 1_000_000_000)),
-            fault_at(5_105 * MILLISECOND, normal_speed),
-        ]
-    };
-    let operations = [append(100, 0), append(106, 0), append(107, 0), append(6_000, 0)];
-    let stalled_run = run_checked(&Setup { faults: faults(), ..cluster_setup(1, 10) }, Options::default(), &operations);
+fn speed_changes_affect_pending_writes() {
+    // The disk slows down a millionfold when the first write has done 5 of its 10 ms of work. The next 5 s add only 5 µs.
+    let faults = [fault_at(105, slow_disk(1_000_000_000)), fault_at(5_105, slow_disk(1_000))];
+    let operations = appends([100, 106, 107, 6_000]);
+    let stalled_run = run_node(10, faults.to_vec(), &operations);
     let first_end = 5_109_995_000;
     let (second_end, third_end) = (first_end + 10 * MILLISECOND, first_end + 20 * MILLISECOND);
     assert_eq!(syncs(&stalled_run), [(first_end, 1), (second_end, 2), (third_end, 3), (6_010 * MILLISECOND, 4)]);
     assert_eq!(stalled_run.outcome.disk_waits.longest, second_end - 107 * MILLISECOND);
     // The first write is still pending when this run ends, and two others wait for it.
-    let unfinished = Setup { duration: 1_107 * MILLISECOND, faults: faults()[..1].to_vec(), ..cluster_setup(1, 10) };
+    let unfinished = Setup { duration: 1_107 * MILLISECOND, faults: faults[..1].to_vec(), ..cluster_setup(1, 10) };
     let unfinished_run = run_checked(&unfinished, Options::default(), &operations);
     assert_eq!((syncs(&unfinished_run).len(), unfinished_run.outcome.disk_waits.longest), (0, 1_001 * MILLISECOND));
     // The disk slows down twice during a write.
-    let faults = vec![
-        fault_at(104 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 3_000)),
-        fault_at(110 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 5_000)),
-    ];
+    let faults = vec![fault_at(104, slow_disk(3_000)), fault_at(110, slow_disk(5_000))];
     let slowed_run = run_node(10, faults, &operations[..1]);
     assert_eq!(syncs_ms(&slowed_run), [(130, 1)], "4 ms at normal speed, 2 ms of work in 6 ms, and 4 ms in 20 ms");
 }
@@ -117,41 +100,37 @@ fn changes_of_speed_affect_pending_writes() {
 #[test]
 fn disks_stay_slow_after_a_crash_or_when_they_are_wiped() {
     let faults = vec![
-        fault_at(90 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 10_000)),
-        fault_at(150 * MILLISECOND, crash),
-        fault_at(160 * MILLISECOND, Fault::Restart),
-        fault_at(210 * MILLISECOND, Fault::Wipe),
-        fault_at(250 * MILLISECOND, normal_speed),
+        fault_at(90, slow_disk(10_000)),
+        fault_at(150, crash),
+        fault_at(160, Fault::Restart),
+        fault_at(210, Fault::Wipe),
+        fault_at(250, slow_disk(1_000)),
     ];
-    let run = run_node(10, faults, &[append(100, 0), append(200, 0)]);
+    let run = run_node(10, faults, &appends([100, 200]));
     assert_eq!(syncs_ms(&run), [(255, 1)], "half of the second write is complete when the disk returns to normal speed");
-}
-
-fn normal_speed(nodes: NodeSet) -> Fault {
-    Fault::SlowDisk(nodes, 1_000)
 }
 
 #[test]
 fn disks_without_write_times_cannot_be_slow() {
-    let faults = vec![fault_at(50 * MILLISECOND, |nodes| Fault::SlowDisk(nodes, 9_000))];
+    let faults = vec![fault_at(50, slow_disk(9_000))];
     let run = run_checked(&Setup { faults, disks: Vec::new(), ..cluster_setup(1, 0) }, Options::default(), &[append(100, 0)]);
     assert_eq!((syncs_ms(&run), run.outcome.strikes[0].changed_count), (vec![(100, 1)], 0));
 }
 
 #[test]
 fn crashes_cancel_pending_writes() {
-    let operations = [append(100, 0), append(101, 0), append(102, 0), append(118, 0)];
-    let faults = vec![fault_at(115 * MILLISECOND, crash), fault_at(116 * MILLISECOND, Fault::Restart)];
+    let operations = appends([100, 101, 102, 118]);
+    let faults = vec![fault_at(115, crash), fault_at(116, Fault::Restart)];
     let run = run_node(10, faults, &operations);
-    assert_eq!(syncs_ms(&run), [(110, 1), (128, 2)], "the new write starts at once, and its number follows the recovered ones");
+    assert_eq!(syncs_ms(&run), [(110, 1), (128, 2)], "the new write starts at once, and its record follows the recovered one");
     assert_eq!((run.outcome.disks.writes_cut, run.outcome.disks.records_lost), (2, 2));
 }
 
 #[test]
 fn writes_of_paused_nodes_complete() {
     let run_with_pause = |after_pause: fn(NodeSet) -> Fault| {
-        let faults = [(105, Fault::Pause as fn(NodeSet) -> Fault), (150, after_pause), (151, Fault::Restart)];
-        run_node(10, faults.map(|(at_ms, fault)| fault_at(at_ms * MILLISECOND, fault)).to_vec(), &[append(100, 0)])
+        let faults = vec![fault_at(105, Fault::Pause), fault_at(150, after_pause), fault_at(151, Fault::Restart)];
+        run_node(10, faults, &appends([100]))
     };
     let resumed_run = run_with_pause(Fault::Resume);
     assert_eq!((syncs_ms(&resumed_run), acknowledged(&resumed_run)), (vec![(150, 1)], vec![0]));
@@ -162,8 +141,7 @@ fn writes_of_paused_nodes_complete() {
 
 #[test]
 fn nodes_can_have_disks_of_different_speed() {
-    let constant_ms = |sync_ms| Some(Distribution::Constant { ns: sync_ms * MILLISECOND }.into());
-    let disk_of = |node, ms| DiskGroup { nodes: NodeSet::one(NodeId(node)), sync: constant_ms(ms), capacity_bytes: None };
+    let disk_of = |node, ms| DiskGroup { nodes: single_node(node), sync: Some(constant_ms(ms).into()), capacity_bytes: None };
     let setup = Setup { disks: vec![disk_of(2, 40), disk_of(0, 7)], ..cluster_setup(3, 0) };
     let append_at = |node| setup::PlannedOperation { to: NodeId(node), ..append(100, 0) };
     let run = run_checked(&setup, Options::default(), &[append_at(0), append_at(1), append_at(2)]);

@@ -1,9 +1,9 @@
-//! Tests of clock jumps and drift, and of reports about clocks beyond their bounds.
+//! Tests of clock jumps and drift, and of how a run reports a clock that exceeds its error bound.
 
 use crate::counter::{
-    DEFAULT_OPTIONS, Event, assert_same_except, cluster_setup, events_of_node, fault_at, is_received_from, run_checked,
-    run_with_faults, single_node,
+    DEFAULT_OPTIONS, Event, assert_same_except, cluster_setup, events_of_node, is_received_from, run_checked, run_with_faults,
 };
+use crate::support::{fault_at, single_node};
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::{ClockGroup, Setup};

@@ -1,12 +1,12 @@
-//! A protocol for tests. Nodes increment a counter at random intervals, append it to their log and send it to others,
-//! independently of the messages that they receive. They state all events as facts, so that the effects of a fault on a node show
-//! in its own facts and in those of the receivers of its messages.
+//! A test protocol. Each node increments a counter at random intervals, appends it to its log and sends it to its group,
+//! regardless of what it receives. Nodes report every event as a fact (a statement that tests and triggers can read). A fault
+//! therefore changes only the facts of its node and of the receivers of that node's messages.
 
-use quorate_engine::fault::{Fault, ScheduledFault};
+use crate::support::simulate_and_replay;
+use quorate_engine::fault::ScheduledFault;
 use quorate_engine::latency::Distribution;
-use quorate_engine::replay::replay;
 use quorate_engine::setup::Setup;
-use quorate_engine::simulate::{Run, simulate};
+use quorate_engine::simulate::Run;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 
@@ -29,7 +29,7 @@ impl Wire for Payload {
     }
 }
 
-/// Forged messages add this to the value of the counter. No genuine counter gets this far.
+/// A forged message adds at least this much to the counter. No genuine counter gets this far.
 pub(crate) const FORGED_MIN: u32 = 1_000_000;
 
 impl Message for Payload {
@@ -74,7 +74,7 @@ impl Fact for Event {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct CounterOptions {
-    /// Number of neighbouring nodes that send their counters to each other.
+    /// Consecutive nodes form groups of this size, and send their counters only within their group.
     pub(crate) group_size: u32,
     pub(crate) sends_acks: bool,
 }
@@ -135,19 +135,17 @@ impl Actor for Counter {
 /// Four nodes form a group, and do not acknowledge messages.
 pub(crate) const DEFAULT_OPTIONS: CounterOptions = CounterOptions { group_size: 4, sends_acks: false };
 
-/// Runs for 10 s, with latencies from 5 to 15 ms.
+/// A ten-second scenario with latencies from 5 to 15 ms.
 pub(crate) fn cluster_setup(nodes: u32, faults: Vec<ScheduledFault>) -> Setup {
     let latency = Distribution::Uniform { low_ns: 5 * MILLISECOND, high_ns: 15 * MILLISECOND };
     Setup { faults, ..Setup::plain(3, nodes, 10 * SECOND, latency) }
 }
 
-/// Runs the scenario, and checks that it conserves messages and can be replayed.
+/// Runs the scenario, and checks that no message appears from nowhere and that the run can be replayed.
 pub(crate) fn run_checked(setup: &Setup, options: CounterOptions) -> Run<Counter> {
-    let run = simulate::<Counter>(setup, &options, Vec::new()).unwrap();
+    let run = simulate_and_replay::<Counter>(setup, &options, Vec::new().into());
     let total = run.outcome.ledger.between_replicas();
     assert!(total.sent + total.duplicated >= total.delivered + total.lost(), "{total:?}");
-    let (_, difference) = replay::<Counter>(setup, &options, Vec::new()).unwrap();
-    assert_eq!(difference, None, "under {:?}", setup.faults);
     run
 }
 
@@ -166,7 +164,7 @@ pub(crate) fn assert_same_except(base: &Facts, faulty: &Facts, is_affected: impl
     let (base, faulty) = (unaffected(base), unaffected(faulty));
     assert!(!base.is_empty());
     if let Some(index) = base.iter().zip(&faulty).position(|(left, right)| left != right) {
-        panic!("the first difference: {:?} against {:?}", base[index], faulty[index]);
+        panic!("first difference: expected {:?}, got {:?}", base[index], faulty[index]);
     }
     assert_eq!(base.len(), faulty.len());
 }
@@ -175,23 +173,23 @@ pub(crate) fn events_of_node(facts: &Facts, node: u32) -> impl Iterator<Item = (
     facts.iter().filter(move |fact| fact.1.0 == node).map(|(at, _, event)| (*at, event))
 }
 
-pub(crate) fn fault_at(at_ms: u64, fault: Fault) -> ScheduledFault {
-    ScheduledFault::new(Time(at_ms * MILLISECOND), fault)
-}
-
-pub(crate) fn single_node(node: u32) -> NodeSet {
-    NodeSet::one(NodeId(node))
-}
-
 pub(crate) fn is_received_from(fact: &(Time, NodeId, Event), sender: u32) -> bool {
     matches!(fact.2, Event::Received { from, .. } if from.0 == sender)
 }
 
-/// The received messages: time, receiver, sender, number.
-pub(crate) fn received(facts: &Facts) -> impl Iterator<Item = (Time, u32, u32, u32)> + '_ {
-    facts.iter().filter_map(|(time, receiver, event)| match event {
+/// The arrival of a message that carries the counter value `number`.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) struct Receipt {
+    pub(crate) at: Time,
+    pub(crate) from: u32,
+    pub(crate) to: u32,
+    pub(crate) number: u32,
+}
+
+pub(crate) fn received(facts: &Facts) -> impl Iterator<Item = Receipt> + '_ {
+    facts.iter().filter_map(|(at, receiver, event)| match event {
         Event::Received { from, payload: Payload::Count(number) | Payload::Ack(number) } => {
-            Some((*time, receiver.0, from.0, *number))
+            Some(Receipt { at: *at, from: from.0, to: receiver.0, number: *number })
         }
         _ => None,
     })

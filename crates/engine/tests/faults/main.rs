@@ -6,5 +6,7 @@ mod counter;
 mod nodes;
 mod removal;
 mod signatures;
+#[path = "../support/mod.rs"]
+mod support;
 mod triggers;
 mod wire;

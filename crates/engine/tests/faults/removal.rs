@@ -1,7 +1,8 @@
 //! Tests that removing a fault from a schedule only changes what the fault affected, because all random draws are independent.
 
-use crate::counter::{CounterOptions, Facts, cluster_setup, fault_at, run_checked, single_node};
-use quorate_engine::fault::{Behaviour, Corruption, Degradation, Fault, Partition, ScheduledFault, UnsyncedTail};
+use crate::counter::{CounterOptions, Facts, cluster_setup, run_checked};
+use crate::support::{crash, fault_at, probability, single_node};
+use quorate_engine::fault::{Behaviour, Corruption, Degradation, Fault, Partition, ScheduledFault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{HostGroup, Reordering, Setup};
@@ -11,32 +12,25 @@ use quorate_engine::*;
 /// The faults of each pair of nodes. Pair `i` consists of the nodes `2i` and `2i + 1`, which communicate only with each other.
 /// Each pair gets a different kind of fault.
 fn faults_by_pair() -> Vec<(u32, Vec<ScheduledFault>)> {
-    let one_half = Probability::from_f64(0.5).unwrap();
+    let one_half = probability(0.5);
     let degrade_link = |pair: u32, change: fn(Degradation, Probability) -> Degradation| {
         let no_effect = Degradation::without_effect(single_node(2 * pair), single_node(2 * pair + 1));
         let degradation = change(no_effect, one_half);
         vec![fault_at(1_000, Fault::Degrade(pair, degradation)), fault_at(3_000, Fault::Mend(pair))]
     };
-    let affect_first_node = |pair: u32, begin: fn(NodeSet) -> Fault, end: fn(NodeSet) -> Fault| {
-        vec![fault_at(1_000, begin(single_node(2 * pair))), fault_at(3_000, end(single_node(2 * pair)))]
+    let affect_first_node = |pair: u32, start: fn(NodeSet) -> Fault, end: fn(NodeSet) -> Fault| {
+        vec![fault_at(1_000, start(single_node(2 * pair))), fault_at(3_000, end(single_node(2 * pair)))]
     };
     let make_first_byzantine = |pair: u32, behaviour: Behaviour| {
-        vec![
-            fault_at(1_000, Fault::Byzantine(single_node(2 * pair), behaviour)),
-            fault_at(3_000, Fault::Honest(single_node(2 * pair))),
-        ]
+        let node = single_node(2 * pair);
+        vec![fault_at(1_000, Fault::Byzantine(node.clone(), behaviour)), fault_at(3_000, Fault::Honest(node))]
     };
     // An equivocating node lies to its only receiver with probability 1/2. Use both nodes and three episodes, so that the fault
     // is likely to have an effect.
     let make_both_byzantine = |pair: u32, behaviour: Behaviour| {
-        let nodes = NodeSet::range(2 * pair, 2 * pair + 2);
-        let episode = |start_ms| {
-            [
-                fault_at(start_ms, Fault::Byzantine(nodes.clone(), behaviour.clone())),
-                fault_at(start_ms + 800, Fault::Honest(nodes.clone())),
-            ]
-        };
-        [1_000, 2_000, 3_000].into_iter().flat_map(episode).collect()
+        let nodes = || NodeSet::range(2 * pair, 2 * pair + 2);
+        let start = |at_ms| fault_at(at_ms, Fault::Byzantine(nodes(), behaviour.clone()));
+        [1_000, 2_000, 3_000].into_iter().flat_map(|ms| [start(ms), fault_at(ms + 800, Fault::Honest(nodes()))]).collect()
     };
     let partition = Partition::Groups(vec![single_node(0), single_node(1)]);
     let corrupt = |degradation, probability| Degradation {
@@ -45,7 +39,7 @@ fn faults_by_pair() -> Vec<(u32, Vec<ScheduledFault>)> {
     };
     let pair_faults = vec![
         vec![fault_at(1_000, Fault::Partition(0, partition)), fault_at(3_000, Fault::Heal(0))],
-        affect_first_node(1, |nodes| Fault::Crash(nodes, UnsyncedTail::Lost), Fault::Restart),
+        affect_first_node(1, crash, Fault::Restart),
         affect_first_node(2, Fault::Pause, Fault::Resume),
         affect_first_node(3, Fault::Leave, Fault::Join),
         affect_first_node(4, |nodes| Fault::Slow(nodes, 5_000), |nodes| Fault::Slow(nodes, 1_000)),

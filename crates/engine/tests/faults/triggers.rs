@@ -1,9 +1,9 @@
-//! Tests of faults that are started by events.
+//! Tests of triggers, which start a fault when an event occurs: a message, a forced write, or a fact that a node reports.
 
 use crate::counter::{
-    CounterOptions, DEFAULT_OPTIONS, Event, Payload, cluster_setup, events_of_node, fault_at, received, run_checked,
-    run_with_faults, single_node,
+    CounterOptions, DEFAULT_OPTIONS, Event, Payload, cluster_setup, events_of_node, received, run_checked, run_with_faults,
 };
+use crate::support::{crash, fault_at, single_node};
 use quorate_engine::fault::{DynamicTarget, Fault, ScheduledFault, TargetSelector, Trigger, TriggerEvent, UnsyncedTail};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
@@ -14,16 +14,13 @@ fn trigger(event: TriggerEvent, occurrence: Option<u32>, delay_ms: u64) -> Trigg
 
 /// A fault that affects the node that fires its trigger.
 fn at_triggering_node(trigger: Trigger, fault: Fault) -> ScheduledFault {
-    ScheduledFault {
-        trigger: Some(trigger),
-        target: Some(DynamicTarget::single(TargetSelector::TriggeringNode, 0)),
-        ..fault_at(0, fault)
-    }
+    let target = Some(DynamicTarget::single(TargetSelector::TriggeringNode, 0));
+    ScheduledFault { trigger: Some(trigger), target, ..fault_at(0, fault) }
 }
 
-/// A crash with an empty set of nodes. The dynamic target supplies the node.
-fn crash() -> Fault {
-    Fault::Crash(NodeSet::default(), UnsyncedTail::Lost)
+/// Crashes the node that fires the trigger. The fault's own set of nodes is empty, because the dynamic target supplies the node.
+fn crash_on(trigger: Trigger) -> ScheduledFault {
+    at_triggering_node(trigger, crash(NodeSet::default()))
 }
 
 #[test]
@@ -31,7 +28,7 @@ fn facts_trigger_faults_once_or_every_time_and_with_a_delay() {
     let (base, _) = run_with_faults(Vec::new());
     let mut increments = base.iter().filter(|(_, _, event)| matches!(event, Event::Counted(_)));
     // The node that makes the seventh increment of the run crashes immediately, before it sends the new value.
-    let (faulty, run) = run_with_faults(vec![at_triggering_node(trigger(TriggerEvent::Fact("counted"), Some(7), 0), crash())]);
+    let (faulty, run) = run_with_faults(vec![crash_on(trigger(TriggerEvent::Fact("counted"), Some(7), 0))]);
     let &(crash_time, crashed_node, _) = increments.nth(6).unwrap();
     let fault_record = &run.outcome.strikes[0];
     assert_eq!((fault_record.times_applied, fault_record.first_applied, fault_record.changed_count), (1, Some(crash_time), 1));
@@ -42,11 +39,11 @@ fn facts_trigger_faults_once_or_every_time_and_with_a_delay() {
     let last_count = events_of_node(&base, crashed_node.0)
         .filter(|(at, event)| *at <= crash_time && matches!(event, Event::Counted(_)))
         .count() as u32;
-    assert!(!received(&faulty).any(|(_, _, from, number)| from == crashed_node.0 && number >= last_count));
+    assert!(!received(&faulty).any(|receipt| receipt.from == crashed_node.0 && receipt.number >= last_count));
     // With a delay of 30 ms, the node sends the value first.
-    let (faulty, run) = run_with_faults(vec![at_triggering_node(trigger(TriggerEvent::Fact("counted"), Some(7), 30), crash())]);
+    let (faulty, run) = run_with_faults(vec![crash_on(trigger(TriggerEvent::Fact("counted"), Some(7), 30))]);
     assert_eq!(run.outcome.strikes[0].first_applied, Some(crash_time + 30 * MILLISECOND));
-    assert_eq!(received(&faulty).filter(|&(_, _, from, number)| from == crashed_node.0 && number == last_count).count(), 3);
+    assert_eq!(received(&faulty).filter(|receipt| receipt.from == crashed_node.0 && receipt.number == last_count).count(), 3);
     // From 3 s on, node 2 pauses for 10 ms after each increment.
     let after_increment_at_node_2 = |delay_ms, fault| {
         let increment = trigger(TriggerEvent::Fact("counted"), None, delay_ms);
@@ -66,13 +63,11 @@ fn facts_trigger_faults_once_or_every_time_and_with_a_delay() {
 #[test]
 fn nodes_can_crash_between_two_messages_of_a_handler() {
     // Each value is sent to three nodes, so the eighth message is the second send of the third value.
-    let (faulty, run) = run_with_faults(vec![at_triggering_node(trigger(TriggerEvent::Sent("count"), Some(8), 0), crash())]);
-    let (crashed_node, _) = run.replicas.iter().enumerate().find(|(_, replica)| replica.is_none()).unwrap();
-    let last_count = events_of_node(&faulty, crashed_node as u32)
-        .filter_map(|(_, event)| if let Event::Counted(number) = event { Some(*number) } else { None })
-        .last()
-        .unwrap();
-    assert_eq!(received(&faulty).filter(|&(_, _, from, number)| from == crashed_node as u32 && number == last_count).count(), 2);
+    let (faulty, run) = run_with_faults(vec![crash_on(trigger(TriggerEvent::Sent("count"), Some(8), 0))]);
+    let crashed_node = run.replicas.iter().position(Option::is_none).unwrap() as u32;
+    let count_of = |(_, event): (Time, &Event)| if let Event::Counted(number) = event { Some(*number) } else { None };
+    let last_count = events_of_node(&faulty, crashed_node).filter_map(count_of).last().unwrap();
+    assert_eq!(received(&faulty).filter(|receipt| receipt.from == crashed_node && receipt.number == last_count).count(), 2);
     assert_eq!(run.outcome.strikes[0].times_applied, 1);
 }
 
@@ -80,8 +75,7 @@ fn nodes_can_crash_between_two_messages_of_a_handler() {
 fn nodes_can_crash_during_a_write_or_before_its_notification() {
     for (trigger_event, records) in [(TriggerEvent::SyncStarted, 4), (TriggerEvent::SyncCompleted, 5)] {
         let trigger = Trigger { nodes: Some(single_node(1)), ..trigger(trigger_event, Some(5), 0) };
-        let (faulty, _) =
-            run_with_faults(vec![at_triggering_node(trigger, crash()), fault_at(8_000, Fault::Restart(single_node(1)))]);
+        let (faulty, _) = run_with_faults(vec![crash_on(trigger), fault_at(8_000, Fault::Restart(single_node(1)))]);
         let events = events_of_node(&faulty, 1).map(|(_, event)| event);
         let recoveries: Vec<_> = events.filter(|event| matches!(event, Event::Recovered { .. })).collect();
         assert_eq!(recoveries, [&Event::Recovered { records: 0 }, &Event::Recovered { records }], "{trigger_event:?}");
@@ -95,20 +89,20 @@ fn nodes_can_crash_during_a_write_or_before_its_notification() {
 fn received_messages_trigger_faults_after_they_are_handled() {
     let options = CounterOptions { sends_acks: true, ..DEFAULT_OPTIONS };
     let trigger = Trigger { nodes: Some(single_node(3)), ..trigger(TriggerEvent::Received("count"), Some(2), 0) };
-    let run = run_checked(&cluster_setup(4, vec![at_triggering_node(trigger, crash())]), options);
-    let last_event = events_of_node(&run.facts, 3).last().map(|(at, event)| (at, event.clone())).unwrap();
-    assert!(matches!(last_event.1, Event::Received { .. }));
-    assert_eq!(run.outcome.strikes[0].first_applied, Some(last_event.0));
+    let run = run_checked(&cluster_setup(4, vec![crash_on(trigger)]), options);
+    let (last_time, last_event) = events_of_node(&run.facts, 3).last().unwrap();
+    assert!(matches!(last_event, Event::Received { .. }));
+    assert_eq!(run.outcome.strikes[0].first_applied, Some(last_time));
     let is_count = |event: &Event| matches!(event, Event::Received { payload: Payload::Count(_), .. });
     assert_eq!(events_of_node(&run.facts, 3).filter(|(_, event)| is_count(event)).count(), 2);
     let is_ack_from_node_3 = |event: &Event| matches!(event, Event::Received { from: NodeId(3), payload: Payload::Ack(_) });
     let ack_count = run.facts.iter().filter(|(.., event)| is_ack_from_node_3(event)).count();
-    assert_eq!(ack_count, 2, "its acknowledgements were sent before the crash");
+    assert_eq!(ack_count, 2, "node 3 sends its acknowledgements before it crashes");
 }
 
 #[test]
 fn events_that_never_happen_trigger_no_faults() {
-    let (_, run) = run_with_faults(vec![at_triggering_node(trigger(TriggerEvent::Received("ack"), Some(1), 0), crash())]);
+    let (_, run) = run_with_faults(vec![crash_on(trigger(TriggerEvent::Received("ack"), Some(1), 0))]);
     assert!(!run.outcome.strikes[0].was_applied());
     assert!(run.replicas.iter().all(Option::is_some));
 }

@@ -1,9 +1,11 @@
-//! Tests of degraded links, burst losses and partitions.
+//! Tests of degraded links, burst losses and partitions. Most compare a run with a fault-free run by their facts, the events that
+//! the nodes report.
 
 use crate::counter::{
-    CounterOptions, DEFAULT_OPTIONS, Event, FORGED_MIN, Payload, assert_same_except, cluster_setup, fault_at, received,
-    run_checked, run_with_faults, single_node,
+    CounterOptions, DEFAULT_OPTIONS, Event, FORGED_MIN, Payload, Receipt, assert_same_except, cluster_setup, received,
+    run_checked, run_with_faults,
 };
+use crate::support::{constant_ms, count_dropped, fault_at, probability, single_node};
 use quorate_engine::fault::{BurstLoss, Corruption, Degradation, Fault, Partition};
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::DropCause;
@@ -12,10 +14,6 @@ use quorate_engine::setup::{Link, Network, Reordering, Setup};
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::*;
 use std::collections::BTreeMap;
-
-fn probability(value: f64) -> Probability {
-    Probability::from_f64(value).unwrap()
-}
 
 /// Most faults in this file are active during `FAULT_START..FAULT_END`. Messages take 5 to 15 ms.
 const FAULT_START: Time = Time(2_000 * MILLISECOND);
@@ -31,11 +29,12 @@ fn crosses_halves(from: u32, to: u32) -> bool {
     (from < 2) != (to < 2)
 }
 
-/// The arrival times of each message, by sender, receiver and number.
+/// The arrival times of each message, keyed by (sender, receiver, counter value).
 fn arrivals(facts: &crate::counter::Facts) -> BTreeMap<(u32, u32, u32), Vec<Time>> {
     let mut times_by_message: BTreeMap<_, Vec<Time>> = BTreeMap::new();
-    received(facts)
-        .for_each(|(time, receiver, from, number)| times_by_message.entry((from, receiver, number)).or_default().push(time));
+    for Receipt { at, from, to, number } in received(facts) {
+        times_by_message.entry((from, to, number)).or_default().push(at);
+    }
     times_by_message
 }
 
@@ -43,26 +42,24 @@ fn arrivals(facts: &crate::counter::Facts) -> BTreeMap<(u32, u32, u32), Vec<Time
 fn degradations_only_affect_their_links_while_in_force() {
     let (base, _) = run_with_faults(Vec::new());
     let expected = arrivals(&base);
-    let reordering = Reordering { probability: probability(0.3), extra: Distribution::Constant { ns: 100 * MILLISECOND }.into() };
+    let reordering = Reordering { probability: probability(0.3), extra: constant_ms(100).into() };
     let detected_corruption = Corruption { probability: probability(0.3), undetected: Probability::never() };
-    type Change = Box<dyn FnOnce(Degradation) -> Degradation>;
-    let cases: Vec<(&str, Change)> = vec![
-        ("nothing", Box::new(|d| d)),
-        ("loss", Box::new(|d| Degradation { loss: probability(0.3), ..d })),
-        ("delay", Box::new(|d| Degradation { delay: Some(Distribution::Constant { ns: 200 * MILLISECOND }.into()), ..d })),
-        ("duplication", Box::new(|d| Degradation { duplication: probability(0.3), ..d })),
-        ("reordering", Box::new(|d| Degradation { reordering: Some(reordering), ..d })),
-        ("corruption", Box::new(move |d| Degradation { corruption: Some(detected_corruption), ..d })),
-        ("one way", Box::new(|d| Degradation { loss: Probability::always(), both_ways: false, ..d })),
+    type Change<'c> = &'c dyn Fn(Degradation) -> Degradation;
+    let cases: [(&str, Change<'_>); 7] = [
+        ("nothing", &|link| link),
+        ("loss", &|link| Degradation { loss: probability(0.3), ..link }),
+        ("delay", &|link| Degradation { delay: Some(constant_ms(200).into()), ..link }),
+        ("duplication", &|link| Degradation { duplication: probability(0.3), ..link }),
+        ("reordering", &|link| Degradation { reordering: Some(reordering.clone()), ..link }),
+        ("corruption", &|link| Degradation { corruption: Some(detected_corruption), ..link }),
+        ("one way", &|link| Degradation { loss: Probability::always(), both_ways: false, ..link }),
     ];
     for (name, change) in cases {
         let (faulty, run) = run_with_faults(degrade_between_halves(change));
         // Only the receipts of messages between the halves may differ, and only during the degradation or soon after.
-        assert_same_except(&base, &faulty, |fact| match fact.2 {
-            Event::Received { from, .. } => {
-                crosses_halves(from.0, fact.1.0) && (FAULT_START..FAULT_END + 400 * MILLISECOND).contains(&fact.0)
-            }
-            _ => false,
+        assert_same_except(&base, &faulty, |(at, to, event)| {
+            matches!(event, Event::Received { from, .. } if crosses_halves(from.0, to.0))
+                && (FAULT_START..FAULT_END + 400 * MILLISECOND).contains(at)
         });
         let actual = arrivals(&faulty);
         let lost = expected.keys().filter(|message| !actual.contains_key(message)).count() as u64;
@@ -75,12 +72,11 @@ fn degradations_only_affect_their_links_while_in_force() {
             .filter(|((from, to, _), times)| crosses_halves(*from, *to) && (FAULT_START..FAULT_END).contains(&times[0]))
             .count() as f64;
         let share = |count: u64| count as f64 / affected_count;
-        let total = run.outcome.ledger.between_replicas();
         match name {
             "nothing" => assert_eq!((lost, changed), (0, 0)),
-            "loss" => {
-                assert!((share(lost) - 0.3).abs() < 0.08, "{}", share(lost));
-                assert_eq!(total.dropped[DropCause::Loss as usize], lost);
+            "loss" | "corruption" => {
+                assert!((share(lost) - 0.3).abs() < 0.08, "{name}: {}", share(lost));
+                assert_eq!(count_dropped(&run, if name == "loss" { DropCause::Loss } else { DropCause::Corrupt }), lost);
             }
             "delay" => {
                 let delayed = expected.iter().filter(|(message, times)| {
@@ -89,12 +85,8 @@ fn degradations_only_affect_their_links_while_in_force() {
                 assert_eq!((delayed.count() as u64, lost), (changed, 0));
                 assert!(share(changed) > 0.95);
             }
-            "duplication" => assert_eq!((total.duplicated, lost), (changed, 0)),
+            "duplication" => assert_eq!((run.outcome.ledger.between_replicas().duplicated, lost), (changed, 0)),
             "reordering" => assert!(lost == 0 && (share(changed) - 0.3).abs() < 0.08, "{}", share(changed)),
-            "corruption" => {
-                assert!((share(lost) - 0.3).abs() < 0.08, "{}", share(lost));
-                assert_eq!(total.dropped[DropCause::Corrupt as usize], lost);
-            }
             _ => {
                 let mut missing = expected.keys().filter(|message| !actual.contains_key(message));
                 assert!(lost > 0 && missing.all(|(from, to, _)| *from < 2 && *to >= 2));
@@ -103,17 +95,14 @@ fn degradations_only_affect_their_links_while_in_force() {
     }
 }
 
-/// Reordering delays the original but not its copy, so a message can arrive again long after it was handled.
+/// Reordering delays the original but not its duplicate, so a message can arrive again long after it was handled.
 #[test]
-fn held_back_messages_arrive_after_their_copies() {
+fn reordered_messages_arrive_after_their_duplicates() {
     let extra_delay = 500 * MILLISECOND;
     let reordering = Reordering { probability: Probability::always(), extra: Distribution::Constant { ns: extra_delay }.into() };
     let (base, _) = run_with_faults(Vec::new());
-    let (faulty, _) = run_with_faults(degrade_between_halves(|d| Degradation {
-        duplication: Probability::always(),
-        reordering: Some(reordering),
-        ..d
-    }));
+    let degrade = |link| Degradation { duplication: Probability::always(), reordering: Some(reordering), ..link };
+    let (faulty, _) = run_with_faults(degrade_between_halves(degrade));
     let actual = arrivals(&faulty);
     let affected = arrivals(&base).into_iter().filter(|((from, to, _), times)| {
         crosses_halves(*from, *to) && times[0] >= FAULT_START + 20 * MILLISECOND && times[0] + 20 * MILLISECOND < FAULT_END
@@ -122,7 +111,7 @@ fn held_back_messages_arrive_after_their_copies() {
     for (message, times) in affected {
         let arrival_times = &actual[&message];
         assert_eq!((arrival_times.len(), arrival_times[1]), (2, times[0] + extra_delay), "{message:?}");
-        assert!(arrival_times[0] < times[0] + 20 * MILLISECOND, "{message:?}: the copy arrives at the usual time");
+        assert!(arrival_times[0] < times[0] + 20 * MILLISECOND, "{message:?}: the duplicate arrives at the usual time");
         count += 1;
     }
     assert!(count > 100, "{count}");
@@ -130,12 +119,12 @@ fn held_back_messages_arrive_after_their_copies() {
 
 #[test]
 fn undetected_corruption_delivers_forged_messages() {
+    let corrupt_between_halves = |corruption| degrade_between_halves(|link| Degradation { corruption: Some(corruption), ..link });
     let corruption = Corruption { probability: probability(0.5), undetected: probability(0.4) };
-    let (faulty, corrupted_run) = run_with_faults(degrade_between_halves(|d| Degradation { corruption: Some(corruption), ..d }));
-    let forged_count = received(&faulty)
-        .filter(|&(_, receiver, from, number)| number >= FORGED_MIN && crosses_halves(from, receiver))
-        .count() as u64;
-    assert_eq!(received(&faulty).filter(|&(.., number)| number >= FORGED_MIN).count() as u64, forged_count);
+    let (faulty, corrupted_run) = run_with_faults(corrupt_between_halves(corruption));
+    let forged: Vec<_> = received(&faulty).filter(|receipt| receipt.number >= FORGED_MIN).collect();
+    assert!(forged.iter().all(|receipt| crosses_halves(receipt.from, receipt.to)));
+    let forged_count = forged.len() as u64;
     assert_eq!(corrupted_run.outcome.strikes[0].messages_changed, forged_count);
     let detected_count = corrupted_run.outcome.strikes[0].messages_lost;
     let share = forged_count as f64 / (forged_count + detected_count) as f64;
@@ -143,8 +132,7 @@ fn undetected_corruption_delivers_forged_messages() {
     // Corruption of a message that cannot be forged, such as an ack, is always detected.
     let options = CounterOptions { sends_acks: true, ..DEFAULT_OPTIONS };
     let corruption = Corruption { probability: Probability::always(), undetected: Probability::always() };
-    let faults = degrade_between_halves(|d| Degradation { corruption: Some(corruption), ..d });
-    let run = run_checked(&cluster_setup(4, faults), options);
+    let run = run_checked(&cluster_setup(4, corrupt_between_halves(corruption)), options);
     let is_corrupted_ack = |fact: &&(Time, NodeId, Event)| {
         let (time, receiver, Event::Received { from, payload: Payload::Ack(_) }) = fact else { return false };
         crosses_halves(from.0, receiver.0) && (FAULT_START + 15 * MILLISECOND..FAULT_END).contains(time)
@@ -169,7 +157,7 @@ fn overlapping_degradations_add_up_and_end_independently() {
     let actual = arrivals(&faulty);
     for (message, times) in expected.iter().filter(|(_, at)| at[0] < Time(9_900 * MILLISECOND)) {
         // Each case is an interval of arrival times and the expected delay, both in ms. Messages are sent 5 to 15 ms before they
-        // arrive, so those near the borders are not checked.
+        // arrive, so those that arrive just after a change are not checked.
         let cases = [(2_015, 3_000, 1), (3_015, 5_000, 21), (5_015, 8_000, 20), (8_015, 9_900, 0), (0, 2_000, 0)];
         let case = cases.iter().find(|(low, high, _)| (Time(low * MILLISECOND)..Time(high * MILLISECOND)).contains(&times[0]));
         if let Some((.., delay_ms)) = case {
@@ -188,24 +176,24 @@ fn burst_losses_have_the_expected_rate_and_length() {
         loss_good: probability(0.01),
         loss_bad: probability(0.9),
     };
-    let latency = Distribution::Constant { ns: MILLISECOND };
+    let latency = constant_ms(1);
     let network = Network::mesh(Link { bursts: Some(bursts), ..Link::faultless(latency) });
     let setup = Setup { network, duration: 4_000_000 * MILLISECOND, ..cluster_setup(2, Vec::new()) };
     let options = CounterOptions { group_size: 2, sends_acks: false };
     let run = simulate::simulate::<crate::counter::Counter>(&setup, &options, Vec::new()).unwrap();
     let total = run.outcome.ledger.between_replicas();
     let rate = total.dropped[DropCause::Loss as usize] as f64 / total.sent as f64;
-    // The states of successive messages have correlation r = 1 - 0.05 - 0.25 = 0.7. This inflates the variance by a factor of (1
-    // + r) / (1 - r).
+    // The states at successive messages have the correlation r = 1 - 0.05 - 0.25 = 0.7, which inflates the variance by a factor
+    // of (1 + r) / (1 - r).
     let bad_share = 0.05 / 0.30;
     let expected_rate = bad_share * 0.9 + (1.0 - bad_share) * 0.01;
     let sigma = (expected_rate * (1.0 - expected_rate) / total.sent as f64 * (1.0 + 0.7) / (1.0 - 0.7)).sqrt();
-    assert!((rate - expected_rate).abs() < 5.0 * sigma, "{rate} against {expected_rate} ± {sigma}");
+    assert!((rate - expected_rate).abs() < 5.0 * sigma, "loss rate {rate}, expected {expected_rate} ± {sigma}");
     // Only the first `FACTS_KEPT_MAX` facts are kept, which is enough to measure the burst lengths in each direction.
     let mut burst_lengths = Vec::new();
     for to in 0..2 {
         let mut last_received = 0;
-        for (.., number) in received(&run.facts).filter(|&(_, receiver, ..)| receiver == to) {
+        for Receipt { number, .. } in received(&run.facts).filter(|receipt| receipt.to == to) {
             if number > last_received + 1 {
                 burst_lengths.push(f64::from(number - last_received - 1));
             }
@@ -219,29 +207,22 @@ fn burst_losses_have_the_expected_rate_and_length() {
     let bad_after_loss = (bad_lost * 0.75 + good_lost * 0.05) / (good_lost + bad_lost);
     let next_is_lost = |bad_probability: f64| bad_probability * 0.9 + (1.0 - bad_probability) * 0.01;
     let expected_length = 1.0 / (1.0 - next_is_lost(bad_after_loss));
-    assert!(
-        mean_length > 0.85 * expected_length && mean_length < 1.25 * expected_length && mean_length > 1.5 / (1.0 - expected_rate),
-        "{mean_length} against {expected_length}"
-    );
+    assert!(mean_length > 0.85 * expected_length && mean_length < 1.25 * expected_length, "{mean_length}, not {expected_length}");
+    assert!(mean_length > 1.5 / (1.0 - expected_rate), "bursts of {mean_length} are as short as independent losses");
 }
 
 #[test]
 fn partitions_only_affect_their_pairs_in_the_given_directions() {
     let (base, _) = run_with_faults(Vec::new());
     let overlapping_groups = Partition::Groups(vec![NodeSet::range(0, 2), NodeSet::range(1, 4)]);
-    let is_cut_by_groups = |from: u32, to: u32| (from == 0 && to >= 2) || (to == 0 && from >= 2);
     let one_way = Partition::OneWay(single_node(0), NodeSet::range(2, 4));
-    type IsCut = Box<dyn Fn(u32, u32) -> bool>;
-    let cases: [(Partition, IsCut); 2] =
-        [(overlapping_groups, Box::new(is_cut_by_groups)), (one_way, Box::new(|from, to| from == 0 && to >= 2))];
-    for (partition, is_cut) in cases {
+    for (partition, is_symmetric) in [(overlapping_groups, true), (one_way, false)] {
+        let is_cut = |from: u32, to: u32| (from == 0 && to >= 2) || (is_symmetric && to == 0 && from >= 2);
         let (faulty, run) =
             run_with_faults(vec![fault_at(2_000, Fault::Partition(1, partition)), fault_at(8_000, Fault::Heal(1))]);
-        assert_same_except(&base, &faulty, |fact| match fact.2 {
-            Event::Received { from, .. } => {
-                is_cut(from.0, fact.1.0) && (FAULT_START..FAULT_END + 15 * MILLISECOND).contains(&fact.0)
-            }
-            _ => false,
+        assert_same_except(&base, &faulty, |(at, to, event)| {
+            matches!(event, Event::Received { from, .. } if is_cut(from.0, to.0))
+                && (FAULT_START..FAULT_END + 15 * MILLISECOND).contains(at)
         });
         let (expected, actual) = (arrivals(&base), arrivals(&faulty));
         let lost = expected.keys().filter(|message| !actual.contains_key(message)).count() as u64;

@@ -1,4 +1,5 @@
-//! Fault kinds, patterns and schedules that several tests use.
+//! Fixtures for the tests of the nemesis, which draws a random fault schedule from a seed. A fault kind combines a pattern (what
+//! breaks) with its targets and timing. Each occurrence of a kind is an episode.
 
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Behaviour, Degradation, Fault, ScheduledFault, UnsyncedTail};
@@ -10,7 +11,7 @@ use quorate_engine::time::{MILLISECOND, SECOND, Time};
 
 pub(crate) const NODES: u32 = 7;
 
-/// A scenario without regions, clients or other faults.
+/// The context of a scenario without regions, clients or other faults.
 pub(crate) fn plain_context(nodes: u32) -> NemesisContext<'static> {
     NemesisContext { node_count: nodes, has_clients: false, regions: &[], clocks: &[], scenario_faults: &[], first_number: 100 }
 }
@@ -33,6 +34,11 @@ pub(crate) fn fault_kind(number: u32, nodes: u32, pattern: Pattern) -> FaultKind
         node_count: 1,
         pattern,
     }
+}
+
+/// Gives the kind's episodes a constant interval and a constant duration.
+pub(crate) fn periodic(interval_ns: u64, duration_ns: u64, kind: FaultKind) -> FaultKind {
+    FaultKind { interval: RandomDuration::constant(interval_ns), duration: RandomDuration::constant(duration_ns), ..kind }
 }
 
 /// A nemesis that is active from 5 s to `until_ns`. Renumbers the kinds by their index.
@@ -83,12 +89,10 @@ pub(crate) fn churn(how: Absence) -> Pattern {
     Pattern::Churn { up: exponential(10 * SECOND), away: exponential(2 * SECOND), how }
 }
 
-/// A kind of fault for each pattern. Each may affect any of the nodes.
+/// One fault kind for each pattern. Each kind may affect any of the nodes.
 pub(crate) fn all_kinds(nodes: u32) -> Vec<FaultKind> {
-    (0..)
-        .zip(patterns_with_duration().into_iter().chain(other_patterns()))
-        .map(|(number, pattern)| fault_kind(number, nodes, pattern))
-        .collect()
+    let patterns = patterns_with_duration().into_iter().chain(other_patterns());
+    (0..).zip(patterns).map(|(number, pattern)| fault_kind(number, nodes, pattern)).collect()
 }
 
 /// Describes a schedule as sorted lines, one per fault and node, so that schedules compare equal however they group the nodes.

@@ -1,4 +1,4 @@
-//! Compares a schedule with a golden file. Published results depend on schedules, so they must not change without a reason.
+//! Compares a random fault schedule with a golden file. Published results depend on schedules, so a change needs a reason.
 
 use crate::common::{all_kinds, nemesis_until, plain_context};
 use quorate_engine::id::NodeSet;

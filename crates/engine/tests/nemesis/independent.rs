@@ -1,9 +1,8 @@
-//! Tests that the faults drawn for one fault kind do not depend on the nemesis's other kinds.
+//! Tests that the faults that the nemesis draws for one fault kind do not depend on its other kinds, nodes or durations.
 
-use crate::common::{NODES, all_kinds, churn, fault_kind, faults_by_node, nemesis_until, plain_context};
+use crate::common::{NODES, all_kinds, churn, fault_kind, faults_by_node, nemesis_until, periodic, plain_context};
 use quorate_engine::fault::{ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
-use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::{Absence, FaultKind, Nemesis, NemesisContext, Pattern, TargetNodes};
 use quorate_engine::time::SECOND;
 
@@ -27,10 +26,8 @@ fn combined_kinds_have_the_same_schedules_as_separate_ones() {
     let regions = [NodeSet::range(0, 20), NodeSet::range(20, nodes)];
     let context = NemesisContext { regions: &regions, ..plain_context(nodes) };
     for swarm in [false, true] {
-        let nemesis_with = |kinds: &[FaultKind]| {
-            let base = nemesis_until(60 * SECOND, Vec::new());
-            Nemesis { swarm, kinds: kinds.to_vec(), ..base }
-        };
+        let nemesis_with =
+            |kinds: &[FaultKind]| Nemesis { swarm, kinds: kinds.to_vec(), ..nemesis_until(60 * SECOND, Vec::new()) };
         for seed in 0..60 {
             let faults_with = |kinds: &[FaultKind]| nemesis_with(kinds).schedule(seed, &context);
             let separate_faults: Vec<ScheduledFault> = kinds.chunks(1).flat_map(faults_with).collect();
@@ -55,11 +52,7 @@ fn adding_a_node_does_not_change_the_churn_of_others() {
 
 #[test]
 fn affected_nodes_do_not_depend_on_the_duration() {
-    let crash_kind = |duration| FaultKind {
-        interval: RandomDuration::constant(5 * SECOND),
-        duration: RandomDuration::constant(duration),
-        ..fault_kind(0, 9, Pattern::Crash(UnsyncedTail::Lost))
-    };
+    let crash_kind = |duration| periodic(5 * SECOND, duration, fault_kind(0, 9, Pattern::Crash(UnsyncedTail::Lost)));
     let crashes = |duration, seed| {
         let faults = nemesis_until(60 * SECOND, vec![crash_kind(duration)]).schedule(seed, &plain_context(9));
         faults.into_iter().filter(|entry| entry.fault.name() == "crash").map(|entry| entry.fault).collect::<Vec<_>>()

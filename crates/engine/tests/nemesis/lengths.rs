@@ -1,10 +1,11 @@
-//! Tests that durations and intervals follow their distributions, by the Kolmogorov-Smirnov test at a level of 1e-6.
+//! Tests that the durations of the nemesis's faults, and the intervals between them, follow the configured distributions. An
+//! episode is one occurrence of a fault kind, from its first fault to its last repair.
 
-use crate::common::{churn, fault_kind, nemesis_until, patterns_with_duration, plain_context, uniform};
+use crate::common::{churn, fault_kind, nemesis_until, patterns_with_duration, periodic, plain_context, uniform};
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::RandomDuration;
-use quorate_engine::nemesis::{Absence, FaultKind, NemesisContext, Pattern};
+use quorate_engine::nemesis::{Absence, NemesisContext, Pattern};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use std::collections::BTreeMap;
 
@@ -60,7 +61,7 @@ fn durations_and_intervals_follow_their_distributions() {
 fn instant_faults_follow_their_intervals() {
     for pattern in [Pattern::Wipe, Pattern::Corrupt(1)] {
         let times = fault_times(&nemesis_until(END_NS, vec![fault_kind(0, 5, pattern)]).schedule(3, &plain_context(5)));
-        assert_matches_cdf("pauses", times.windows(2).map(|pair| pair[1] - pair[0]).collect(), exponential_cdf(2 * SECOND));
+        assert_matches_cdf("intervals", times.windows(2).map(|pair| pair[1] - pair[0]).collect(), exponential_cdf(2 * SECOND));
     }
 }
 
@@ -84,17 +85,13 @@ fn flapping_links_follow_their_distributions() {
     let down = uniform(50 * MILLISECOND, 90 * MILLISECOND);
     let pattern = Pattern::FlappingLink { down, up: uniform(10 * MILLISECOND, 20 * MILLISECOND) };
     // Episodes of 100 s at intervals of 10 s, so that few failures are cut short by the end of an episode.
-    let flapping = FaultKind {
-        interval: RandomDuration::constant(10 * SECOND),
-        duration: RandomDuration::constant(100 * SECOND),
-        ..fault_kind(0, 5, pattern)
-    };
+    let flapping = periodic(10 * SECOND, 100 * SECOND, fault_kind(0, 5, pattern));
     let faults = nemesis_until(END_NS, vec![flapping]).schedule(8, &plain_context(5));
     let times = fault_times(&faults);
     let down_durations: Vec<u64> =
         times.chunks_exact(2).map(|outage| outage[1] - outage[0]).filter(|down| *down >= 50 * MILLISECOND).collect();
     let cut_short_count = times.len() / 2 - down_durations.len();
-    assert!(cut_short_count < 200, "only ends of episodes cut failures short: {cut_short_count}");
+    assert!(cut_short_count < 200, "only the end of an episode may cut a failure short: {cut_short_count}");
     assert_matches_cdf("down", down_durations, uniform_cdf(50 * MILLISECOND, 90 * MILLISECOND));
     let up_durations = times[1..].chunks_exact(2).map(|gap| gap[1] - gap[0]).filter(|up| *up < SECOND);
     assert_matches_cdf("up", up_durations.collect(), uniform_cdf(10 * MILLISECOND, 20 * MILLISECOND));
@@ -112,11 +109,7 @@ fn flapping_links_follow_their_distributions() {
 fn crash_storms_follow_their_distributions() {
     let (gap, down) = (uniform(100 * MILLISECOND, 300 * MILLISECOND), uniform(10 * MILLISECOND, 700 * MILLISECOND));
     let storm_pattern = Pattern::CrashStorm { gap, down, tail: UnsyncedTail::Torn };
-    let storm_kind = FaultKind {
-        interval: RandomDuration::constant(10 * SECOND),
-        duration: RandomDuration::constant(20 * SECOND),
-        ..fault_kind(0, 9, storm_pattern)
-    };
+    let storm_kind = periodic(10 * SECOND, 20 * SECOND, fault_kind(0, 9, storm_pattern));
     let faults = nemesis_until(END_NS / 4, vec![storm_kind]).schedule(2, &plain_context(9));
     let mut crash_times: BTreeMap<u32, u64> = BTreeMap::new();
     let (mut gaps, mut down_durations, mut last_crash, mut down_count_max) = (Vec::new(), Vec::new(), 0, 0);
@@ -132,7 +125,7 @@ fn crash_storms_follow_their_distributions() {
             }
         }
     }
-    assert!(down_count_max > 3, "several nodes are down at once: {down_count_max}");
+    assert!(down_count_max > 3, "several nodes must be down at once: {down_count_max}");
     gaps.retain(|gap| *gap < SECOND);
     assert_matches_cdf("gaps", gaps, uniform_cdf(100 * MILLISECOND, 300 * MILLISECOND));
     assert_matches_cdf("down", down_durations, uniform_cdf(10 * MILLISECOND, 700 * MILLISECOND));
@@ -141,11 +134,7 @@ fn crash_storms_follow_their_distributions() {
 #[test]
 fn rolling_restarts_affect_each_node_once_in_order() {
     let rolling_pattern = Pattern::RollingRestart { gap: RandomDuration::constant(2 * SECOND), tail: UnsyncedTail::Lost };
-    let rolling_kind = FaultKind {
-        interval: RandomDuration::constant(60 * SECOND),
-        duration: RandomDuration::constant(500 * MILLISECOND),
-        ..fault_kind(0, 5, rolling_pattern)
-    };
+    let rolling_kind = periodic(60 * SECOND, 500 * MILLISECOND, fault_kind(0, 5, rolling_pattern));
     let faults = nemesis_until(200 * SECOND, vec![rolling_kind]).schedule(1, &plain_context(5));
     let lines: Vec<String> = faults.iter().map(|entry| format!("{} {}", entry.at.0 / MILLISECOND, entry.fault)).collect();
     let episode = |start_ms: u64| {
@@ -154,17 +143,13 @@ fn rolling_restarts_affect_each_node_once_in_order() {
             [format!("{crash_ms} crash {{{node}}}"), format!("{} restart {{{node}}}", crash_ms + 500)]
         })
     };
-    // The first episode starts 60 s after the start at 5 s, and the second 60 s after the last restart at 75.5 s.
+    // The first episode starts 60 s after the nemesis does at 5 s, and the second 60 s after the last restart at 75.5 s.
     assert_eq!(lines, episode(65_000).chain(episode(135_500)).collect::<Vec<_>>());
 }
 
 #[test]
 fn episodes_end_with_the_nemesis() {
-    let long_pause = FaultKind {
-        interval: RandomDuration::constant(SECOND),
-        duration: RandomDuration::constant(END_NS),
-        ..fault_kind(0, 3, Pattern::Pause)
-    };
+    let long_pause = periodic(SECOND, END_NS, fault_kind(0, 3, Pattern::Pause));
     let faults = nemesis_until(30 * SECOND, vec![long_pause]).schedule(1, &plain_context(3));
     assert_eq!(faults.iter().map(|entry| entry.at.0).collect::<Vec<_>>(), [6 * SECOND, 30 * SECOND]);
 }

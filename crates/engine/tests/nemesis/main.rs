@@ -1,5 +1,5 @@
-//! Tests of the fault schedules that a nemesis generates: durations, consistency, the fault-free end of a run, the limit on
-//! unavailable nodes, the shapes of partitions, and the independence of fault kinds.
+//! Tests of the nemesis, which draws a random fault schedule from a seed: durations, consistency, the fault-free end of a run,
+//! the limit on unavailable nodes, partition shapes, and the independence of fault kinds.
 
 mod common;
 mod golden;

@@ -4,7 +4,7 @@
 use quorate_engine::NodeId;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::id::NodeSet;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The status of a node, in ascending order of severity.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -19,8 +19,8 @@ pub(crate) enum Presence {
 pub(crate) struct Model {
     pub(crate) presence: Vec<Presence>,
     pub(crate) partitions: BTreeMap<u32, Partition>,
-    degradations: BTreeMap<u32, ()>,
-    /// The slowdown of each host and each disk, in thousandths.
+    degradations: BTreeSet<u32>,
+    /// The factor by which each host and each disk is slowed down, in thousandths.
     host_factors: Vec<u32>,
     disk_factors: Vec<u32>,
     is_disk_full: Vec<bool>,
@@ -36,7 +36,7 @@ impl Model {
         Model {
             presence: vec![Presence::Up; nodes],
             partitions: BTreeMap::new(),
-            degradations: BTreeMap::new(),
+            degradations: BTreeSet::new(),
             host_factors: vec![1000; nodes],
             disk_factors: vec![1000; nodes],
             is_disk_full: vec![false; nodes],
@@ -66,8 +66,8 @@ impl Model {
                 assert_eq!(self.partitions.insert(*number, partition.clone()), None, "{number} is already in force");
             }
             Fault::Heal(number) => assert!(self.partitions.remove(number).is_some(), "{number} is not in force"),
-            Fault::Degrade(number, _) => assert_eq!(self.degradations.insert(*number, ()), None),
-            Fault::Mend(number) => assert!(self.degradations.remove(number).is_some()),
+            Fault::Degrade(number, _) => assert!(self.degradations.insert(*number)),
+            Fault::Mend(number) => assert!(self.degradations.remove(number)),
             Fault::Crash(nodes, _) => self.set_presence(nodes, &[Up, Paused], Down, entry),
             Fault::Restart(nodes) => self.set_presence(nodes, &[Down], Up, entry),
             Fault::Pause(nodes) => self.set_presence(nodes, &[Up], Paused, entry),
@@ -115,7 +115,7 @@ impl Model {
     pub(crate) fn count_classes(&self) -> usize {
         let sets: Vec<&NodeSet> = self.partitions.values().flat_map(Partition::sets).collect();
         let membership = |node: u32| sets.iter().map(|set| set.contains(NodeId(node))).collect::<Vec<bool>>();
-        (0..self.presence.len() as u32).map(membership).collect::<std::collections::BTreeSet<_>>().len()
+        (0..self.presence.len() as u32).map(membership).collect::<BTreeSet<_>>().len()
     }
 }
 

@@ -1,5 +1,5 @@
-//! Applies generated schedules to the reference model, and checks that they are valid, end in time, and respect the limit on
-//! unavailable nodes.
+//! Applies the nemesis's random fault schedules to the reference model, and checks that they are valid, end in time, and respect
+//! the limit on unavailable nodes. A fault kind is a pattern with its targets and timing.
 
 use crate::common::{
     NODES, all_kinds, churn, exponential, fault_kind, nemesis_until, other_patterns, patterns_with_duration, plain_context,
@@ -15,6 +15,7 @@ use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::ClockGroup;
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 const END_NS: u64 = 60 * SECOND;
 
@@ -43,20 +44,21 @@ const LEADER_SHAPES: [PartitionShape; 5] = {
     [Isolate, OneWay, Halves, Bridge, Partial]
 };
 
-fn regions() -> [NodeSet; 3] {
-    [NodeSet::range(0, 3), NodeSet::range(3, 5), NodeSet::range(5, NODES)]
+/// The context of a scenario with [`NODES`] nodes in three regions.
+fn three_regions() -> NemesisContext<'static> {
+    static REGIONS: LazyLock<[NodeSet; 3]> =
+        LazyLock::new(|| [(0, 3), (3, 5), (5, NODES)].map(|(low, high)| NodeSet::range(low, high)));
+    NemesisContext { regions: REGIONS.as_slice(), ..plain_context(NODES) }
 }
 
 #[test]
 fn single_patterns_are_consistent_and_end_in_time() {
-    let regions = regions();
-    let context = NemesisContext { regions: &regions, ..plain_context(NODES) };
     for (index, kind) in all_kinds(NODES).into_iter().enumerate() {
         let name = kind.pattern.name();
         let nemesis = nemesis_until(END_NS, vec![FaultKind { node_count: 2, ..kind }]);
         let mut fault_count = 0;
         for seed in 0..100 {
-            let faults = nemesis.schedule(seed, &context);
+            let faults = nemesis.schedule(seed, &three_regions());
             fault_count += faults.len();
             let times = faults.iter().map(|entry| entry.at.0);
             assert!(times.clone().min().is_none_or(|first_ns| first_ns >= 5 * SECOND), "{name}: too early");
@@ -70,11 +72,9 @@ fn single_patterns_are_consistent_and_end_in_time() {
 
 #[test]
 fn combined_patterns_are_consistent_and_end_in_time() {
-    let regions = regions();
-    let context = NemesisContext { regions: &regions, ..plain_context(NODES) };
     let nemesis = nemesis_until(END_NS, all_kinds(NODES));
     for seed in 0..300 {
-        let faults = nemesis.schedule(seed, &context);
+        let faults = nemesis.schedule(seed, &three_regions());
         assert!(faults.len() > 200);
         let model = replay(&faults, NODES, |at, model| assert!(model.is_initial() || at.0 < END_NS));
         assert!(model.is_initial(), "seed {seed}");
@@ -82,23 +82,20 @@ fn combined_patterns_are_consistent_and_end_in_time() {
 }
 
 #[test]
-fn the_limit_of_unavailable_nodes_is_kept() {
-    let regions = regions();
-    let context = NemesisContext { regions: &regions, ..plain_context(NODES) };
+fn the_limit_on_unavailable_nodes_holds() {
     for limit in [0, 1, 2, 3, 5] {
-        let mut observed_max = 0;
-        let mut fault_count = 0;
+        let (mut observed_max, mut fault_count) = (0, 0);
         for seed in 0..150 {
             let nemesis =
                 Nemesis { max_unavailable: Some(limit), swarm: seed % 2 == 0, ..nemesis_until(END_NS, all_kinds(NODES)) };
-            let faults = nemesis.schedule(seed, &context);
+            let faults = nemesis.schedule(seed, &three_regions());
             fault_count += faults.len();
             replay(&faults, NODES, |at, model| {
                 assert!(model.count_unavailable() <= limit as usize, "seed {seed}, {at}: {model:?}");
                 observed_max = observed_max.max(model.count_unavailable());
             });
         }
-        assert_eq!(observed_max, limit as usize, "the limit is reached");
+        assert_eq!(observed_max, limit as usize, "some run must reach the limit");
         assert!(fault_count > 1_000);
     }
 }
@@ -134,10 +131,9 @@ fn ending_a_fault_does_not_end_those_of_other_kinds() {
 }
 
 #[test]
-fn faults_of_the_scenario_are_not_disturbed() {
+fn random_faults_do_not_conflict_with_scheduled_faults() {
     let scenario_faults = scenario_faults();
-    let regions = regions();
-    let context = NemesisContext { regions: &regions, scenario_faults: &scenario_faults, ..plain_context(NODES) };
+    let context = NemesisContext { scenario_faults: &scenario_faults, ..three_regions() };
     let mut nemesis = Nemesis { max_unavailable: Some(4), ..nemesis_until(END_NS, all_kinds(NODES)) };
     for seed in 0..200 {
         nemesis.swarm = seed % 3 == 0;
@@ -156,7 +152,7 @@ fn faults_of_the_scenario_are_not_disturbed() {
 }
 
 fn scenario_faults() -> Vec<ScheduledFault> {
-    let node_range = |low, high| NodeSet::range(low, high);
+    let node_range = NodeSet::range;
     let halves = Partition::Groups(vec![node_range(0, 2), node_range(2, NODES)]);
     let faults = [
         (6, Fault::Crash(node_range(0, 2), UnsyncedTail::Lost)),
@@ -187,19 +183,18 @@ fn the_initial_drift_of_clocks_is_restored() {
         let (mut started_count, mut ended_count) = (0, 0);
         for entry in nemesis.schedule(seed, &context) {
             let Fault::Drift(nodes, ppb) = &entry.fault else { panic!("{entry:?}") };
-            match ppb {
-                300_000 => started_count += nodes.len(),
-                _ => {
-                    ended_count += nodes.len();
-                    let mut usual_drifts = nodes.iter().map(|node| clocks[0].drift_ppb.draw(key, node.0, 1));
-                    assert!(usual_drifts.all(|usual| usual == *ppb), "seed {seed}: {entry:?}");
-                }
+            if *ppb == 300_000 {
+                started_count += nodes.len();
+            } else {
+                ended_count += nodes.len();
+                assert!(nodes.iter().all(|node| clocks[0].drift_ppb.draw(key, node.0, 1) == *ppb), "seed {seed}: {entry:?}");
             }
         }
-        assert!(started_count > 0 && started_count == ended_count, "{started_count} {ended_count}");
+        assert!(started_count > 0 && started_count == ended_count, "{started_count} started, {ended_count} ended");
     }
 }
 
+/// Two nodes are in the same class if every active partition treats them alike.
 #[test]
 fn overlapping_partitions_have_at_most_64_classes() {
     const NODE_COUNT: u32 = 200;
@@ -277,8 +272,7 @@ fn a_leader_fault_ends_at_the_node_where_it_started() {
             let faults = resolve_targets(&nemesis.schedule(seed, &plain_context(NODES)));
             fault_count += faults.len();
             for entry in &faults {
-                let fault = entry.fault.clone();
-                affected.extend(fault.affected_nodes().into_iter().flat_map(NodeSet::iter));
+                affected.extend(entry.fault.affected_nodes().into_iter().flat_map(NodeSet::iter));
                 if let Fault::Partition(_, partition) = &entry.fault {
                     assert!(partition.sets().iter().all(|set| !set.is_empty()), "{name}: {partition}");
                 }
@@ -291,7 +285,7 @@ fn a_leader_fault_ends_at_the_node_where_it_started() {
 }
 
 #[test]
-fn the_limit_of_unavailable_nodes_is_kept_for_any_leader() {
+fn the_limit_on_unavailable_nodes_holds_for_any_leader() {
     let mut kinds: Vec<FaultKind> = LEADER_SHAPES.into_iter().map(|shape| leader_kind(Pattern::Partition(vec![shape]))).collect();
     kinds.extend([leader_kind(Pattern::Crash(UnsyncedTail::Lost)), fault_kind(0, NODES, Pattern::Pause)]);
     for limit in [1, 2, 3] {
@@ -307,6 +301,6 @@ fn the_limit_of_unavailable_nodes_is_kept_for_any_leader() {
                 observed_max = observed_max.max(model.count_unavailable());
             });
         }
-        assert_eq!(observed_max, limit as usize, "the limit is reached");
+        assert_eq!(observed_max, limit as usize, "some run must reach the limit");
     }
 }

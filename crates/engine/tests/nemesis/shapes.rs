@@ -1,4 +1,4 @@
-//! Tests that each partition shape has its documented properties, for many seeds and cluster sizes.
+//! Tests that each shape of the nemesis's random partitions has its documented properties, for many seeds and cluster sizes.
 
 use crate::common::{fault_kind, nemesis_until, plain_context};
 use crate::model::can_send;
@@ -56,10 +56,9 @@ fn isolated_nodes_only_reach_each_other() {
     for (nodes, isolated_size) in [(2, 1), (5, 2), (9, 4)] {
         check_partitions(PartitionShape::Isolate, nodes, isolated_size, |partition| {
             let reachable_sets = reachable_sets(partition, nodes);
-            let isolated_count = reachable_sets.iter().filter(|reachable| reachable.len() == isolated_size as usize).count();
-            let other_count =
-                reachable_sets.iter().filter(|reachable| reachable.len() == (nodes - isolated_size) as usize).count();
-            assert!(isolated_count + other_count == nodes as usize || isolated_size * 2 == nodes);
+            let count_reaching = |size: u32| reachable_sets.iter().filter(|reachable| reachable.len() == size as usize).count();
+            let total = count_reaching(isolated_size) + count_reaching(nodes - isolated_size);
+            assert!(total == nodes as usize || isolated_size * 2 == nodes);
         });
     }
     assert_eq!(partitions(PartitionShape::Isolate, 3, 3), [], "isolating all nodes has no effect");

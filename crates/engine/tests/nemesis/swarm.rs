@@ -1,4 +1,5 @@
-//! Tests that a swarm disables each kind in half of all runs, and otherwise scales its intervals by one of five factors.
+//! Tests the swarm mode of the nemesis: it disables each fault kind in half of all runs, and otherwise scales the kind's
+//! intervals by one of five factors.
 
 use crate::common::{fault_kind, nemesis_until, plain_context};
 use quorate_engine::latency::RandomDuration;

@@ -1,6 +1,7 @@
-//! Tests of sites with different links between them, and of changes of these links.
+//! Tests of networks whose links differ by site. A site is a group of nodes with the same links, such as a region.
 
 use crate::messenger::*;
+use crate::support::single_node;
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, NetworkChange, Packets, ScheduledChange, Setup, Sites};
@@ -37,8 +38,7 @@ fn latencies_of_each_link_match_their_distribution() {
         // The first node of one site sends 8,000 messages to the second node of another.
         let (from, to) = (2 * (index as u32 / 3), 2 * (index as u32 % 3) + 1);
         let message_count = 8_000;
-        let send = |index| command(index * 100 * MILLISECOND, from, Command::Send(NodeId(to)));
-        let commands: Vec<_> = (0..message_count).map(send).collect();
+        let commands: Vec<_> = (0..message_count).map(|index| send(index * 100, from, to)).collect();
         let run = simulate::simulate::<Messenger>(&setup, &0, commands).unwrap();
         let delay_of = |(at, _, event): &(Time, NodeId, Event)| {
             let Event::Received { number, .. } = event else { panic!("{event:?}") };
@@ -67,10 +67,9 @@ fn latencies_of_each_link_match_their_distribution() {
 fn nodes_that_move_use_the_links_of_their_new_site() {
     let (mut setup, _) = three_sites_setup();
     let move_at =
-        |at_s: u64, site| ScheduledChange { at: Time(at_s * SECOND), change: NetworkChange::Move(NodeSet::one(NodeId(0)), site) };
+        |at_s: u64, site| ScheduledChange { at: Time(at_s * SECOND), change: NetworkChange::Move(single_node(0), site) };
     setup.network.changes = vec![move_at(2, Some(2)), move_at(4, None)];
-    let send_at = |seconds| command(seconds * SECOND, 0, Command::Send(NodeId(5)));
-    let run = run_checked(&setup, 0, vec![send_at(3), send_at(5)]);
+    let run = run_checked(&setup, 0, vec![send(3_000, 0, 5), send(5_000, 0, 5)]);
     // A message within site 2 takes 2 ms. For nodes without a site, the first link applies, with 1 ms.
     assert_eq!(received(&run), [(3_002, 5, 0), (5_001, 5, 0)]);
 }
@@ -80,9 +79,8 @@ fn loss_can_affect_a_single_direction() {
     let mut setup = cluster_setup(2, 10);
     let lossy = Link { loss: Probability::always(), ..setup.network.links[0].clone() };
     setup.network.links.push(lossy);
-    setup.network.sites = Sites { members: (0..2).map(|node| NodeSet::one(NodeId(node))).collect(), between: vec![0, 1, 0, 0] };
-    let run =
-        run_checked(&setup, 0, vec![command(SECOND, 0, Command::Send(NodeId(1))), command(SECOND, 1, Command::Send(NodeId(0)))]);
+    setup.network.sites = Sites { members: (0..2).map(single_node).collect(), between: vec![0, 1, 0, 0] };
+    let run = run_checked(&setup, 0, vec![send(1_000, 0, 1), send(1_000, 1, 0)]);
     assert_eq!(received(&run), [(1_010, 0, 1)]);
 }
 
@@ -91,7 +89,7 @@ fn packet_headers_count_as_bytes() {
     let count_bytes = |packets, padding| {
         let mut setup = cluster_setup(2, 2);
         setup.network.links[0].packets = packets;
-        run_checked(&setup, padding, vec![command(SECOND, 0, Command::Send(NodeId(1)))]).outcome.ledger.between_replicas().bytes
+        run_checked(&setup, padding, vec![send(1_000, 0, 1)]).outcome.ledger.between_replicas().bytes
     };
     let packets = Some(Packets { payload_bytes: 100, header_bytes: 40 });
     assert_eq!(count_bytes(None, 96), 100);

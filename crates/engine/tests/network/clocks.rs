@@ -1,6 +1,8 @@
-//! Tests of clock offset, drift, wander and jumps, as nodes observe them.
+//! Tests of clock offset, drift, wander (a periodic change of the drift) and jumps, as nodes observe them. Each node has a wall
+//! clock, which may jump, and an elapsed clock, which is monotonic.
 
 use crate::messenger::*;
+use crate::support::single_node;
 use quorate_engine::clock::Spread;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{ClockGroup, ClockJumps, Setup, Wander};
@@ -23,15 +25,15 @@ fn perfect_clocks(nodes: NodeSet) -> ClockGroup {
 }
 
 #[test]
-fn sets_of_nodes_can_have_different_clocks() {
+fn groups_of_nodes_can_have_different_clocks() {
     let mut setup = cluster_setup(4, 100);
     setup.clocks = vec![
         ClockGroup { offset_ns: Spread::Constant(5), ..perfect_clocks(NodeSet::range(0, 2)) },
-        ClockGroup { drift_ppb: Spread::Constant(1_000), ..perfect_clocks(NodeSet::one(NodeId(2))) },
+        ClockGroup { drift_ppb: Spread::Constant(1_000), ..perfect_clocks(single_node(2)) },
     ];
     assert_eq!(read_clocks(&setup, 1)[9], (90 * SECOND, 90 * SECOND as i64 + 5, 90 * SECOND));
     assert_eq!(read_clocks(&setup, 2)[9], (90 * SECOND, 90 * SECOND as i64 + 90_000, 90 * SECOND + 90_000));
-    assert_eq!(read_clocks(&setup, 3)[9], (90 * SECOND, 90 * SECOND as i64, 90 * SECOND), "nodes in no set have perfect clocks");
+    assert_eq!(read_clocks(&setup, 3)[9], (90 * SECOND, 90 * SECOND as i64, 90 * SECOND), "other nodes have perfect clocks");
 }
 
 #[test]
@@ -45,12 +47,9 @@ fn wander_is_periodic_and_bounded() {
     let peak_to_peak = (0..100).map(deviation).max().unwrap() - (0..100).map(deviation).min().unwrap();
     // The integral of a sine over half a period: amplitude * period / pi.
     let expected_peak_to_peak = 10_000.0 * 1e-9 * 1_000e9 / std::f64::consts::PI;
-    assert!((peak_to_peak as f64 / expected_peak_to_peak - 1.0).abs() < 0.01, "{peak_to_peak} for {expected_peak_to_peak}");
-    let gains_per_interval = readings.windows(2).map(|pair| (pair[1].2 - pair[0].2) as i64 - 10 * SECOND as i64);
-    assert!(
-        gains_per_interval.clone().all(|gain| gain.abs() <= 100_000) && gains_per_interval.max().unwrap() > 99_000,
-        "the maximum rate is 100 us in 10 s"
-    );
+    assert!((peak_to_peak as f64 / expected_peak_to_peak - 1.0).abs() < 0.01, "{peak_to_peak}, not {expected_peak_to_peak}");
+    let gains = readings.windows(2).map(|pair| (pair[1].2 - pair[0].2) as i64 - 10 * SECOND as i64);
+    assert!(gains.clone().all(|gain| gain.abs() <= 100_000) && gains.max().unwrap() > 99_000, "the peak is 100 µs in 10 s");
 }
 
 #[test]
@@ -58,7 +57,7 @@ fn jumps_only_affect_the_wall_clock() {
     let mut setup = cluster_setup(2, 10_000);
     let interval = Distribution::Exponential { mean_ns: 20 * SECOND };
     let jumps = ClockJumps { every: interval.into(), by_ns: Spread::Constant(MILLISECOND as i64) };
-    setup.clocks = vec![ClockGroup { jumps: Some(jumps), ..perfect_clocks(NodeSet::one(NodeId(1))) }];
+    setup.clocks = vec![ClockGroup { jumps: Some(jumps), ..perfect_clocks(single_node(1)) }];
     let readings = read_clocks(&setup, 1);
     assert!(readings.iter().all(|(at, _, elapsed)| at == elapsed), "elapsed time does not jump");
     let jump_count = (readings.last().unwrap().1 - readings.last().unwrap().0 as i64) / MILLISECOND as i64;

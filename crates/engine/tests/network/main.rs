@@ -7,3 +7,5 @@ mod messenger;
 mod queues;
 mod routing;
 mod script;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,9 +1,9 @@
-//! A test protocol. Nodes send messages when a client tells them to, and report each received message as a fact.
+//! A test protocol. Nodes send messages when a client tells them to, and report each received message as a fact (a statement that
+//! tests can read).
 
-use quorate_engine::latency::Distribution;
-use quorate_engine::replay::replay;
+use crate::support::{constant_ms, simulate_and_replay};
 use quorate_engine::setup::{PlannedOperation, Setup};
-use quorate_engine::simulate::{Run, simulate};
+use quorate_engine::simulate::Run;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::*;
 
@@ -51,8 +51,7 @@ pub(crate) enum Command {
 impl Wire for Command {
     fn encode(&self, sink: &mut impl Sink) {
         match self {
-            Command::Send(to) => to.encode(sink),
-            Command::Call(to) => to.encode(sink),
+            Command::Send(to) | Command::Call(to) => to.encode(sink),
             Command::Multicast(to) => to.encode(sink),
             Command::Broadcast | Command::ReadClocks => {}
         }
@@ -124,10 +123,9 @@ impl Actor for Messenger {
     }
 }
 
-/// Links with a latency of 10 ms.
+/// A full mesh with a latency of 10 ms, and one client per node.
 pub(crate) fn cluster_setup(nodes: u32, seconds: u64) -> Setup {
-    let latency = Distribution::Constant { ns: 10 * MILLISECOND };
-    Setup { clients: nodes, ..Setup::plain(1, nodes, seconds * time::SECOND, latency) }
+    Setup { clients: nodes, ..Setup::plain(1, nodes, seconds * time::SECOND, constant_ms(10)) }
 }
 
 /// A command that the node's own client issues at `at_ns`, without latency.
@@ -135,13 +133,15 @@ pub(crate) fn command(at_ns: u64, node: u32, request: Command) -> PlannedOperati
     PlannedOperation { at: Time(at_ns), client: node, to: NodeId(node), request, timeout: None }
 }
 
-/// Runs the commands, and checks that the run conserves messages and can be replayed.
+pub(crate) fn send(at_ms: u64, from: u32, to: u32) -> PlannedOperation<Command> {
+    command(at_ms * MILLISECOND, from, Command::Send(NodeId(to)))
+}
+
+/// Runs the commands, and checks that no message appears from nowhere and that the run can be replayed.
 pub(crate) fn run_checked(setup: &Setup, padding: u16, commands: Vec<PlannedOperation<Command>>) -> Run<Messenger> {
-    let run = simulate::<Messenger>(setup, &padding, commands.clone()).unwrap();
+    let run = simulate_and_replay::<Messenger>(setup, &padding, commands.into());
     let total = run.outcome.ledger.between_replicas();
     assert!(total.sent + total.duplicated >= total.delivered + total.lost(), "{total:?}");
-    let (_, difference) = replay::<Messenger>(setup, &padding, commands).unwrap();
-    assert_eq!(difference, None);
     run
 }
 

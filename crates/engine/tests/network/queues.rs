@@ -2,6 +2,7 @@
 //! time (waiting plus service) after a warm-up.
 
 use crate::messenger::*;
+use crate::support::single_node;
 use quorate_engine::latency::{Distribution, Sampler};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::random::{Purpose, RandomStreams};
@@ -10,8 +11,8 @@ use quorate_engine::time::{MICROSECOND, MILLISECOND, SECOND};
 use quorate_engine::*;
 
 const SERVICE_NS: u64 = MILLISECOND;
-/// With this payload, an encoded message takes 100 bytes.
-const PAYLOAD_BYTES: u16 = 96;
+/// With this much padding, an encoded message takes 100 bytes.
+const PADDING_BYTES: u16 = 96;
 /// A request that a node answers without sending messages, so that only the queue of its host delays the response.
 const LOCAL_REQUEST: Command = Command::ReadClocks;
 /// The number of independent runs per measurement. Their means are approximately normal.
@@ -43,7 +44,7 @@ fn measure_sojourn_time(setup: impl Fn() -> Setup, load: f64, request: &Command)
         .map(|seed| {
             let setup = Setup { seed, duration: 1_000_000 * SECOND, ..setup() };
             let run =
-                simulate::simulate::<Messenger>(&setup, &PAYLOAD_BYTES, poisson_requests(1_000 + seed, load, request)).unwrap();
+                simulate::simulate::<Messenger>(&setup, &PADDING_BYTES, poisson_requests(1_000 + seed, load, request)).unwrap();
             let samples = &run.outcome.operations[WARM_UP_OPERATIONS..];
             let times = samples.iter().map(|operation| operation.completed().unwrap().since(operation.invoked().unwrap()) as f64);
             times.sum::<f64>() / samples.len() as f64 / SERVICE_NS as f64
@@ -60,8 +61,8 @@ fn check_sojourn_time(name: &str, setup: impl Fn() -> Setup, request: &Command, 
     for load in [0.5, 0.8, 0.95] {
         let (mean, half_width) = measure_sojourn_time(&setup, load, request);
         let exact = exact_time(load);
-        println!("{name} at {load}: {mean:.4} +-{half_width:.4}, exactly {exact:.4}");
-        assert!((mean - exact).abs() <= half_width, "{name} at {load}: {mean} +-{half_width}, exactly {exact}");
+        println!("{name} at {load}: {mean:.4} +-{half_width:.4}, expected {exact:.4}");
+        assert!((mean - exact).abs() <= half_width, "{name} at {load}: {mean} +-{half_width}, expected {exact}");
         assert!(half_width < 0.1 * exact, "{name} at {load}: the interval {half_width} is too wide");
     }
 }
@@ -89,7 +90,7 @@ fn link_setup() -> Setup {
     let no_latency = Link::faultless(Distribution::Constant { ns: 0 });
     let limited = Bandwidth { bytes_per_second: 100_000, queue_bytes: None };
     setup.network.links = vec![no_latency.clone(), Link { bandwidth: Some(limited), ..no_latency }];
-    let members = (0..2).map(|node| NodeSet::one(NodeId(node))).collect();
+    let members = (0..2).map(single_node).collect();
     // `between` holds the link index for each pair of sites, in row-major order. Only the link from 0 to 1 is limited.
     setup.network.sites = Sites { members, between: vec![0, 1, 0, 0] };
     setup
@@ -102,8 +103,8 @@ fn hosts_with_constant_service_times_are_m_d_1_queues() {
 
 #[test]
 fn hosts_with_exponential_service_times_are_m_m_1_queues() {
-    let service = || Distribution::Exponential { mean_ns: SERVICE_NS };
-    check_sojourn_time("M/M/1 host", || host_setup(service()), &LOCAL_REQUEST, m_m_1_time);
+    let setup = || host_setup(Distribution::Exponential { mean_ns: SERVICE_NS });
+    check_sojourn_time("M/M/1 host", setup, &LOCAL_REQUEST, m_m_1_time);
 }
 
 #[test]
@@ -115,16 +116,16 @@ fn links_with_limited_bandwidth_are_m_d_1_queues() {
 fn egress_bandwidth_serialises_the_copies_of_a_broadcast() {
     let mut setup = cluster_setup(5, 2);
     let egress = Some(Bandwidth { bytes_per_second: 1_000_000, queue_bytes: Some(350) });
-    setup.hosts = vec![HostGroup { egress, ..HostGroup::plain(NodeSet::one(NodeId(0))) }];
+    setup.hosts = vec![HostGroup { egress, ..HostGroup::plain(single_node(0)) }];
     let run =
-        run_checked(&setup, PAYLOAD_BYTES, vec![command(SECOND, 0, Command::Broadcast), command(SECOND, 1, Command::Broadcast)]);
+        run_checked(&setup, PADDING_BYTES, vec![command(SECOND, 0, Command::Broadcast), command(SECOND, 1, Command::Broadcast)]);
     let arrivals_from = |from| -> Vec<u64> {
         let facts =
             run.facts.iter().filter(|(_, _, event)| matches!(event, Event::Received { from: sender, .. } if sender.0 == from));
         facts.map(|(at, ..)| (at.0 - SECOND) / MICROSECOND).collect()
     };
-    assert_eq!(arrivals_from(0), [10_100, 10_200, 10_300], "100 us each; the queue has no space for the fourth");
-    assert_eq!(arrivals_from(1), [10_000; 4], "a host without a limited interface");
+    assert_eq!(arrivals_from(0), [10_100, 10_200, 10_300], "100 µs each; the queue has no space for the fourth");
+    assert_eq!(arrivals_from(1), [10_000; 4], "node 1 has no bandwidth limit");
     assert_eq!(run.outcome.ledger.between_replicas().dropped[DropCause::Queue as usize], 1);
     assert_eq!(run.outcome.link_waits.longest, 200_000);
 }

@@ -1,6 +1,7 @@
-//! Tests of scripts, which override the outcomes of random draws.
+//! Tests of scripts, which replace random draws by given outcomes. The fate of a message is its delay, or the cause of its loss.
 
 use crate::messenger::*;
+use crate::support::probability;
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::script::{Fate, Script, Transit};
@@ -18,7 +19,7 @@ fn script_with_fate(number: u32, fate: Fate) -> Arc<Script> {
 }
 
 #[test]
-fn a_script_decides_single_messages() {
+fn a_script_sets_the_fate_of_individual_messages() {
     let commands = || (0..3).map(|index| command(index * 100 * MILLISECOND, 0, Command::Broadcast)).collect();
     let arrivals_at_node_1_ms = |script| {
         let run = run_checked(&Setup { script, ..cluster_setup(3, 2) }, 0, commands());
@@ -35,11 +36,7 @@ fn a_script_decides_single_messages() {
 #[test]
 fn a_recorded_run_does_not_depend_on_the_seed() {
     let latency = Distribution::Lognormal { median_ns: 5 * MILLISECOND, p99_ns: 80 * MILLISECOND };
-    let link = Link {
-        loss: random::Probability::from_f64(0.2).unwrap(),
-        duplication: random::Probability::from_f64(0.2).unwrap(),
-        ..Link::faultless(latency)
-    };
+    let link = Link { loss: probability(0.2), duplication: probability(0.2), ..Link::faultless(latency) };
     let setup = Setup { network: Network::mesh(link), ..cluster_setup(4, 2) };
     let commands =
         || (0..40).map(|number| command(number * 7 * MILLISECOND, number as u32 % 4, Command::Broadcast)).collect::<Vec<_>>();

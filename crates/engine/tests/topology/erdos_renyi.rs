@@ -1,7 +1,6 @@
-//! Tests of Erdős-Rényi graphs: the exact probability of each graph of four nodes, and the numbers of edges and degrees in large
-//! graphs.
+//! Tests of Erdős-Rényi graphs: the exact probability of each four-node graph, and the edge counts and degrees of large graphs.
 
-use crate::{Z_CRITICAL, assert_chi_square_fit, degree_histogram, edges_of, pool_tail, random_graph};
+use crate::{Z_CRITICAL, assert_chi_square_fit, degree_histogram, edges_of, mean_degree, pool_tail, random_graph};
 use quorate_engine::random::Probability;
 use quorate_engine::topology::{EdgeDensity, RandomGraphModel};
 
@@ -14,11 +13,8 @@ fn probabilities_zero_and_one_are_exact() {
     for nodes in [1, 2, 3, 50] {
         assert_eq!(random_graph(erdos_renyi(0.0), nodes, 1).edge_count(), 0);
         assert_eq!(random_graph(erdos_renyi(1.0), nodes, 1).edge_count(), nodes * (nodes - 1) / 2);
-        assert_eq!(
-            random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(f64::from(nodes - 1))), nodes, 1).edge_count(),
-            nodes * (nodes - 1) / 2
-        );
-        assert_eq!(random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(0.0)), nodes, 1).edge_count(), 0);
+        assert_eq!(random_graph(mean_degree(f64::from(nodes - 1)), nodes, 1).edge_count(), nodes * (nodes - 1) / 2);
+        assert_eq!(random_graph(mean_degree(0.0), nodes, 1).edge_count(), 0);
     }
     // The probability is too low for any edge, and no calculation overflows.
     assert_eq!(random_graph(erdos_renyi(1e-19), 100_000, 1).edge_count(), 0);
@@ -53,17 +49,13 @@ fn edge_counts_are_binomial() {
         for seed in 0..10 {
             let edges = f64::from(random_graph(erdos_renyi(p), nodes, seed).edge_count());
             // With few expected edges, the distribution is close to Poisson, with a longer upper tail.
-            assert!(
-                (edges - mean).abs() < Z_CRITICAL * standard_deviation + 10.0,
-                "{nodes} nodes, p {p}: {edges} edges of {mean}"
-            );
+            let tolerance = Z_CRITICAL * standard_deviation + 10.0;
+            assert!((edges - mean).abs() < tolerance, "{nodes} nodes, p {p}: {edges} edges, expected {mean}");
             z_score_sum += (edges - mean) / standard_deviation;
         }
-        println!("{nodes} nodes, p {p}: {:.2} standard deviations in 10 seeds", z_score_sum / f64::sqrt(10.0));
-        assert!(
-            (z_score_sum / f64::sqrt(10.0)).abs() < Z_CRITICAL + 1.0,
-            "{nodes} nodes, p {p}: {z_score_sum} deviations in 10 seeds"
-        );
+        let combined_z_score = z_score_sum / f64::sqrt(10.0);
+        println!("{nodes} nodes, p {p}: z = {combined_z_score:.2} over 10 seeds");
+        assert!(combined_z_score.abs() < Z_CRITICAL + 1.0, "{nodes} nodes, p {p}: z = {combined_z_score} over 10 seeds");
     }
 }
 
@@ -71,7 +63,7 @@ fn edge_counts_are_binomial() {
 fn degrees_are_binomial() {
     const NODES: u32 = 100_000;
     let mean = 6.0;
-    let counts = degree_histogram(&random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(mean)), NODES, 1));
+    let counts = degree_histogram(&random_graph(mean_degree(mean), NODES, 1));
     let (trials, p) = (f64::from(NODES - 1), mean / f64::from(NODES - 1));
     // The binomial probability of each degree follows from that of the previous degree.
     let mut probabilities = vec![libm::exp(trials * libm::log1p(-p))];

@@ -1,4 +1,4 @@
-//! Tests of the exact links of topologies without randomness.
+//! Tests the exact links of deterministic topologies.
 
 use crate::{degrees_of, edges_of, make_graph};
 use quorate_engine::NodeId;
@@ -34,11 +34,8 @@ fn rings_link_nodes_within_their_reach() {
         for left in 0..nodes {
             for right in 0..nodes {
                 let distance = left.abs_diff(right).min(nodes - left.abs_diff(right));
-                assert_eq!(
-                    ring.has_edge(NodeId(left), NodeId(right)),
-                    (1..=reach).contains(&distance),
-                    "{left}, {right} of {nodes}"
-                );
+                let is_linked = ring.has_edge(NodeId(left), NodeId(right));
+                assert_eq!(is_linked, (1..=reach).contains(&distance), "{left}, {right} of {nodes}");
             }
         }
     }
@@ -98,11 +95,7 @@ fn groups_are_linked_by_their_gateways() {
     // The groups are 0..3, 3..6 and 6..10.
     let one_gateway = two_level(1, GroupLinks::Mesh);
     assert_eq!(degrees_of(&one_gateway), [4, 2, 2, 4, 2, 2, 5, 3, 3, 3]);
-    assert!(
-        one_gateway.has_edge(NodeId(0), NodeId(3))
-            && one_gateway.has_edge(NodeId(3), NodeId(6))
-            && !one_gateway.has_edge(NodeId(2), NodeId(3))
-    );
+    assert_eq!([(0, 3), (3, 6), (2, 3)].map(|(a, b)| one_gateway.has_edge(NodeId(a), NodeId(b))), [true, true, false]);
     let two_gateways = two_level(2, GroupLinks::Mesh);
     assert_eq!(degrees_of(&two_gateways), [6, 6, 2, 6, 6, 2, 7, 7, 3, 3]);
     let star_groups = two_level(2, GroupLinks::Star);

@@ -1,7 +1,7 @@
 //! Golden graphs: digests of the edges for fixed seeds. If a test fails, all published results with such a topology change;
 //! update the digests only with a documented reason.
 
-use crate::{make_graph, random_graph};
+use crate::{make_graph, mean_degree, random_graph};
 use quorate_engine::NodeId;
 use quorate_engine::random::{Hasher64, Probability};
 use quorate_engine::topology::{EdgeDensity, Graph, GroupLinks, RandomGraphModel, Topology};
@@ -26,7 +26,7 @@ fn random_graphs_match_golden_values() {
         random_graph(RandomGraphModel::Regular { degree: 40 }, 64, 42),
         random_graph(RandomGraphModel::Regular { degree: 30 }, 64, 7),
         random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::Probability(rewire)), 300, 42),
-        random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(5.0)), 10_000, 7),
+        random_graph(mean_degree(5.0), 10_000, 7),
         random_graph(RandomGraphModel::SmallWorld { degree: 6, rewire }, 1_000, 42),
         random_graph(RandomGraphModel::SmallWorld { degree: 4, rewire: Probability::always() }, 1_000, 7),
         random_graph(RandomGraphModel::ScaleFree { edges: 1 }, 1_000, 42),

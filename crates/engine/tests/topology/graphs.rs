@@ -1,4 +1,4 @@
-//! Compares graphs with sets of edges, and their connectivity with that of `petgraph`.
+//! Property tests that compare `Graph` with a plain set of edges, and its connectivity with that of `petgraph`.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -12,7 +12,7 @@ fn any_edges() -> impl Strategy<Value = Vec<(u32, u32)>> {
     prop::collection::vec((0..NODES, 0..NODES), 0..40)
 }
 
-/// The distinct edges, without those from a node to itself.
+/// The distinct edges, without self-loops.
 fn distinct_edges(edges: &[(u32, u32)]) -> BTreeSet<(u32, u32)> {
     edges.iter().filter(|(a, b)| a != b).map(|&(a, b)| (a.min(b), a.max(b))).collect()
 }

@@ -14,7 +14,7 @@ mod small_world;
 mod validity;
 
 use quorate_engine::NodeId;
-use quorate_engine::topology::{Graph, RandomGraphModel, Topology};
+use quorate_engine::topology::{EdgeDensity, Graph, RandomGraphModel, Topology};
 
 fn make_graph(topology: &Topology, nodes: u32, seed: u64) -> Graph {
     let graph = topology.graph(nodes, seed).unwrap_or_else(|invalid| panic!("{topology:?} of {nodes}: {invalid}"));
@@ -25,6 +25,11 @@ fn make_graph(topology: &Topology, nodes: u32, seed: u64) -> Graph {
 
 fn random_graph(model: RandomGraphModel, nodes: u32, seed: u64) -> Graph {
     make_graph(&Topology::Random { model, connected: false, seed: None }, nodes, seed)
+}
+
+/// The Erdős-Rényi model with this mean degree.
+fn mean_degree(degree: f64) -> RandomGraphModel {
+    RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(degree))
 }
 
 fn degrees_of(graph: &Graph) -> Vec<u32> {

@@ -23,7 +23,7 @@ fn graphs_of_degree_three_or_more_are_nearly_always_connected() {
     let count_unconnected = |degree, nodes| {
         (0..1_000).filter(|&seed| !random_graph(RandomGraphModel::Regular { degree }, nodes, seed).is_connected()).count()
     };
-    // Unconnected graphs are rare from degree 3 on (Wormald 1981), but normal for degree 2, where the components are cycles.
+    // Unconnected graphs are rare from degree 3 on (Wormald 1981), but common for degree 2, where the components are cycles.
     assert!(count_unconnected(3, 100) <= 3 && count_unconnected(4, 100) == 0);
     assert!(count_unconnected(2, 100) > 500);
 }
@@ -78,7 +78,7 @@ fn cubic_graphs_of_six_nodes_have_the_exact_probabilities() {
     for seed in 0..SEEDS {
         let linked_pairs = edges_of(&random_graph(RandomGraphModel::Regular { degree: 3 }, NODES as u32, seed));
         let complement = (0..pairs.len()).filter(|&index| !linked_pairs.contains(&pairs[index])).map(|index| 1 << index).sum();
-        *counts.get_mut(&complement).expect("a cubic graph") += 1;
+        *counts.get_mut(&complement).expect("the graph must be cubic") += 1;
     }
     let (counts, expected): (Vec<u64>, Vec<f64>) =
         counts.iter().map(|(graph, &count)| (count, probabilities[graph] * SEEDS as f64)).unzip();
@@ -87,11 +87,9 @@ fn cubic_graphs_of_six_nodes_have_the_exact_probabilities() {
 
 /// Counts each triangle once, by the edge between its two lowest nodes.
 fn count_triangles(graph: &Graph) -> usize {
-    let count_common_neighbours_above = |a: u32, b: u32| {
-        let common = graph.neighbours(NodeId(a)).iter().filter(|c| c.0 > b && graph.has_edge(NodeId(b), **c));
-        common.count()
-    };
-    graph.edges().map(|(a, b)| count_common_neighbours_above(a, b)).sum()
+    let count_on_edge =
+        |a: u32, b: u32| graph.neighbours(NodeId(a)).iter().filter(|c| c.0 > b && graph.has_edge(NodeId(b), **c)).count();
+    graph.edges().map(|(a, b)| count_on_edge(a, b)).sum()
 }
 
 /// For uniformly distributed graphs, the number of triangles is nearly Poisson with the mean (d - 1)^3 / 6 (Bollobás 1980,

@@ -1,17 +1,16 @@
 //! Compares routes with the shortest paths of `petgraph`, and tests broadcast trees.
 
-use crate::{make_graph, random_graph};
+use crate::{make_graph, mean_degree, random_graph};
 use petgraph::graph::{NodeIndex, UnGraph};
 use quorate_engine::NodeId;
 use quorate_engine::random::{Permutation, Purpose, RandomStreams};
-use quorate_engine::topology::{EdgeDensity, Graph, RandomGraphModel, Routes, Topology};
+use quorate_engine::topology::{Graph, RandomGraphModel, Routes, Topology};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Graphs of different kinds, some of them unconnected.
 fn graphs() -> Vec<Graph> {
-    let sparse_graph = |seed| random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(1.5)), 60, seed);
-    let denser_graph = |seed| random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(4.0)), 60, seed);
-    let mut graphs: Vec<Graph> = (0..20).flat_map(|seed| [sparse_graph(seed), denser_graph(seed)]).collect();
+    let sparse_and_dense = |seed| [1.5, 4.0].map(|degree| random_graph(mean_degree(degree), 60, seed));
+    let mut graphs: Vec<Graph> = (0..20).flat_map(sparse_and_dense).collect();
     graphs.push(make_graph(&Topology::Grid { columns: Some(7), wraps: true }, 60, 0));
     graphs.push(make_graph(&Topology::Tree { branching: 3 }, 60, 0));
     graphs.push(make_graph(&Topology::Ring { reach: 2 }, 61, 0));
@@ -33,7 +32,7 @@ fn distances(graph: &Graph, from: NodeId) -> BTreeMap<u32, u32> {
 }
 
 #[test]
-fn routes_are_shortest_paths_through_the_lowest_neighbours() {
+fn routes_are_shortest_paths_and_prefer_the_lowest_numbered_neighbour() {
     for graph in graphs() {
         let mut routes = Routes::new();
         for to in (0..graph.len()).map(NodeId) {
@@ -62,11 +61,8 @@ fn broadcast_trees_reach_all_nodes_once_by_the_shortest_path() {
                 assert!(children.is_sorted());
                 for child in children {
                     message_count += 1;
-                    assert_eq!(
-                        hop_counts.insert(child.0, hop_counts[&node.0] + 1),
-                        None,
-                        "{child} receives two copies from {source}"
-                    );
+                    let earlier_hops = hop_counts.insert(child.0, hop_counts[&node.0] + 1);
+                    assert_eq!(earlier_hops, None, "{child} receives two copies from {source}");
                     queue.push_back(child);
                 }
             }
@@ -81,7 +77,7 @@ fn broadcast_trees_reach_all_nodes_once_by_the_shortest_path() {
 
 #[test]
 fn distances_do_not_depend_on_node_numbers() {
-    let graph = random_graph(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(2.0)), 80, 5);
+    let graph = random_graph(mean_degree(2.0), 80, 5);
     let key = RandomStreams::from_seed(1).stream(Purpose::Order);
     let mut new_numbers: Vec<u32> = (0..80).collect();
     new_numbers.sort_unstable_by_key(|&node| Permutation::new(key).rank(node));

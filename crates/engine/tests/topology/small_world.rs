@@ -45,10 +45,9 @@ fn the_expected_number_of_edges_is_rewired() {
 fn clustering(graph: &Graph) -> f64 {
     let coefficient = |node| {
         let neighbours = graph.neighbours(NodeId(node));
-        let linked_pairs = neighbours
-            .iter()
-            .enumerate()
-            .map(|(index, &a)| neighbours[index + 1..].iter().filter(|&&b| graph.has_edge(a, b)).count());
+        let count_links_to_later =
+            |(index, &a): (usize, &NodeId)| neighbours[index + 1..].iter().filter(|&&b| graph.has_edge(a, b)).count();
+        let linked_pairs = neighbours.iter().enumerate().map(count_links_to_later);
         let pairs = neighbours.len() * neighbours.len().saturating_sub(1) / 2;
         if pairs == 0 { 0.0 } else { linked_pairs.sum::<usize>() as f64 / pairs as f64 }
     };
@@ -56,7 +55,7 @@ fn clustering(graph: &Graph) -> f64 {
 }
 
 /// Barrat and Weigt, "On the properties of small-world network models", European Physical Journal B 13, 2000: a triangle of the
-/// ring remains with probability (1 - β)^3, and new ones are negligible. Differing degrees lower the mean slightly.
+/// ring survives rewiring with probability (1 - β)^3, and new triangles are negligible. Unequal degrees lower the mean slightly.
 #[test]
 fn clustering_decreases_with_the_cube_of_kept_edges() {
     let (nodes, degree) = (20_000, 10);
@@ -65,8 +64,8 @@ fn clustering_decreases_with_the_cube_of_kept_edges() {
     for rewire in [0.01, 0.05, 0.1, 0.2, 0.5] {
         let expected = ring_clustering * (1.0 - rewire) * (1.0 - rewire) * (1.0 - rewire);
         let measured = clustering(&small_world(nodes, degree, rewire, 1));
-        println!("β {rewire}: clustering {measured:.4} for {expected:.4}");
-        assert!((measured / expected - 1.0).abs() < 0.03 + 0.1 * rewire, "β {rewire}: {measured} for {expected}");
+        println!("β {rewire}: clustering {measured:.4}, expected {expected:.4}");
+        assert!((measured / expected - 1.0).abs() < 0.03 + 0.1 * rewire, "β {rewire}: {measured}, expected {expected}");
     }
     assert!(clustering(&small_world(nodes, degree, 1.0, 1)) < 0.002);
 }
@@ -75,8 +74,9 @@ fn clustering_decreases_with_the_cube_of_kept_edges() {
 fn mean_path_length(graph: &Graph) -> f64 {
     let mut routes = Routes::new();
     let nodes = || (0..graph.len()).map(NodeId);
-    let total_hops_to =
-        |target| nodes().map(|source| u64::from(routes.hops(graph, source, target).expect("connected"))).sum::<u64>();
+    let total_hops_to = |target| {
+        nodes().map(|source| u64::from(routes.hops(graph, source, target).expect("the graph is connected"))).sum::<u64>()
+    };
     let total: u64 = nodes().map(total_hops_to).sum();
     total as f64 / (f64::from(graph.len()) * f64::from(graph.len() - 1))
 }
@@ -91,16 +91,14 @@ fn rewiring_a_few_edges_shortens_paths() {
     // On the ring, one hop spans up to five positions. Sum the hops to the nodes at distances 1 to 499 in both directions, plus
     // 100 hops to the opposite node.
     let exact_ring_length = (2 * (1..500_u32).map(|distance| distance.div_ceil(5)).sum::<u32>() + 100) as f64 / 999.0;
-    assert!(
-        (ring_length - exact_ring_length).abs() < 1e-12 && (ring_length - f64::from(nodes) / f64::from(2 * degree)).abs() < 1.0,
-        "{ring_length}, {exact_ring_length}"
-    );
+    assert!((ring_length - exact_ring_length).abs() < 1e-12, "{ring_length}, expected {exact_ring_length}");
+    assert!((ring_length - f64::from(nodes) / f64::from(2 * degree)).abs() < 1.0, "{ring_length}");
     let lengths = [0.001, 0.01, 0.1, 1.0].map(path_length_at);
     println!("path lengths {lengths:?} of {ring_length} in the ring");
     assert!(lengths.windows(2).all(|pair| pair[0] > pair[1]) && lengths[0] < ring_length, "{lengths:?}");
     assert!((0.1..0.4).contains(&(lengths[1] / ring_length)), "{lengths:?} of {ring_length}");
     let random_length = libm::log(f64::from(nodes)) / libm::log(f64::from(degree));
-    assert!((0.9..1.2).contains(&(lengths[3] / random_length)), "{} for {random_length}", lengths[3]);
+    assert!((0.9..1.2).contains(&(lengths[3] / random_length)), "{}, expected {random_length}", lengths[3]);
     let relative_clustering = clustering(&small_world(nodes, degree, 0.01, 4)) / clustering(&small_world(nodes, degree, 0.0, 4));
     assert!(relative_clustering > 0.94, "{relative_clustering}");
 }

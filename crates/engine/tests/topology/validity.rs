@@ -1,11 +1,11 @@
 //! Enumerates small parameters: every valid topology must give a graph, and every invalid one an error that explains the problem.
 
-use crate::degrees_of;
+use crate::{degrees_of, mean_degree};
 use quorate_engine::NodeId;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::{EDGES_MAX, EdgeDensity, GroupLinks, InvalidTopology, RandomGraphModel, TRIES_MAX, Topology};
 
-/// All topologies with all parameters up to slightly more than the number of nodes.
+/// Every kind of topology, with every parameter value from 0 to `nodes + 1`.
 fn all_topologies(nodes: u32) -> Vec<Topology> {
     let mut topologies = vec![Topology::Mesh, Topology::Line, Topology::Edges([].into())];
     let half = Probability::from_f64(0.5).unwrap();
@@ -64,7 +64,7 @@ fn exactly_the_valid_topologies_give_a_graph() {
 #[test]
 fn invalid_topologies_are_explained() {
     let random = |model| Topology::Random { model, connected: true, seed: None };
-    let with_mean_degree = |mean| random(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(mean)));
+    let with_mean_degree = |mean| random(mean_degree(mean));
     let edge_list = |edges: &[(u32, u32)]| Topology::Edges(edges.into());
     let cases = [
         (Topology::Star { hub: NodeId(9) }, "the hub 9 does not exist; the nodes are 0 to 8"),
@@ -107,7 +107,7 @@ fn topologies_with_too_many_edges_are_rejected() {
         random(RandomGraphModel::Regular { degree: 600 }),
         random(RandomGraphModel::SmallWorld { degree: 600, rewire: Probability::never() }),
         random(RandomGraphModel::ScaleFree { edges: 300 }),
-        random(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(600.0))),
+        random(mean_degree(600.0)),
         random(RandomGraphModel::ErdosRenyi(EdgeDensity::Probability(Probability::always()))),
     ] {
         let invalid = topology.validate(million).unwrap_err();
@@ -128,7 +128,7 @@ fn topologies_with_too_many_edges_are_rejected() {
         Topology::TwoLevel { groups: 10_000, gateways: 1, inside: GroupLinks::Mesh },
         Topology::TwoLevel { groups: 10, gateways: 3, inside: GroupLinks::Star },
         random(RandomGraphModel::Regular { degree: 10 }),
-        random(RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(10.0))),
+        random(mean_degree(10.0)),
     ] {
         assert_eq!(topology.validate(million), Ok(()), "{topology:?}");
     }
@@ -147,7 +147,7 @@ fn a_separate_seed_gives_all_runs_the_same_graph() {
 /// With `connected`, the result is the first connected graph in the sequence of random graphs.
 #[test]
 fn connected_graphs_are_found_by_repeated_draws() {
-    let model = RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(3.0));
+    let model = mean_degree(3.0);
     let draw = |connected, seed| Topology::Random { model, connected, seed: None }.graph(20, seed).unwrap().unwrap();
     let (mut unchanged_count, mut redrawn_count) = (0, 0);
     for seed in 0..50 {
@@ -157,11 +157,8 @@ fn connected_graphs_are_found_by_repeated_draws() {
         redrawn_count += u32::from(!first_draw.is_connected());
         unchanged_count += u32::from(connected == first_draw);
     }
-    assert!(
-        unchanged_count > 5 && redrawn_count > 5 && unchanged_count + redrawn_count == 50,
-        "{unchanged_count} kept, {redrawn_count} drawn again"
-    );
-    let too_sparse =
-        Topology::Random { model: RandomGraphModel::ErdosRenyi(EdgeDensity::MeanDegree(0.5)), connected: true, seed: None };
+    assert!(unchanged_count > 5 && redrawn_count > 5, "{unchanged_count} kept, {redrawn_count} redrawn");
+    assert_eq!(unchanged_count + redrawn_count, 50);
+    let too_sparse = Topology::Random { model: mean_degree(0.5), connected: true, seed: None };
     assert_eq!(too_sparse.graph(20, 1), Err(InvalidTopology::Unconnected { tries: TRIES_MAX }));
 }

@@ -1,13 +1,15 @@
-//! Tests of how populations generate load: arrival rates, the mix of operations, and the choice of replica.
+//! Tests of the load that a population (a group of clients with the same settings) generates: arrival rates, the mix of
+//! operations, and the choice of replica.
 
 use crate::store::*;
+use crate::support::{constant_ms, probability, single_node};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::{OperationStatus, StopReason};
 use quorate_engine::setup::{HostGroup, Population, Setup, StopCondition};
 use quorate_engine::simulate::Run;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel, OperationMix, ReplicaChoice, Zipf};
-use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_engine::{NodeSet, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
 fn open_loop(clients: u32, interval: Distribution) -> Population {
@@ -15,7 +17,7 @@ fn open_loop(clients: u32, interval: Distribution) -> Population {
 }
 
 #[test]
-fn open_loops_have_fixed_intervals_and_use_clients_in_turn() {
+fn open_loops_have_fixed_intervals_and_use_clients_round_robin() {
     let mut population = open_loop(3, constant_ms(10));
     (population.from, population.until) = (Time(100 * MILLISECOND), Time(151 * MILLISECOND));
     // The replicas never respond, so clients have several pending operations.
@@ -23,14 +25,14 @@ fn open_loops_have_fixed_intervals_and_use_clients_in_turn() {
     let operations = &run.outcome.operations;
     assert_eq!(times_ms(operations), [110, 120, 130, 140, 150].map(|ms| (ms, None)));
     assert_eq!(operations.iter().map(|op| op.client).collect::<Vec<_>>(), [0, 1, 2, 0, 1]);
-    assert_eq!(operations.iter().map(|op| op.to.0).collect::<Vec<_>>(), [0, 1, 0, 0, 1], "homes are assigned in turn");
+    assert_eq!(operations.iter().map(|op| op.to.0).collect::<Vec<_>>(), [0, 1, 0, 0, 1], "homes are assigned round robin");
     assert_eq!((run.outcome.stop_reason, run.outcome.ended), (StopReason::Quiet, Time(155 * MILLISECOND)));
 }
 
 #[test]
 fn exponential_intervals_give_poisson_arrivals() {
     let population = open_loop(10, Distribution::Exponential { mean_ns: 2 * MILLISECOND });
-    let run = run_checked(&cluster_setup(2, 100, vec![population]), &Config::default());
+    let run = run_default(&cluster_setup(2, 100, vec![population]));
     let request_times: Vec<u64> = run.outcome.operations.iter().map(|op| op.invoked().unwrap().0).collect();
     // The expected count is 50,000, with a standard deviation of 224. Allow 4.9 standard deviations (significance level 1e-6).
     assert!((request_times.len() as f64 - 50_000.0).abs() < 4.9 * 224.0, "{}", request_times.len());
@@ -46,10 +48,8 @@ fn exponential_intervals_give_poisson_arrivals() {
 /// The exact throughput, in operations per second, of `clients` that think for `think_s` seconds and share a server that needs
 /// `service_s` seconds, both exponential: the machine repairman model (Kleinrock, Queueing Systems 1, 1975, §3.8).
 fn expected_throughput(clients: u32, think_s: f64, service_s: f64) -> f64 {
-    // `weight` is the probability that a given number of clients is at the server, relative to the probability that the server is
-    // idle.
-    let mut weight = 1.0;
-    let mut total_weight = 1.0;
+    // `weight` is P(k clients are at the server) / P(the server is idle), for k = 0, 1, 2 and so on.
+    let (mut weight, mut total_weight) = (1.0, 1.0);
     for waiting in 0..clients {
         weight *= f64::from(clients - waiting) * service_s / think_s;
         total_weight += weight;
@@ -65,7 +65,7 @@ fn closed_loops_match_the_machine_repairman_model() {
         setup.network.client_latency = None;
         let service = Distribution::Exponential { mean_ns: service_ms * MILLISECOND };
         setup.hosts = vec![HostGroup { service: Some(service.into()), ..HostGroup::plain(NodeSet::range(0, 1)) }];
-        let run = run_checked(&setup, &Config::default());
+        let run = run_default(&setup);
         let completed_count = count_with_status(&run.outcome, OperationStatus::Ok) as f64;
         let expected = 2_000.0 * expected_throughput(clients, think_ms as f64 / 1e3, service_ms as f64 / 1e3);
         // The variance is lower than that of a Poisson distribution, because the loop is closed.
@@ -92,20 +92,16 @@ fn closed_loops_match_the_machine_repairman_model() {
 
 #[test]
 fn closed_loops_end_after_the_configured_operations() {
-    let mut population = closed_loop(0, 2, 2, constant_ms(20));
-    population.operations = Some(3);
-    let setup = cluster_setup(2, 10, vec![population]);
-    let outcome = run_checked(&setup, &Config::default()).outcome;
+    let setup = cluster_setup(2, 10, vec![Population { operations: Some(3), ..closed_loop(0, 2, 2, constant_ms(20)) }]);
+    let outcome = run_default(&setup).outcome;
     // Each client thinks for 20 ms and waits 10 ms for the response.
-    let expected_times = [(20, Some(30)), (50, Some(60)), (80, Some(90))];
-    let expected_of_both: Vec<_> = expected_times.iter().flat_map(|time_pair| [*time_pair; 2]).collect();
-    assert_eq!(times_ms(&outcome.operations), expected_of_both);
+    assert_eq!(times_ms(&outcome.operations), [20, 20, 50, 50, 80, 80].map(|start_ms| (start_ms, Some(start_ms + 10))));
     assert_eq!((outcome.stop_reason, outcome.ended), (StopReason::Quiet, Time(90 * MILLISECOND)));
-    let until_converged = run_checked(&Setup { until: StopCondition::Converged, ..setup }, &Config::default()).outcome;
+    let until_converged = run_default(&Setup { until: StopCondition::Converged, ..setup }).outcome;
     assert_eq!(until_converged.digest, outcome.digest);
 }
 
-/// Clients that read, update, compare and set, and run transactions.
+/// Clients that issue reads, updates, compare-and-set operations and transactions.
 fn mixed_population(number: u32, clients: u32) -> Population {
     let mix = OperationMix { reads: 5, updates: 3, cas: 1, transactions: 1, transaction_length: (2, 4), ..OperationMix::EMPTY };
     let keys = KeyDistribution::Zipf(Zipf::new(50, 0.99));
@@ -134,16 +130,15 @@ fn assert_common_prefixes_equal(first_run: &[Vec<ClientOperation>], second_run: 
 
 #[test]
 fn operations_of_a_client_are_independent_of_others_and_of_timing() {
-    let run_default = |setup| run_checked(&setup, &Config::default());
-    let both_populations = run_default(cluster_setup(2, 5, vec![mixed_population(3, 4), mixed_population(8, 5)]));
+    let both_populations = run_default(&cluster_setup(2, 5, vec![mixed_population(3, 4), mixed_population(8, 5)]));
     let second_operations = requests_by_client(&both_populations, 4, 5);
-    let second_alone = run_default(cluster_setup(2, 5, vec![mixed_population(8, 5)]));
+    let second_alone = run_default(&cluster_setup(2, 5, vec![mixed_population(8, 5)]));
     assert_eq!(requests_by_client(&second_alone, 0, 5), second_operations, "removing the other population changes nothing");
-    let fewer_clients = run_default(cluster_setup(2, 5, vec![mixed_population(3, 4), mixed_population(8, 3)]));
+    let fewer_clients = run_default(&cluster_setup(2, 5, vec![mixed_population(3, 4), mixed_population(8, 3)]));
     assert_common_prefixes_equal(&requests_by_client(&fewer_clients, 4, 3), &second_operations);
     let mut slow_setup = cluster_setup(2, 5, vec![mixed_population(3, 4), mixed_population(8, 5)]);
     slow_setup.network.client_latency = Some(constant_ms(20).into());
-    assert_common_prefixes_equal(&requests_by_client(&run_default(slow_setup), 4, 5), &second_operations);
+    assert_common_prefixes_equal(&requests_by_client(&run_default(&slow_setup), 4, 5), &second_operations);
     let first_operations = requests_by_client(&both_populations, 0, 4);
     let mut pairs = first_operations.iter().zip(&second_operations);
     assert!(pairs.all(|(first, second)| first[..20] != second[..20]), "populations have separate random draws");
@@ -154,8 +149,8 @@ fn operations_of_a_client_are_independent_of_others_and_of_timing() {
 fn network_effects_on_a_population_are_independent_of_others() {
     let run_with_loss = |populations| {
         let mut setup = cluster_setup(2, 5, populations);
-        setup.network.links[0].loss = quorate_engine::random::Probability::from_f64(0.2).unwrap();
-        run_checked(&setup, &Config::default())
+        setup.network.links[0].loss = probability(0.2);
+        run_default(&setup)
     };
     let with_timeout = |number, clients| Population { timeout: Some(50 * MILLISECOND), ..mixed_population(number, clients) };
     // The client, start and end of each operation of the clients numbered `first_client` and above.
@@ -170,7 +165,7 @@ fn network_effects_on_a_population_are_independent_of_others() {
 
 #[test]
 fn operations_and_keys_have_the_configured_frequencies() {
-    let run = run_checked(&cluster_setup(2, 100, vec![mixed_population(0, 20)]), &Config::default());
+    let run = run_default(&cluster_setup(2, 100, vec![mixed_population(0, 20)]));
     let operations: Vec<ClientOperation> = operations_by_client(&run, 0, 20).into_iter().flatten().collect();
     let count_if = |matches: fn(&ClientOperation) -> bool| operations.iter().filter(|op| matches(op)).count() as f64;
     let assert_share = |actual: f64, total: f64, share: f64| {
@@ -187,11 +182,8 @@ fn operations_and_keys_have_the_configured_frequencies() {
         .collect();
     assert_share(transactions.len() as f64, operation_count, 0.1);
     for length in 2..=4 {
-        assert_share(
-            transactions.iter().filter(|parts| parts.len() == length).count() as f64,
-            transactions.len() as f64,
-            1.0 / 3.0,
-        );
+        let with_length = transactions.iter().filter(|parts| parts.len() == length).count();
+        assert_share(with_length as f64, transactions.len() as f64, 1.0 / 3.0);
     }
     let parts: Vec<&ClientOperation> = transactions.into_iter().flatten().collect();
     let reads = parts.iter().filter(|part| matches!(part, ClientOperation::Read { .. })).count();
@@ -205,12 +197,12 @@ fn operations_and_keys_have_the_configured_frequencies() {
 fn compare_and_set_expects_the_value_last_seen() {
     let mix = OperationMix { cas: 1, ..OperationMix::EMPTY };
     let single_client = Population { mix, operations: Some(20), ..closed_loop(0, 1, 1, constant_ms(1)) };
-    let uncontended_run = run_checked(&cluster_setup(1, 5, vec![single_client.clone()]), &Config::default());
+    let uncontended_run = run_default(&cluster_setup(1, 5, vec![single_client.clone()]));
     let failed_count = uncontended_run.history().filter(|entry| entry.response.unwrap().1 == 1).count();
     let writes = uncontended_run.replicas[0].as_ref().unwrap().writes;
     assert_eq!((failed_count, writes), (0, 20), "a single client always knows the current value");
     let other_client = Population { number: 1, ..single_client.clone() };
-    let contended_run = run_checked(&cluster_setup(1, 5, vec![single_client, other_client]), &Config::default());
+    let contended_run = run_default(&cluster_setup(1, 5, vec![single_client, other_client]));
     // Both clients send operations at the same times. In each pair, the first succeeds, and the second one learns the new value.
     let writes = contended_run.replicas[0].as_ref().unwrap().writes;
     assert!((20..40).contains(&writes), "{writes}");
@@ -220,7 +212,7 @@ fn compare_and_set_expects_the_value_last_seen() {
 fn clients_choose_replicas_as_configured() {
     let operations_with = |replica_choice, options: &Config| {
         let population = Population { replica_choice, operations: Some(60), ..closed_loop(0, 1, 1, constant_ms(1)) };
-        let setup = cluster_setup(5, 10, vec![Population { homes: NodeSet::one(NodeId(3)), ..population }]);
+        let setup = cluster_setup(5, 10, vec![Population { homes: single_node(3), ..population }]);
         run_checked(&setup, options).outcome.operations
     };
     let chosen_replicas = |replica_choice, options: &Config| -> Vec<u32> {
@@ -236,7 +228,7 @@ fn clients_choose_replicas_as_configured() {
     assert_eq!(chosen_replicas(ReplicaChoice::Sticky, &redirecting), [1; 60]);
     let redirects = |replica_choice| operations_with(replica_choice, &redirecting).into_iter().map(|op| op.redirects);
     assert!(redirects(ReplicaChoice::Sticky).eq([1].into_iter().chain([0; 59])), "sticky clients remember the redirect");
-    assert!(redirects(ReplicaChoice::Home).eq([1; 60]), "others are redirected each time");
+    assert!(redirects(ReplicaChoice::Home).eq([1; 60]), "clients that always start at home are redirected each time");
 }
 
 #[test]
@@ -245,7 +237,7 @@ fn clients_alternate_acquire_and_release_and_repeat_unanswered_acquires() {
     let keys = KeyDistribution::Uniform { keys: 1_000 };
     let population =
         Population { mix, keys, operations: Some(20), timeout: Some(30 * MILLISECOND), ..closed_loop(0, 2, 1, constant_ms(1)) };
-    let answered_run = run_checked(&cluster_setup(1, 5, vec![population.clone()]), &Config::default());
+    let answered_run = run_default(&cluster_setup(1, 5, vec![population.clone()]));
     for (client, operations) in (0..).zip(operations_by_client(&answered_run, 0, 2)) {
         use ClientOperation::{Acquire, Release};
         let mut keys = BTreeSet::new();

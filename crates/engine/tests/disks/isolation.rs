@@ -1,19 +1,20 @@
-//! Tests that disk faults affect neither messages, timers and random choices, nor the disks of other nodes.
+//! Tests that a disk fault affects only its own disk: not messages, timers, random choices or the disks of other nodes. The tests
+//! compare the facts of runs, which are the events that the nodes report.
 
 use crate::log_node::*;
+use crate::support::crash;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{PlannedOperation, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
 
-const MS: u64 = MILLISECOND;
 /// Nodes send messages, reply when an entry is durable, and refuse operations if the disk is full.
 const CHATTY_OPTIONS: Options = Options { sends_messages: true, replies_early: false, when_full: WhenFull::Refuse };
 
 /// Four nodes that send messages and constantly write entries.
 fn chatty_setup(seed: u64, faults: Vec<ScheduledFault>) -> Setup {
-    let sync = Distribution::Exponential { mean_ns: 3 * MS };
+    let sync = Distribution::Exponential { mean_ns: 3 * MILLISECOND };
     Setup { seed, clients: 4, disks: disk_groups(4, Some(sync), None), faults, ..cluster_setup(4, 0) }
 }
 
@@ -53,15 +54,15 @@ fn disk_faults_do_not_affect_messages_timers_and_choices() {
     for seed in 0..10 {
         let without_fault = facts_of_run(seed, Vec::new());
         assert!(without_fault.len() > 2_000, "{} facts", without_fault.len());
-        let with_fault = |fault: fn(NodeSet) -> Fault| facts_of_run(seed, vec![fault_at(500 * MS, fault)]);
+        let with_fault = |fault: fn(NodeSet) -> Fault| facts_of_run(seed, vec![fault_at(500, fault)]);
         assert_same_facts(&with_fault(|nodes| Fault::Corrupt(nodes, 9)), &without_fault, "corrupt");
         assert_same_facts(&with_fault(Fault::Wipe), &without_fault, "wipe");
         assert_same_facts(&with_fault(Fault::RoomOnDisk), &without_fault, "room");
-        let slow_disk = with_fault(|nodes| Fault::SlowDisk(nodes, 5_000));
-        assert_same_facts(&without_disk_facts_of_node_0(&slow_disk), &without_disk_facts_of_node_0(&without_fault), "slow");
+        let slowed = with_fault(|nodes| Fault::SlowDisk(nodes, 5_000));
+        assert_same_facts(&without_disk_facts_of_node_0(&slowed), &without_disk_facts_of_node_0(&without_fault), "slow");
         let full_disk = with_fault(Fault::FullDisk);
         assert_same_facts(&without_disk_facts_of_node_0(&full_disk), &without_disk_facts_of_node_0(&without_fault), "full");
-        assert!(slow_disk != without_fault && full_disk != without_fault, "seed {seed}: the first node's disk is affected");
+        assert!(slowed != without_fault && full_disk != without_fault, "seed {seed}: the fault must affect node 0's disk");
     }
 }
 
@@ -69,25 +70,18 @@ fn disk_faults_do_not_affect_messages_timers_and_choices() {
 fn torn_writes_only_affect_the_disk() {
     for seed in 0..10 {
         let run_with_crash =
-            |crash: fn(NodeSet) -> Fault| facts_of_run(seed, vec![fault_at(501 * MS, crash), fault_at(600 * MS, Fault::Restart)]);
+            |fault: fn(NodeSet) -> Fault| facts_of_run(seed, vec![fault_at(501, fault), fault_at(600, Fault::Restart)]);
         let (lost_tail, torn_tail) = (run_with_crash(crash), run_with_crash(crash_with_torn_write));
         assert_same_facts(&without_disk_facts_of_node_0(&lost_tail), &without_disk_facts_of_node_0(&torn_tail), "torn");
-        assert_same_facts(
-            &facts_of_other_nodes(&lost_tail),
-            &facts_of_other_nodes(&facts_of_run(seed, Vec::new())),
-            "other nodes",
-        );
+        let without_crash = facts_of_run(seed, Vec::new());
+        assert_same_facts(&facts_of_other_nodes(&lost_tail), &facts_of_other_nodes(&without_crash), "other nodes");
     }
 }
 
 #[test]
 fn damage_does_not_change_the_duration_of_forced_writes() {
     for seed in 0..20 {
-        let faults = vec![
-            fault_at(300 * MS, |nodes| Fault::Corrupt(nodes, 50)),
-            fault_at(310 * MS, Fault::Wipe),
-            fault_at(320 * MS, |nodes| Fault::Corrupt(nodes, 1)),
-        ];
+        let faults = vec![fault_at(300, corrupt(50)), fault_at(310, Fault::Wipe), fault_at(320, corrupt(1))];
         assert_same_facts(&facts_of_run(seed, faults), &facts_of_run(seed, Vec::new()), "forced writes");
     }
 }
@@ -102,8 +96,7 @@ fn runs_are_repeatable_and_their_digests_depend_on_the_fault() {
         |nodes, _| Fault::Wipe(nodes),
         |nodes, _| crash(nodes),
     ] {
-        let faults =
-            vec![fault_at(501 * MS, |nodes| fault(nodes, 3_000)), fault_at(700 * MS, crash), fault_at(701 * MS, Fault::Restart)];
+        let faults = vec![fault_at(501, |nodes| fault(nodes, 3_000)), fault_at(700, crash), fault_at(701, Fault::Restart)];
         let run_once = || run_checked(&chatty_setup(5, faults.clone()), CHATTY_OPTIONS, &operations()).outcome;
         let (first, second) = (run_once(), run_once());
         assert_eq!(first, second);

@@ -1,5 +1,5 @@
 //! Colours, dash patterns and markers. The colours are the colour-blind-safe palette of Okabe and Ito. Dashes and markers keep
-//! series distinguishable in greyscale. In dark mode, CSS swaps each colour for a dark-mode equivalent.
+//! series distinguishable in greyscale. In dark mode, CSS swaps each colour for its counterpart.
 
 /// An sRGB colour as (red, green, blue).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,29 +51,23 @@ pub(crate) enum Marker {
     Square,
     Triangle,
     Diamond,
-    Wedge,
+    InvertedTriangle,
 }
 
-const MARKERS: [Marker; 5] = [Marker::Circle, Marker::Square, Marker::Triangle, Marker::Diamond, Marker::Wedge];
+const MARKERS: [Marker; 5] = [Marker::Circle, Marker::Square, Marker::Triangle, Marker::Diamond, Marker::InvertedTriangle];
 /// SVG dash patterns in twentieths of a point. The first is a solid line.
 const DASHES: [&str; 5] = ["", "110 45", "35 35", "150 40 30 40", "60 30"];
 
-/// The style of legend entries that explain a kind of marker instead of a series.
+/// The series style for legend entries that explain a kind of marker: a circle in the text colour.
 pub const NEUTRAL: usize = usize::MAX;
 
 pub(crate) fn colour(series_style: usize) -> Colour {
-    if series_style == NEUTRAL {
-        return TEXT_COLOUR;
-    }
-    SERIES_COLOURS[series_style % SERIES_COLOURS.len()].light
+    if series_style == NEUTRAL { TEXT_COLOUR } else { SERIES_COLOURS[series_style % SERIES_COLOURS.len()].light }
 }
 
 /// The marker of a series. Together with the colours there are 30 different styles.
 pub(crate) fn marker(series_style: usize) -> Marker {
-    if series_style == NEUTRAL {
-        return Marker::Circle;
-    }
-    MARKERS[series_style % MARKERS.len()]
+    if series_style == NEUTRAL { Marker::Circle } else { MARKERS[series_style % MARKERS.len()] }
 }
 
 pub(crate) fn dashes(series_style: usize) -> &'static str {
