@@ -130,7 +130,7 @@ fn assumptions_about_keys_find_more_violations() {
     check(
         &check_text(&text, &["--check", "serializable", "--keys", "linearizable"]),
         1,
-        &["violation", "key by itself is linearizable"],
+        &["violation", "key is linearizable on its own"],
     );
 }
 
@@ -145,7 +145,7 @@ fn invalid_histories_are_reported_with_their_line() {
     check(&check_text(valid.replace("register", "registre"), &[]), 2, &["h.jsonl:1:", "\"registre\""]);
     check(&check_text(valid.clone() + &write(0, 6, "7"), &[]), 2, &["h.jsonl:3:", "is already used"]);
     let twice = valid.clone() + &write(1, 2, "7").replace("\"process\":1", "\"process\":0");
-    check(&check_text(&twice, &[]), 2, &["h.jsonl:3:", "two operations open"]);
+    check(&check_text(&twice, &[]), 2, &["h.jsonl:3:", "two operations in flight"]);
     check(&check_text(&valid, &["--check", "serializable"]), 2, &["does not support register histories", "linearizable"]);
     check(&check_text(&valid, &["--check", "serialisable"]), 2, &["serializable"]);
     check(&check_text(&valid, &["--model", "registr"]), 2, &["register"]);
@@ -272,7 +272,7 @@ fn histories_can_be_converted() {
     check(
         &folder.run(&["history", "convert", "mixed.edn"]),
         2,
-        &["mixed.edn: quorate/1 cannot express this history", "is of the wrong type"],
+        &["mixed.edn: quorate/1 cannot express this history", "has the wrong type"],
     );
     check(&folder.run(&["history", "convert", "none.edn"]), 4, &["none.edn"]);
 }

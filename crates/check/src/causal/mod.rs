@@ -1,7 +1,7 @@
 //! Checks causal consistency, causal convergence and causal memory as defined by Bouajjani, Enea, Guerraoui and Hamza ("On
 //! verifying causal consistency", POPL 2017). If each value is written only once to its key, a history violates one of them if
-//! and only if it contains one of its *bad patterns* (theorems 3 to 5). A process is a session; a transaction counts as a
-//! sequence of accesses.
+//! and only if it contains one of the paper's *bad patterns* (theorems 3 to 5). Each process is a session. An *event* is a single
+//! read or write, so a transaction counts as a sequence of events.
 //!
 //! The causal order (CO) is the transitive closure of session order and reads-from. The patterns:
 //!
@@ -10,11 +10,11 @@
 //! - **WriteCORead**: a read of a write, although another write to the key is causally between them.
 //! - **CyclicCF**: no single order of the writes explains all reads. If `w1` and `w2` write the same key, and `w1` causally
 //!   precedes a read of `w2`, then `w1` must precede `w2`.
-//! - **WriteHBInitRead, CyclicHB**: like WriteCOInitRead and CyclicCF, but for each session separately: only its own reads order
-//!   the writes in its past, and that order counts as causal.
+//! - **WriteHBInitRead, CyclicHB**: like WriteCOInitRead and CyclicCF, but for each session separately. Only the session's own
+//!   reads order the writes in its past, and that order extends the causal order to the session's happens-before order (HB).
 //!
-//! Causal consistency forbids the first four patterns, causal convergence also CyclicCF, and causal memory also the last two.
-//! Real time does not matter. A step of the budget is about one 64-bit word of a bit matrix.
+//! Causal consistency forbids the first four patterns. Causal convergence also forbids CyclicCF, and causal memory also forbids
+//! the last two. Real time does not matter. One step of the budget corresponds to about one 64-bit word of a bit matrix.
 
 mod session;
 #[cfg(test)]
@@ -36,12 +36,12 @@ pub enum CausalModel {
     Consistency,
     /// Causal convergence: all sessions see conflicting writes in the same order.
     Convergence,
-    /// Causal memory: each session sees conflicting writes in one order.
+    /// Causal memory: each session sees conflicting writes in a consistent order, which may differ between sessions.
     Memory,
 }
 
-/// Checks that the history contains no bad pattern that `causal_model` forbids. A violation reports the facts `pattern` (its
-/// name) and `operations` (the ids of the operations involved).
+/// Checks that the history contains no bad pattern that `causal_model` forbids. For a violation, the judgement's facts hold
+/// `pattern` (the pattern's name) and `operations` (the ids of the operations involved).
 pub fn judge(history: &History, causal_model: CausalModel, budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("causality", history.model);
@@ -116,7 +116,8 @@ impl<'a> CausalOrder<'a> {
     /// Finds CyclicCO.
     fn find_cycle(&self, budget: &mut Budget<'_>) -> Result<Option<BadPattern>, Exhausted> {
         let Some(event) = (0..self.trace.events.len()).find(|event| self.past.contains(*event, *event)) else { return Ok(None) };
-        let mut events = shortest_path(&self.predecessors, event, event, budget)?.expect("the event is in its own past");
+        let mut events =
+            shortest_path(&self.predecessors, event, event, budget)?.expect("an event in its own past lies on a cycle");
         let text = self.describe_path(&events);
         events.pop();
         Ok(Some(BadPattern { name: "CyclicCO", events, text: format!("the causal order has a cycle: {text}") }))
@@ -132,7 +133,7 @@ impl<'a> CausalOrder<'a> {
                 Some(Source::Initial) => {
                     if let Some(write) = writes.iter().find(is_in_past) {
                         let text = format!(
-                            "{} saw the initial value, although {} causally precedes it: {}",
+                            "{} saw the initial value, although {} causally precedes that read: {}",
                             self.trace.describe(read),
                             self.trace.describe(*write),
                             self.describe_cause(read, *write, budget)?
@@ -144,7 +145,7 @@ impl<'a> CausalOrder<'a> {
                     let write_between = writes.iter().filter(is_in_past).find(|write| self.past.contains(**write, *source));
                     if let Some(write) = write_between {
                         let text = format!(
-                            "{} saw {}, although {} is causally between them: {}. {}",
+                            "{} saw {}, although {} causally follows that write and precedes the read: {}. {}",
                             self.trace.describe(read),
                             self.trace.describe(*source),
                             self.trace.describe(*write),
@@ -185,9 +186,9 @@ impl<'a> CausalOrder<'a> {
             if self.predecessors[later].contains(&(earlier as u32)) {
                 sentences.push(self.describe_step(later, earlier));
             } else {
-                let read = self.find_reader(later, earlier).expect("a read put them in this order");
+                let read = self.find_reader(later, earlier).expect("every other edge comes from a read");
                 sentences.push(format!(
-                    "{} saw {}, although {} causally precedes it ({}), so {} comes before {}",
+                    "{} saw {}, although {} causally precedes that read ({}), so operation {} comes before operation {}",
                     self.trace.describe(read),
                     self.trace.describe(later),
                     self.trace.describe(earlier),
@@ -201,7 +202,7 @@ impl<'a> CausalOrder<'a> {
         Ok(Some(BadPattern { name: "CyclicCF", events: cycle, text }))
     }
 
-    /// Finds a read of `source` that `cause` causally precedes.
+    /// Finds a read that returned the value of the write `source` and causally follows the event `cause`.
     fn find_reader(&self, source: usize, cause: usize) -> Option<usize> {
         let reads_source = |read: &usize| self.trace.source(*read) == Some(&Source::Write(source));
         (0..self.trace.events.len()).filter(reads_source).find(|read| self.past.contains(*read, cause))
@@ -221,10 +222,10 @@ impl<'a> CausalOrder<'a> {
         let (id, predecessor_id) = (self.trace.id(event), self.trace.id(predecessor));
         match self.trace.source(event) {
             Some(Source::Write(source)) if *source == predecessor => {
-                format!("{} read what {} wrote", self.trace.describe(event), self.trace.describe(predecessor))
+                format!("{} saw {}", self.trace.describe(event), self.trace.describe(predecessor))
             }
-            _ if id == predecessor_id => format!("operation {id} reads before it writes"),
-            _ => format!("process {} did {predecessor_id} before {id}", self.trace.operation(event).process),
+            _ if id == predecessor_id => format!("operation {id} makes these two accesses in this order"),
+            _ => format!("process {} ran operation {predecessor_id} before operation {id}", self.trace.operation(event).process),
         }
     }
 }

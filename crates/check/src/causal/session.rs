@@ -1,6 +1,7 @@
-//! Checks causal memory. The happens-before order (HB) of a session starts as the causal order and grows: if a read of the
-//! session saw `w2`, all other writes to the key that precede the read also precede `w2`. Each session is checked once, at its
-//! last event, because the order at that event contains the orders at the earlier ones.
+//! Checks causal memory by looking for the bad patterns WriteHBInitRead and CyclicHB (Bouajjani et al., "On verifying causal
+//! consistency", POPL 2017). The happens-before order (HB) of a session starts as the causal order and grows: if a read of the
+//! session saw the write `w`, all other writes to the key that precede the read also precede `w`. Each session is checked once,
+//! at its last event (read or write), because the order at that event contains the orders at the earlier events.
 
 use super::{BadPattern, CausalOrder};
 use crate::budget::{Budget, Exhausted};
@@ -28,7 +29,7 @@ struct HappensBefore<'a> {
     past_events: Vec<usize>,
     /// For each event, the events that happen before it.
     happens_before: BitMatrix,
-    /// The direct predecessors of each event, including its causes.
+    /// The direct predecessors of each event: those of the causal order, plus the derived write-write edges.
     predecessors: Vec<Vec<u32>>,
     /// The write-write edges derived from reads, as (earlier write, later write, the read that orders them).
     derived_orders: Vec<(usize, usize, usize)>,
@@ -83,8 +84,8 @@ impl<'a> HappensBefore<'a> {
         }
     }
 
-    /// Orders every write of the key that precedes `read` before `source`, the write that it saw. Returns whether an edge was
-    /// added.
+    /// Adds an edge to `source`, the write that `read` saw, from every other write of the key that precedes `read`. Returns
+    /// whether any edge is new.
     fn order_writes(&mut self, read: usize, source: usize, budget: &mut Budget<'_>) -> Result<bool, Exhausted> {
         let writes = &self.causal_order.writes_by_key[&self.causal_order.trace.events[read].key];
         budget.spend(1 + writes.len() as u64)?;
@@ -127,7 +128,7 @@ impl<'a> HappensBefore<'a> {
         let Some(write) = writes.iter().find(|write| self.happens_before.contains(read, **write)) else { return Ok(None) };
         let path = shortest_path(&self.predecessors, read, *write, budget)?.expect("the write precedes the read");
         let text = format!(
-            "{} saw the initial value, although for process {} {} precedes it: {}",
+            "{} saw the initial value, although in the view of process {}, {} precedes that read: {}",
             trace.describe(read),
             trace.operation(read).process,
             trace.describe(*write),
@@ -159,9 +160,9 @@ impl<'a> HappensBefore<'a> {
             return self.causal_order.describe_step(event, predecessor);
         }
         let derived_order = self.derived_orders.iter().find(|(first, second, _)| (*first, *second) == (predecessor, event));
-        let (_, _, read) = derived_order.expect("a read put them in this order");
+        let (_, _, read) = derived_order.expect("every other edge comes from a read");
         format!(
-            "{} precedes {}, which saw {}, so {} comes before {}",
+            "{} precedes {}, which saw {}, so operation {} comes before operation {}",
             trace.describe(predecessor),
             trace.describe(*read),
             trace.describe(event),

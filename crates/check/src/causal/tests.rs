@@ -1,3 +1,6 @@
+//! Tests the causal checker on the examples of Bouajjani et al. ("On verifying causal consistency", POPL 2017), against a
+//! brute-force oracle, and on simulated replicas. `wx1` writes 1 to x, `rx1` reads it, and `/` separates sessions.
+
 use super::*;
 use crate::Verdict;
 use crate::history::{Answer, Call, Operation, Outcome};
@@ -21,8 +24,8 @@ fn check(model: Model, text: &str, patterns: [&str; 3]) {
 #[test]
 fn the_examples_of_the_paper_have_the_stated_patterns() {
     let registers = Model::MultiRegister;
-    // Figure 3: (a) CM but not CCv, (b) CCv but not CM, (c) CC but neither CM nor CCv, (d) all three but not sequentially
-    // consistent, (e) none.
+    // Figure 3, where CC is causal consistency, CCv causal convergence and CM causal memory: (a) CM but not CCv, (b) CCv but not
+    // CM, (c) CC but neither CM nor CCv, (d) all three but not sequentially consistent, (e) none.
     check(registers, "wx1 rx2 / wx2 rx1", ["ok", "CyclicCF", "ok"]);
     check(registers, "wz1 wx1 wy1 / wx2 rz ry1 rx2", ["ok", "ok", "WriteHBInitRead"]);
     check(registers, "wx1 / wx2 rx1 rx2", ["ok", "CyclicCF", "CyclicHB"]);
@@ -64,8 +67,9 @@ fn the_evidence_gives_a_reason_for_each_step() {
     assert_verdict(
         &judgement.verdict,
         "violation: WriteCOInitRead: operation 4 (process 2 read nothing from x) saw the initial value, although operation 0 \
-         (process 0 wrote 1 to x) causally precedes it: process 2 did 3 before 4; operation 3 (process 2 read 1 from y) read what \
-         operation 2 (process 1 wrote 1 to y) wrote; process 1 did 1 before 2; operation 1 (process 1 read 1 from x) read what operation 0",
+         (process 0 wrote 1 to x) causally precedes that read: process 2 ran operation 3 before operation 4; operation 3 \
+         (process 2 read 1 from y) saw operation 2 (process 1 wrote 1 to y); process 1 ran operation 1 before operation 2; \
+         operation 1 (process 1 read 1 from x) saw operation 0",
     );
     assert_eq!(judgement.facts["operations"], serde_json::json!([4, 0]));
     let verdict = |text: &str, causal_model: CausalModel| {
@@ -74,13 +78,13 @@ fn the_evidence_gives_a_reason_for_each_step() {
     assert_verdict(
         &verdict("wx1 rx2 / wx2 rx1", CausalModel::Convergence),
         "violation: CyclicCF: no single order of the writes explains all reads: operation 1 (process 0 read 2 from x) saw operation 2 (process 1 \
-         wrote 2 to x), although operation 0 (process 0 wrote 1 to x) causally precedes it (process 0 did 0 before 1), so 0 comes \
-         before 2. operation 3 (process 1 read 1 from x) saw operation 0",
+         wrote 2 to x), although operation 0 (process 0 wrote 1 to x) causally precedes that read (process 0 ran operation 0 before \
+         operation 1), so operation 0 comes before operation 2. operation 3 (process 1 read 1 from x) saw operation 0",
     );
     assert_verdict(
         &verdict("wx1 / wx2 rx1 rx2", CausalModel::Memory),
         "violation: CyclicHB: the reads of process 1 require a cyclic order of writes: operation 1 (process 1 wrote 2 to x) precedes operation 2 \
-         (process 1 read 1 from x), which saw operation 0 (process 0 wrote 1 to x), so 1 comes before 0; operation 0",
+         (process 1 read 1 from x), which saw operation 0 (process 0 wrote 1 to x), so operation 1 comes before operation 0; operation 0",
     );
     for (mut budget, expected) in
         [(Budget::new(2, 1 << 20), "unknown: the 2 steps"), (Budget::new(1 << 20, 2), "unknown: the 2 bytes")]
@@ -89,7 +93,7 @@ fn the_evidence_gives_a_reason_for_each_step() {
     }
 }
 
-/// Applies the definitions of the paper (section 2) to all possible causal orders of a few steps.
+/// Applies the paper's definitions (section 2) to every possible causal order of a few steps (reads and writes).
 struct Oracle<'a> {
     steps: &'a [Step],
     /// For each step, a bitmask of the steps that causally precede it.
@@ -121,7 +125,7 @@ impl Oracle<'_> {
             if is_transitive {
                 holds[0] |= self.is_causal();
                 holds[1] = holds[1] || self.is_convergent();
-                holds[2] = holds[2] || self.is_memory();
+                holds[2] = holds[2] || self.is_causal_memory();
             }
             return;
         };
@@ -138,8 +142,8 @@ impl Oracle<'_> {
         (0..self.steps.len()).all(|step| self.can_explain(self.causes[step] | 1 << step, 1 << step, &mut [0; 4]))
     }
 
-    /// Whether the causes of each step have an order that explains all reads of its session up to it.
-    fn is_memory(&self) -> bool {
+    /// Whether the causes of each step have an order that explains all reads of the step's session up to that step.
+    fn is_causal_memory(&self) -> bool {
         let own_steps = |step: usize| {
             (0..=step).filter(|other| self.steps[*other].session == self.steps[step].session).map(|other| 1 << other).sum()
         };
@@ -177,11 +181,8 @@ impl Oracle<'_> {
         }
         (0..self.steps.len()).filter(|step| remaining >> step & 1 == 1 && self.causes[*step] & remaining == 0).any(|step| {
             let Step { is_write, key, value, .. } = self.steps[step];
-            let latest_write = order.iter().rev().find(|earlier_step| {
-                self.causes[step] >> **earlier_step & 1 == 1
-                    && self.steps[**earlier_step].is_write
-                    && self.steps[**earlier_step].key == key
-            });
+            let mut causes = order.iter().rev().filter(|earlier| self.causes[step] >> **earlier & 1 == 1);
+            let latest_write = causes.find(|cause| self.steps[**cause].is_write && self.steps[**cause].key == key);
             if !is_write && latest_write.map_or(0, |other| self.steps[*other].value) != value {
                 return false;
             }
@@ -226,7 +227,7 @@ fn many_small_histories_agree_with_the_definitions() {
     println!("[violation, ok] of {CAUSAL_MODELS:?}: {:?}", compare_with_definition(0..100_000));
 }
 
-/// Generates a sequential history of a single store.
+/// Generates a history in which the processes take turns on a single store, so that it satisfies every consistency model.
 pub(crate) fn single_store_history(seed: u64, operations: i64, processes: u64) -> History {
     let mut random = Random::new(seed);
     let mut builder = HistoryBuilder::new(Model::MultiRegister);
@@ -247,12 +248,12 @@ pub(crate) fn single_store_history(seed: u64, operations: i64, processes: u64) -
 }
 
 #[test]
-fn a_changed_read_in_a_large_history_is_found() {
+fn a_stale_read_in_a_large_history_is_found() {
     for causal_model in CAUSAL_MODELS {
         let mut history = single_store_history(1, 1_500, 8);
         let mut budget = Budget::new(1_000_000_000, 1 << 30);
         assert_verdict(&judge(&history, causal_model, &mut budget).verdict, "ok");
-        // The last read returns a value that the process itself overwrote long before.
+        // Make the last read of a process return a value that the process itself overwrote long before.
         let first_write =
             history.operations.iter().position(|operation| matches!(operation.call, Call::Write(_))).expect("a write");
         let (key, process) = (history.operations[first_write].key, history.operations[first_write].process);
@@ -288,6 +289,7 @@ struct Update {
 #[derive(Clone, Default)]
 struct Replica {
     store: [Option<Update>; 3],
+    /// The number of writes applied from each author.
     applied: Vec<u64>,
     clock: u64,
     inbox: Vec<Update>,
@@ -298,7 +300,7 @@ impl Replica {
         let stored = &mut self.store[update.key];
         self.applied[update.stamp.1] += 1;
         self.clock = self.clock.max(update.stamp.0);
-        let is_older = stored.as_ref().is_some_and(|held| held.stamp > update.stamp);
+        let is_older = stored.as_ref().is_some_and(|current| current.stamp > update.stamp);
         if rule == ReplicationRule::Causal || !is_older {
             *stored = Some(update);
         }
@@ -361,13 +363,13 @@ fn replicas_satisfy_the_model_of_their_replication_rule() {
         assert_verdict(&sessions::judge(&history, &Guarantee::ALL, &mut unlimited_budget()).verdict, "ok");
         let history = replicated_history(seed, 150, 4, ReplicationRule::UnorderedLastWriterWins);
         causality_violation_count += u32::from(is_violation(&history, CausalModel::Consistency));
-        // A client that stays at one replica has these two guarantees with any rule.
+        // A client that stays at one replica gets these two guarantees under any replication rule.
         let guarantees = [Guarantee::ReadYourWrites, Guarantee::MonotonicReads];
         assert_verdict(&sessions::judge(&history, &guarantees, &mut unlimited_budget()).verdict, "ok");
     }
     assert!(
         divergence_count > 30 && causality_violation_count > 10,
-        "{divergence_count} diverged, {causality_violation_count} disordered"
+        "{divergence_count} diverged, {causality_violation_count} violated causality"
     );
 }
 

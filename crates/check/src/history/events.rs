@@ -1,5 +1,5 @@
-//! Reads the event logs of Jepsen, Maelstrom, Elle and Porcupine. A log has one event for the invocation of each operation and
-//! one for its completion, in chronological order. The positions of these events serve as the operation's times.
+//! Reads and writes the event logs of Jepsen, Maelstrom, Elle and Porcupine. A log has one event for the invocation of each
+//! operation and one for its completion, in chronological order. The positions of these events serve as the operation's times.
 
 mod converter;
 mod event;
@@ -21,8 +21,8 @@ use super::{History, Model};
 use event::Event;
 pub use finish::Guess;
 use layout::text_after_logger;
-pub(super) use layout::{Layout, NoEvents};
-use notation::{Cursor, Stop};
+pub(super) use layout::{Layout, NoLayout};
+use notation::{Cursor, ParseError};
 use pairing::Pairing;
 pub use write::{EventFormat, Events, events};
 
@@ -37,7 +37,7 @@ pub(super) struct EventReader {
     column: usize,
     event: Event,
     /// Whether the latest event carried an error message, which may continue on the following lines.
-    has_error: bool,
+    may_continue_error: bool,
     pairing: Pairing,
 }
 
@@ -49,7 +49,7 @@ impl EventReader {
             line: 1,
             column: 0,
             event: Event::default(),
-            has_error: false,
+            may_continue_error: false,
             pairing: Pairing::default(),
         }
     }
@@ -90,39 +90,39 @@ impl EventReader {
     fn read_maps(&mut self, bytes: &[u8], is_json: bool, is_eof: bool) -> Result<usize, Malformed> {
         let mut cursor = Cursor::new(bytes, self.line, is_json, is_eof);
         let mut end = 0;
-        while !matches!(cursor.peek(), Err(Stop::Incomplete)) {
+        while !matches!(cursor.peek(), Err(ParseError::Incomplete)) {
             let start = cursor.offset();
             match self.read_map_or_bracket(&mut cursor) {
                 Ok(()) => (end, self.line) = (cursor.offset(), cursor.line()),
-                Err(Stop::Incomplete) if is_eof => {
-                    return Err(cursor.malformed(start, "the file ends within this event; it is incomplete".to_string()));
+                Err(ParseError::Incomplete) if is_eof => {
+                    return Err(cursor.malformed(start, "the file is truncated in the middle of this event".to_string()));
                 }
-                Err(Stop::Incomplete) => return Ok(end),
-                Err(Stop::Invalid { at, message }) => return Err(cursor.malformed(at, message)),
+                Err(ParseError::Incomplete) => return Ok(end),
+                Err(ParseError::Invalid { at, message }) => return Err(cursor.malformed(at, message)),
             }
         }
         match self.closing_bracket {
             Some(bracket) if is_eof => {
-                let message = format!("the file ends before the closing {}; it is incomplete", char::from(bracket));
+                let message = format!("the file is truncated: the closing {} is missing", char::from(bracket));
                 Err(cursor.malformed(bytes.len(), message))
             }
             _ => Ok(if is_eof { bytes.len() } else { end }),
         }
     }
 
-    /// Reads an event, or a bracket of the list around all events.
-    fn read_map_or_bracket(&mut self, cursor: &mut Cursor<'_>) -> Result<(), Stop> {
+    /// Reads one event, or the opening or closing bracket of a list that encloses all events.
+    fn read_map_or_bracket(&mut self, cursor: &mut Cursor<'_>) -> Result<(), ParseError> {
         match (cursor.peek()?, self.closing_bracket) {
             (b'{', _) => {
                 let (start, line) = (cursor.offset(), cursor.line());
                 self.event.read_map(cursor)?;
-                return self.pairing.add(&self.event, line).map_err(|message| Stop::Invalid { at: start, message });
+                return self.pairing.add(&self.event, line).map_err(|message| ParseError::Invalid { at: start, message });
             }
             (b'#', _) => return cursor.skip_tag(),
             (b'[', None) => self.closing_bracket = Some(b']'),
             (b'(', None) => self.closing_bracket = Some(b')'),
             (byte, Some(end)) if byte == end => self.closing_bracket = None,
-            _ => return Err(cursor.invalid(format!("this is not an event; each must be a map such as {EVENT_EXAMPLE}"))),
+            _ => return Err(cursor.invalid(format!("expected an event, which is a map such as {EVENT_EXAMPLE}"))),
         }
         cursor.skip();
         Ok(())
@@ -144,7 +144,7 @@ impl EventReader {
         Ok(end)
     }
 
-    /// Reads a line of `history.txt`, or of a log.
+    /// Reads one line of Jepsen's `history.txt`, or of its log file.
     fn read_line(&mut self, line: &[u8]) -> Result<(), Malformed> {
         let event_text = match self.layout {
             Layout::Log => match text_after_logger(line) {
@@ -160,19 +160,19 @@ impl EventReader {
         let is_event = self.event.read_line(&mut cursor).is_ok() && self.event.has_type();
         // Tolerate lines that are not events: an event's error message may span several lines, and a log has other messages too.
         if is_event {
-            self.has_error = cursor.peek().is_ok();
+            self.may_continue_error = cursor.peek().is_ok();
             self.pairing.add(&self.event, self.line).map_err(|message| cursor.malformed(0, message))
-        } else if self.has_error || self.layout == Layout::Log {
+        } else if self.may_continue_error || self.layout == Layout::Log {
             Ok(())
         } else {
-            let message = "this is not an event; each line must be process, type, operation and value with tabs between them, such as \
-                           0\t:invoke\t:read\tnil";
+            let message =
+                "expected an event: process, type, operation and value, separated by tabs, such as 0\t:invoke\t:read\tnil";
             Err(cursor.malformed(0, message.to_string()))
         }
     }
 
     /// Builds the history after the last event. `model` overrides the model guessed from the operations, and `init` is the
-    /// initial value as JSON.
+    /// initial value as JSON. Gives up once `is_late` reports that the deadline has passed.
     pub(super) fn finish(
         self,
         model: Option<Model>,

@@ -1,6 +1,6 @@
-//! Reads a history in any supported format, from chunks of any size.
+//! Reads a history, in the native format `quorate/1` or as a Jepsen event log, from chunks of any size.
 
-use super::events::{EventReader, Guess, Layout, NoEvents};
+use super::events::{EventReader, Guess, Layout, NoLayout};
 use super::read::{LINE_MAX, Malformed, ReadError, Reader};
 use super::{History, Model};
 
@@ -31,7 +31,7 @@ impl HistoryReader {
         HistoryReader { model, init: None, bytes_max, pending: Vec::new(), retry_threshold: 0, reader: None }
     }
 
-    /// Sets the initial value, as JSON. It overrides the value in the header; event logs have none.
+    /// Sets the initial value, as JSON. It overrides the header of a native file, and is the only source for an event log.
     #[must_use]
     pub fn with_init(self, init: Option<String>) -> HistoryReader {
         HistoryReader { init, ..self }
@@ -47,16 +47,16 @@ impl HistoryReader {
     }
 
     /// Reads the next chunk of the file.
-    pub fn read(&mut self, piece: &[u8]) -> Result<(), ReadError> {
-        self.pending.extend_from_slice(piece);
+    pub fn read(&mut self, chunk: &[u8]) -> Result<(), ReadError> {
+        self.pending.extend_from_slice(chunk);
         if self.pending.len() < self.retry_threshold { Ok(()) } else { self.read_pending(false) }
     }
 
-    /// Returns the history after the last chunk, with a [`Guess`] if the model had to be guessed. Gives up once `is_late` returns
-    /// true.
+    /// Returns the history after the last chunk, with a [`Guess`] if the model had to be guessed. Gives up once `is_late` reports
+    /// that the deadline has passed.
     pub fn finish(mut self, is_late: &dyn Fn() -> bool) -> Result<(History, Option<Guess>), ReadError> {
         self.read_pending(true)?;
-        match self.reader.expect("at the end the format is known") {
+        match self.reader.expect("the format is always known at the end of the input") {
             FormatReader::Quorate(reader) => reader.finish().map(|history| (history, None)).map_err(ReadError::Malformed),
             FormatReader::Events(reader) => reader.finish(self.model, self.init.as_deref(), self.bytes_max, is_late),
         }
@@ -95,11 +95,11 @@ impl HistoryReader {
     fn recognize(&self, is_eof: bool) -> Option<FormatReader> {
         match Layout::recognize(&self.pending, is_eof) {
             Ok(layout) => Some(FormatReader::Events(Box::new(EventReader::new(layout)))),
-            Err(NoEvents::Quorate) => {
+            Err(NoLayout::NotAnEventLog) => {
                 let reader = Reader::new(self.model, self.bytes_max).with_init(self.init.clone());
                 Some(FormatReader::Quorate(Box::new(reader)))
             }
-            Err(NoEvents::TooShort) => None,
+            Err(NoLayout::TooShort) => None,
         }
     }
 }

@@ -15,32 +15,32 @@ pub use input::HistoryReader;
 pub use model::Model;
 pub use names::{Scalar, ScalarRef, Value, ValueTable};
 
-/// The operations that clients ran on an object, and what they learned about the results.
+/// The operations that clients ran on an object, with the results that the clients observed.
 #[derive(Clone, Debug)]
 pub struct History {
     /// The type of the object.
     pub model: Model,
     /// The object's state before the first operation.
     pub init: Init,
-    /// Where the history comes from; free text, may be empty.
+    /// A free-form note on where the history comes from. May be empty.
     pub source: String,
     /// The unit of all times.
     pub time: TimeUnit,
     /// The operations, sorted by invocation time. Invariant: no process has two operations in flight, or an operation after one
     /// with an unknown outcome.
     pub operations: Vec<Operation>,
-    /// The values and keys to which every [`Value`] of the history refers.
+    /// The intern table that resolves every [`Value`] and key in the history.
     pub names: ValueTable,
 }
 
 /// An object's state before the first operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Init {
-    /// The default of the model: nothing written, empty, free or 0.
+    /// The model's default: unwritten, empty, unlocked or 0.
     Default,
-    /// The value of a register, or the text under each key of a kv store.
+    /// The value of a register, or the string under every key of a key-value store.
     Value(Value),
-    /// Registers or accounts by key, sorted by key; all other keys hold nothing.
+    /// The values of registers or accounts, sorted by key. All other keys are empty.
     Keyed(Vec<(Value, Value)>),
     /// The elements of a queue (first to last), a stack (bottom to top) or a set.
     Values(Vec<Value>),
@@ -52,9 +52,9 @@ pub enum Init {
 
 /// The unit of a history's times.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
+#[allow(missing_docs, reason = "the variants are self-explanatory")]
 pub enum TimeUnit {
-    /// Not stated; times may be positions in a log.
+    /// The history states no unit. Its times may be positions in a log.
     Unspecified,
     Nanoseconds,
     Picoseconds,
@@ -67,15 +67,15 @@ pub struct Operation {
     pub id: i64,
     /// The client. A client continues under a new number after an operation with an unknown outcome.
     pub process: i64,
-    /// The object, if the history has several; otherwise `null`.
+    /// The key of the object if the history has several objects, and `null` otherwise.
     pub key: Value,
-    /// What the client asked for.
+    /// The client's request.
     pub call: Call,
     /// The result, as far as the client knows it.
     pub outcome: Outcome,
     /// When the request was sent. One operation precedes another if its response is strictly before the other's invocation.
     pub invoke: i64,
-    /// When the client learned the outcome; `None` exactly if the outcome is unknown.
+    /// When the client learned the outcome. `None` if and only if the outcome is unknown.
     pub response: Option<i64>,
 }
 
@@ -90,9 +90,9 @@ pub enum Outcome {
     Unknown,
 }
 
-/// What a client asked for.
+/// The request of an operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "most names say it")]
+#[allow(missing_docs, reason = "most variants are self-explanatory")]
 pub enum Call {
     Read,
     Write(Value),
@@ -127,9 +127,9 @@ pub enum Call {
     Send(Value),
     /// Read the next messages of all logs to which the client subscribes.
     Poll,
-    /// Replace the logs that the client polls. It then polls each in order.
+    /// Set the logs that the client polls, like Kafka's `assign`. The client then reads each log in order.
     Assign(Box<[Value]>),
-    /// Replace the logs that the client may poll. The system can move them between clients at any time.
+    /// Set the logs that the client may poll, like Kafka's `subscribe`. The system can reassign them at any time.
     Subscribe(Box<[Value]>),
     /// Generate a unique id.
     Generate,
@@ -142,13 +142,13 @@ pub enum Call {
 /// A read or write within a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Access {
-    /// Names the register or list.
+    /// The key of the register or list.
     pub key: Value,
     /// Whether the transaction reads or writes the key.
     pub act: Act,
 }
 
-/// What an [`Access`] does.
+/// The kind of an [`Access`]: a read or a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Act {
     /// Read the register's value, or the whole list.
@@ -162,7 +162,7 @@ pub enum Act {
 pub enum Answer {
     /// The operation returned no value.
     Done,
-    /// The value read, taken out or generated; `null` if there was none.
+    /// The value that was read, dequeued, popped or generated; `null` if there was none.
     Value(Value),
     /// Whether a compare-and-set succeeded, a set changed, or a set contains the element.
     Flag(bool),
@@ -191,7 +191,7 @@ pub struct Message {
 
 /// The result of one read in a transaction: the value of a register, or the elements of a list.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
+#[allow(missing_docs, reason = "the variants are self-explanatory")]
 pub enum ReadResult {
     Value(Value),
     List(Box<[Value]>),
@@ -238,7 +238,7 @@ impl Operation {
         matches!(self.outcome, Outcome::Ok(_))
     }
 
-    /// Whether the operation may have taken effect.
+    /// Whether the operation may have taken effect, that is, whether it did not definitely fail.
     pub fn is_possible(&self) -> bool {
         !matches!(self.outcome, Outcome::Fail)
     }

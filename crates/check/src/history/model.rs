@@ -1,4 +1,4 @@
-//! The objects that a history can describe: their names, operations and default checks.
+//! Lists the *models*: the types of object that a history can describe, with their names, operations and default checks.
 
 /// The type of object on which a history's operations act. [`MODELS`] describes each.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -32,7 +32,7 @@ pub struct ModelInfo {
     pub model: Model,
     /// The name used in history files and on the command line.
     pub name: &'static str,
-    /// One line for help texts.
+    /// A one-line description for the help.
     pub summary: &'static str,
     /// The operations, as named in files.
     pub operations: &'static [&'static str],
@@ -44,76 +44,50 @@ pub struct ModelInfo {
 
 /// All models, in the order of [`Model`].
 pub const MODELS: &[ModelInfo] = &[
-    info(Model::Register, "register", "a register: read, write", &["read", "write"], "linearizable"),
-    info(Model::CasRegister, "cas-register", "a register with compare-and-set", &["read", "write", "cas"], "linearizable"),
+    info(Model::Register, "register", "a register: read, write", &["read", "write"]),
+    info(Model::CasRegister, "cas-register", "a register with compare-and-set", &["read", "write", "cas"]),
     info(
         Model::MultiRegister,
         "multi-register",
-        "registers under keys; transactions of reads and writes are atomic",
+        "keyed registers with atomic read/write transactions",
         &["read", "write", "cas", "txn"],
-        "linearizable",
     ),
     ModelInfo {
         needs_key: true,
-        ..info(Model::Kv, "kv", "texts by key: get, put, append", &["get", "put", "append"], "linearizable")
+        ..info(Model::Kv, "kv", "a key-value store of strings: get, put, append", &["get", "put", "append"])
     },
-    info(Model::Mutex, "mutex", "a lock: acquire, release", &["acquire", "release"], "linearizable"),
-    info(
-        Model::Queue,
-        "queue",
-        "a first-in, first-out queue; dequeue returns null when empty",
-        &["enqueue", "dequeue"],
-        "linearizable",
-    ),
-    info(Model::Stack, "stack", "a last-in, first-out stack; pop returns null when empty", &["push", "pop"], "linearizable"),
-    info(Model::Set, "set", "a set of values", &["add", "remove", "contains", "read"], "linearizable"),
-    info(Model::Counter, "counter", "a counter: add a whole number, read", &["add", "read"], "linearizable"),
-    info(Model::ListAppend, "list-append", "transactions that append to lists and read them", &["txn"], "strict-serializable"),
-    info(Model::RwRegister, "rw-register", "transactions that read and write registers", &["txn"], "strict-serializable"),
-    info(Model::UniqueIds, "unique-ids", "a generator of unique ids", &["generate"], "unique"),
-    info(Model::Broadcast, "broadcast", "messages that every node should receive", &["broadcast", "read"], "nothing-lost"),
-    info(
-        Model::OwnedMutex,
-        "owned-mutex",
-        "a lock that only its holder can release: acquire, release",
-        &["acquire", "release"],
-        "linearizable",
-    ),
-    info(
-        Model::ReentrantMutex,
-        "reentrant-mutex",
-        "a lock that its holder can acquire again, and must release as often",
-        &["acquire", "release"],
-        "linearizable",
-    ),
-    info(
-        Model::FencedMutex,
-        "fenced-mutex",
-        "a lock that gives each holder a greater fencing token: acquire, release",
-        &["acquire", "release"],
-        "linearizable",
-    ),
-    info(
-        Model::Semaphore,
-        "semaphore",
-        "a number of permits, each of which one client can hold: acquire, release",
-        &["acquire", "release"],
-        "linearizable",
-    ),
-    info(Model::Bank, "bank", "accounts with balances: transfer, read", &["transfer", "read"], "bank"),
-    info(Model::Log, "log", "append-only logs by key, as in Kafka", &["send", "poll", "assign", "subscribe"], "log"),
-    info(Model::Echo, "echo", "a service that returns each request", &["echo"], "echo"),
+    info(Model::Mutex, "mutex", "a lock: acquire, release", LOCK_OPERATIONS),
+    info(Model::Queue, "queue", "a first-in, first-out queue; dequeue returns null when empty", &["enqueue", "dequeue"]),
+    info(Model::Stack, "stack", "a last-in, first-out stack; pop returns null when empty", &["push", "pop"]),
+    info(Model::Set, "set", "a set of values", &["add", "remove", "contains", "read"]),
+    info(Model::Counter, "counter", "a counter: add a whole number, read", &["add", "read"]),
+    info(Model::ListAppend, "list-append", "transactions that append to lists and read them", &["txn"])
+        .with_check("strict-serializable"),
+    info(Model::RwRegister, "rw-register", "transactions that read and write registers", &["txn"])
+        .with_check("strict-serializable"),
+    info(Model::UniqueIds, "unique-ids", "a generator of unique ids", &["generate"]).with_check("unique"),
+    info(Model::Broadcast, "broadcast", "messages that every node should receive", &["broadcast", "read"])
+        .with_check("nothing-lost"),
+    info(Model::OwnedMutex, "owned-mutex", "a lock that only its holder can release: acquire, release", LOCK_OPERATIONS),
+    info(Model::ReentrantMutex, "reentrant-mutex", "a lock that its holder can reacquire, with a hold count", LOCK_OPERATIONS),
+    info(Model::FencedMutex, "fenced-mutex", "a lock with increasing fencing tokens: acquire, release", LOCK_OPERATIONS),
+    info(Model::Semaphore, "semaphore", "a counting semaphore: acquire, release", LOCK_OPERATIONS),
+    info(Model::Bank, "bank", "accounts with balances: transfer, read", &["transfer", "read"]).with_check("bank"),
+    info(Model::Log, "log", "keyed append-only logs, as in Kafka", &["send", "poll", "assign", "subscribe"]).with_check("log"),
+    info(Model::Echo, "echo", "a service that returns each request unchanged", &["echo"]).with_check("echo"),
 ];
 
-/// Describes a model whose operations need no key.
-const fn info(
-    model: Model,
-    name: &'static str,
-    summary: &'static str,
-    operations: &'static [&'static str],
-    check: &'static str,
-) -> ModelInfo {
-    ModelInfo { model, name, summary, operations, needs_key: false, check }
+const LOCK_OPERATIONS: &[&str] = &["acquire", "release"];
+
+/// Describes a model whose operations need no key, and whose default check is linearizability.
+const fn info(model: Model, name: &'static str, summary: &'static str, operations: &'static [&'static str]) -> ModelInfo {
+    ModelInfo { model, name, summary, operations, needs_key: false, check: "linearizable" }
+}
+
+impl ModelInfo {
+    const fn with_check(self, check: &'static str) -> ModelInfo {
+        ModelInfo { check, ..self }
+    }
 }
 
 impl Model {

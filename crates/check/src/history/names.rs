@@ -10,7 +10,7 @@ impl Value {
     /// Stands for `null`, the absence of a value.
     pub const NULL: Value = Value(0);
 
-    /// The number for indexing arrays.
+    /// The value's number as an array index.
     pub fn index(self) -> usize {
         self.0 as usize
     }
@@ -18,7 +18,7 @@ impl Value {
 
 /// A value before interning, as it appears in the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
+#[allow(missing_docs, reason = "the variants are self-explanatory")]
 pub enum Scalar {
     Null,
     Bool(bool),
@@ -26,9 +26,9 @@ pub enum Scalar {
     Text(Box<str>),
 }
 
-/// A [`Scalar`] that borrows its text.
+/// A [`Scalar`] that borrows its string.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
+#[allow(missing_docs, reason = "the variants are self-explanatory")]
 pub enum ScalarRef<'a> {
     Null,
     Bool(bool),
@@ -37,7 +37,7 @@ pub enum ScalarRef<'a> {
 }
 
 impl Scalar {
-    /// Borrows the value, for [`ValueTable::number`].
+    /// Borrows the scalar, for example to intern it with [`ValueTable::number`].
     pub fn plain(&self) -> ScalarRef<'_> {
         match self {
             Scalar::Null => ScalarRef::Null,
@@ -78,7 +78,7 @@ impl ValueTable {
             return Value(self.slots[slot]);
         }
         let number = self.scalars.len() as u32;
-        assert!(number < EMPTY, "more than {EMPTY} different values");
+        assert!(number < EMPTY, "the history has more than {EMPTY} distinct values");
         self.scalars.push(match value {
             ScalarRef::Null => Scalar::Null,
             ScalarRef::Bool(value) => Scalar::Bool(value),
@@ -100,7 +100,7 @@ impl ValueTable {
         self.number(ScalarRef::Int(value))
     }
 
-    /// Interns a text value or a key.
+    /// Interns a string, either a value or a key.
     pub fn text(&mut self, value: &str) -> Value {
         self.number(ScalarRef::Text(value))
     }
@@ -142,7 +142,7 @@ impl ValueTable {
         }
     }
 
-    /// The number of different values.
+    /// The number of distinct values.
     pub fn count(&self) -> usize {
         self.scalars.len()
     }
@@ -177,7 +177,7 @@ fn is_unambiguous_word(text: &str) -> bool {
     is_word && !["nothing", "null"].contains(&text)
 }
 
-/// Hashes a value: FNV-1a for texts, then the last steps of splitmix64, which mix all bits into the low ones.
+/// Hashes a value. Strings go through FNV-1a first. The finalizer of splitmix64 then mixes all bits into the low ones.
 fn hash(value: ScalarRef<'_>) -> u64 {
     let word = match value {
         ScalarRef::Null => 0,

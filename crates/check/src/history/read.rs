@@ -1,5 +1,5 @@
-//! Reads `quorate/1` line by line, so that the text of a history need not fit into memory. Errors name the line and column, and
-//! what to write instead. The caller reads the file.
+//! Reads the native history format, `quorate/1`: JSON Lines with a header line followed by one operation per line. The caller
+//! feeds the lines one by one, so the file need not fit into memory. Errors give the line, the column, and what to write instead.
 
 mod ids;
 mod scalars;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 pub(super) use value_kind::ValueKind;
 pub(super) use values::{ValueReader, ValueSource};
-pub(super) use whole_number::whole_number_in;
+pub(super) use whole_number::parse_whole_number_json;
 use whole_number::{whole_number, whole_number_or_null};
 
 /// An error in a history file.
@@ -36,10 +36,10 @@ impl fmt::Display for Malformed {
     }
 }
 
-/// Why reading stopped before the end.
+/// The reason why reading stopped before the end of the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReadError {
-    /// The file has an error.
+    /// The file is not a valid history.
     Malformed(Malformed),
     /// The deadline has passed.
     Late,
@@ -64,7 +64,7 @@ pub struct Reader {
     /// The initial value to use instead of the one in the header, as JSON.
     init_override: Option<String>,
     /// The number of operations according to the header.
-    announced_count: Option<i64>,
+    declared_count: Option<i64>,
     line_number: u64,
     /// The line number at which the current run of blank lines began, if any.
     first_blank_line: Option<u64>,
@@ -85,7 +85,7 @@ struct LastOperation {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(dead_code, reason = "the fields of the other kind of line are only checked")]
+#[expect(dead_code, reason = "header fields are declared only to require that they are null")]
 struct OperationLine<'a> {
     #[serde(deserialize_with = "whole_number")]
     id: i64,
@@ -121,7 +121,7 @@ struct OperationLine<'a> {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(dead_code, reason = "the fields of the other kind of line are only checked")]
+#[expect(dead_code, reason = "operation fields are declared only to require that they are null")]
 struct Header<'a> {
     #[serde(borrow)]
     history: &'a RawValue,
@@ -155,8 +155,8 @@ struct Header<'a> {
     response: (),
 }
 
-/// Deserializes an operation's field that appears in the header, where it must be `null`. Tools that treat the file as one table
-/// give all lines the same fields.
+/// Deserializes an operation field that appears in the header, where it must be `null`. Such fields are tolerated because tools
+/// like pandas treat the file as one table and give all lines the same fields.
 fn null_in_header<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<(), D::Error> {
     only_null(deserializer, "only operations have this field")
 }
@@ -182,12 +182,12 @@ pub(super) struct LineError {
 
 pub(super) type Result<T> = std::result::Result<T, LineError>;
 
-/// An error at the start of `part`, which must be a slice of `line`.
+/// Creates an error that points at the start of `part`, which must be a slice of `line`.
 pub(super) fn error_at(line: &str, part: &str, message: impl Into<String>) -> LineError {
     LineError { column: part.as_ptr() as usize - line.as_ptr() as usize + 1, message: message.into() }
 }
 
-/// An error at the name of a field.
+/// Creates an error that points at the name of a field.
 fn error_in_field(line: &str, field: &str, message: impl Into<String>) -> LineError {
     let start = line.find(&format!("\"{field}\"")).unwrap_or(0);
     error_at(line, &line[start..], message)
@@ -200,7 +200,7 @@ impl Reader {
             history: None,
             model_override: model,
             init_override: None,
-            announced_count: None,
+            declared_count: None,
             line_number: 0,
             first_blank_line: None,
             operation_bytes: 0,
@@ -232,7 +232,7 @@ impl Reader {
             return Ok(());
         }
         if let Some(blank_line) = self.first_blank_line {
-            let message = "the line is empty; write one operation on each line".to_string();
+            let message = "the line is empty; write one operation per line".to_string();
             return Err(ReadError::Malformed(Malformed { line: blank_line, column: 1, message }));
         }
         self.read_line(line).map_err(|LineError { column, message }| {
@@ -253,9 +253,10 @@ impl Reader {
             return Err(error_at_end(format!("the file is empty; the first line must be a header such as {HEADER_EXAMPLE}")));
         };
         let count = history.operations.len() as i64;
-        match self.announced_count {
-            Some(announced) if announced != count => Err(error_at_end(format!(
-                "the header announces {announced} operations in \"ops\", but {count} follow; the file is incomplete, or several files were joined"
+        match self.declared_count {
+            Some(declared) if declared != count => Err(error_at_end(format!(
+                "\"ops\" in the header is {declared}, but the number of operations is {count}; the file is truncated, \
+                 or several files were concatenated"
             ))),
             _ => Ok(history),
         }
@@ -267,17 +268,17 @@ impl Reader {
         }
         let has_line_break = line.last() == Some(&b'\n');
         let line = std::str::from_utf8(line)
-            .map_err(|error| LineError { column: error.valid_up_to() + 1, message: "this is not UTF-8".to_string() })?;
+            .map_err(|error| LineError { column: error.valid_up_to() + 1, message: "invalid UTF-8".to_string() })?;
         let line = line.trim_end_matches(['\n', '\r']);
         // Some editors begin a file with a byte order mark.
         let line = if self.line_number == 1 { line.trim_start_matches('\u{feff}') } else { line };
-        if let Some(first_letter) = line.trim_start().chars().next().filter(|first| *first != '{') {
+        if let Some(first_char) = line.trim_start().chars().next().filter(|first| *first != '{') {
             let message = match &self.history {
                 None => format!(
-                    "the line begins with {first_letter:?}; a history begins with a header such as {HEADER_EXAMPLE}, or with an event of \
-                     Jepsen such as {EVENT_EXAMPLE}"
+                    "the line begins with {first_char:?}; a history must begin with a header such as {HEADER_EXAMPLE}, or with a \
+                     Jepsen event such as {EVENT_EXAMPLE}"
                 ),
-                Some(_) => format!("the line begins with {first_letter:?}; each line must be one JSON object, {{…}}"),
+                Some(_) => format!("the line begins with {first_char:?}; each line must be one JSON object, {{…}}"),
             };
             return Err(error_at(line, line, message));
         }
@@ -306,7 +307,7 @@ impl Reader {
             LineError { message, ..error }
         })?;
         let format = header.history.get();
-        // Some tools escape slashes.
+        // Parse the string instead of comparing the raw JSON, because some tools escape slashes.
         if !serde_json::from_str::<String>(format).is_ok_and(|name| name == "quorate/1") {
             return Err(error_at(line, format, format!("\"history\" is {format}; it must be \"quorate/1\"")));
         }
@@ -319,7 +320,7 @@ impl Reader {
             Some("\"ns\"") => TimeUnit::Nanoseconds,
             Some("\"ps\"") => TimeUnit::Picoseconds,
             Some(unit) => {
-                let message = format!("\"time\" is {unit}; it may be \"ns\" or \"ps\", or be left out");
+                let message = format!("\"time\" is {unit}; it must be \"ns\" or \"ps\", or be omitted");
                 return Err(error_at(line, unit, message));
             }
         };
@@ -328,7 +329,7 @@ impl Reader {
             Some(init) => self.value_reader(&init, &mut names).read_init(model, &init),
             None => self.value_reader(line, &mut names).read_init(model, header.init.get()),
         }?;
-        self.announced_count = header.ops;
+        self.declared_count = header.ops;
         let source = header.source.unwrap_or_default();
         self.history = Some(History { model, init, source, time, operations: Vec::new(), names });
         Ok(())
@@ -351,22 +352,23 @@ impl Reader {
         let mut values = self.value_reader(line, &mut history.names);
         let key = match fields.key.map(RawValue::get).filter(|key| *key != "null") {
             Some(key) if matches!(model, Model::ListAppend | Model::RwRegister) => {
-                return Err(error_at(line, key, KEY_OF_TRANSACTION));
+                return Err(error_at(line, key, KEYED_TRANSACTION_MESSAGE));
             }
             Some(key) => values.read_key(key)?,
             None if model.info().needs_key => {
-                return Err(error_in_field(line, "op", format!("a {} operation needs its \"key\"", model.name())));
+                return Err(error_in_field(line, "op", format!("a {} operation needs a \"key\"", model.name())));
             }
             None => Value::NULL,
         };
         let op = parse_operation_name(line, fields.op.get(), model)?;
         if model == Model::Log && (op == "send") == (key == Value::NULL) {
-            let message = if op == "send" { "a message needs the \"key\" of its log" } else { "only \"send\" has a \"key\"" };
+            let message =
+                if op == "send" { "\"send\" needs a \"key\" that names its log" } else { "only \"send\" may have a \"key\"" };
             return Err(error_in_field(line, "op", message));
         }
         // A transaction names a key in each access, any other operation in `key`.
         if model == Model::MultiRegister && (op == "txn") != (key == Value::NULL) {
-            let message = if op == "txn" { KEY_OF_TRANSACTION } else { "the operation needs its \"key\"" };
+            let message = if op == "txn" { KEYED_TRANSACTION_MESSAGE } else { "the operation needs a \"key\"" };
             return Err(error_in_field(line, "op", message));
         }
         let call = values.read_call(model, op, fields.value.get())?;
@@ -376,13 +378,14 @@ impl Reader {
             "\"fail\"" => Outcome::Fail,
             "\"unknown\"" => Outcome::Unknown,
             status => {
-                let message = format!("\"status\" is {status}; it may be \"ok\", \"fail\" or \"unknown\"");
+                let message = format!("\"status\" is {status}; it must be \"ok\", \"fail\" or \"unknown\"");
                 return Err(error_at(line, status, message));
             }
         };
         if !matches!(outcome, Outcome::Ok(_)) && result != "null" {
             let result_text = shorten(result);
-            let message = format!("\"result\" is {result_text}, but only operations with status \"ok\" have one; write null");
+            let message =
+                format!("\"result\" is {result_text}, but only operations with status \"ok\" have a result; write null");
             return Err(error_at(line, result, message));
         }
         let operation = Operation { id, process, key, call, outcome, invoke, response };
@@ -391,7 +394,8 @@ impl Reader {
         Ok(operation)
     }
 
-    /// Checks that the operation ends if and only if its outcome is known, and does not begin before the previous line's.
+    /// Checks that the operation has a return time if and only if its outcome is known, that it does not return before it is
+    /// invoked, and that the lines are sorted by invocation time.
     fn check_times(&mut self, line: &str, operation: &Operation) -> Result<()> {
         let invoke = operation.invoke;
         let return_problem = match (&operation.outcome, operation.response) {
@@ -409,7 +413,7 @@ impl Reader {
         }
         if invoke < self.last_invoke_time {
             let message = format!(
-                "\"invoke\" {invoke} is before {} in the line above; sort the operations by \"invoke\"",
+                "\"invoke\" {invoke} is earlier than {} on the previous line; sort the operations by \"invoke\"",
                 self.last_invoke_time
             );
             return Err(error_in_field(line, "invoke", message));
@@ -418,17 +422,17 @@ impl Reader {
         Ok(())
     }
 
-    /// Checks that the process has one operation at a time, and none after one with an unknown outcome.
+    /// Checks that the process runs one operation at a time, and runs no operation after one with an unknown outcome.
     fn check_process(&mut self, line: &str, operation: &Operation) -> Result<()> {
         let Operation { process, invoke, response, .. } = *operation;
         let current = LastOperation { line: self.line_number, response };
         let Some(previous) = self.last_operations.insert(process, current) else { return Ok(()) };
         let previous_line = previous.line;
         let message = match previous.response {
-            None => continues_after_unknown(process, previous_line),
+            None => process_reuse_message(process, previous_line),
             Some(response) if response > invoke => format!(
-                "process {process} has two operations open at {invoke}: the one in line {previous_line} returns at {response}; concurrent \
-                 operations need different process numbers"
+                "process {process} has two operations in flight at {invoke}: the one on line {previous_line} returns at \
+                 {response}; concurrent operations need different process numbers"
             ),
             Some(_) => return Ok(()),
         };
@@ -437,7 +441,7 @@ impl Reader {
 }
 
 /// Returns the error message for a process that continues after an operation with an unknown outcome, found on line `line`.
-pub(super) fn continues_after_unknown(process: i64, line: u64) -> String {
+pub(super) fn process_reuse_message(process: i64, line: u64) -> String {
     format!(
         "process {process} has an earlier operation with an unknown outcome (line {line}), which may still be in progress; after such an \
          operation the client needs a new process number"
@@ -446,30 +450,30 @@ pub(super) fn continues_after_unknown(process: i64, line: u64) -> String {
 
 pub(super) const EVENT_EXAMPLE: &str = "{:type :invoke, :process 0, :f :read, :value nil}";
 const HEADER_EXAMPLE: &str = r#"{"history":"quorate/1","model":"register","init":null,"source":"…","ops":3}"#;
-const KEY_OF_TRANSACTION: &str = "a transaction has no \"key\"; write the keys in its accesses";
+const KEYED_TRANSACTION_MESSAGE: &str = "a transaction must not have a \"key\"; put a key in each access instead";
 
 fn parse_model(line: &str, json: &str) -> Result<Model> {
     let name: Option<String> = serde_json::from_str(json).ok();
     name.as_deref().and_then(Model::named).ok_or_else(|| {
         let names: Vec<&str> = super::model::MODELS.iter().map(|info| info.name).collect();
-        error_at(line, json, format!("\"model\" is {}; it may be {}", shorten(json), list_alternatives(&names)))
+        error_at(line, json, format!("\"model\" is {}; it must be {}", shorten(json), list_alternatives(&names)))
     })
 }
 
 fn parse_operation_name<'a>(line: &str, json: &'a str, model: Model) -> Result<&'a str> {
     let names = model.info().operations;
     serde_json::from_str(json).ok().filter(|name| names.contains(name)).ok_or_else(|| {
-        let message = format!("\"op\" is {json}; for model {} it may be {}", model.name(), list_alternatives(names));
+        let message = format!("\"op\" is {json}; for model {} it must be {}", model.name(), list_alternatives(names));
         error_at(line, json, message)
     })
 }
 
-/// Converts an error of the JSON parser in `part`, which must be a slice of `line`. Drops the position in the parser's message,
-/// because it refers to the part alone.
+/// Converts an error that the JSON parser reported for `part`, which must be a slice of `line`. Drops the position from the
+/// parser's message, because that position is relative to `part`.
 fn json_error(line: &str, part: &str, error: &serde_json::Error) -> LineError {
     let text = error.to_string();
     let message = text.rsplit_once(" at line ").map_or(&*text, |(message, _)| message);
-    let start = error_at(line, part, message.replace("EOF while", "the end came while"));
+    let start = error_at(line, part, message.replace("EOF while", "unexpected end of input while"));
     LineError { column: start.column + error.column().max(1) - 1, ..start }
 }
 
@@ -482,7 +486,7 @@ pub(super) fn list_alternatives(names: &[&str]) -> String {
     }
 }
 
-/// Shortens a quoted text for an error message.
+/// Truncates input that an error message quotes.
 pub(super) fn shorten(text: &str) -> String {
     const CHARS_MAX: usize = 60;
     match text.char_indices().nth(CHARS_MAX) {

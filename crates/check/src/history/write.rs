@@ -1,11 +1,11 @@
-//! Writes histories in the format `quorate/1`.
+//! Writes histories in the native format `quorate/1`: JSON Lines with a header line followed by one operation per line.
 
 use super::{
     Access, Act, Answer, Call, History, Init, Message, Model, Operation, Outcome, ReadResult, Scalar, TimeUnit, Value, ValueTable,
 };
 use serde_json::{Map, Value as Json, json};
 
-/// The header line, without its line break.
+/// Formats the header line, without a line break.
 pub fn header(history: &History) -> String {
     let names = &history.names;
     let init = match &history.init {
@@ -31,7 +31,7 @@ pub fn header(history: &History) -> String {
     header.to_string()
 }
 
-/// The line of an operation, without its line break.
+/// Formats the line of one operation, without a line break.
 pub fn operation(history: &History, operation: &Operation) -> String {
     let (names, model) = (&history.names, history.model);
     let mut line = Map::new();
@@ -55,7 +55,7 @@ pub fn operation(history: &History, operation: &Operation) -> String {
     Json::Object(line).to_string()
 }
 
-/// The whole history as text.
+/// Formats the whole history.
 pub fn text(history: &History) -> String {
     let mut text = header(history) + "\n";
     for entry in &history.operations {
@@ -137,12 +137,12 @@ fn messages_json(names: &ValueTable, messages: &[Message]) -> Json {
     let mut logs: Map<String, Json> = Map::new();
     for message in messages {
         let log = logs.entry(key_text(names, message.key)).or_insert_with(|| Json::Array(Vec::new()));
-        log.as_array_mut().expect("a list of messages").push(json!([message.offset, names.json(message.value)]));
+        log.as_array_mut().expect("each log is a JSON array").push(json!([message.offset, names.json(message.value)]));
     }
     logs.into()
 }
 
-/// A key as the name of a JSON field.
+/// Formats a key as the name of a JSON field.
 fn key_text(names: &ValueTable, key: Value) -> String {
     match names.scalar(key) {
         Scalar::Text(text) => text.to_string(),
@@ -155,7 +155,7 @@ fn accesses_json(names: &ValueTable, model: Model, accesses: &[Access], results:
     let mut results = results.iter();
     let access_json = |access: &Access| {
         let (function, value) = match access.act {
-            Act::Write(value) => (write_name(model), names.json(value)),
+            Act::Write(value) => (write_access_name(model), names.json(value)),
             Act::Read => match results.next() {
                 Some(ReadResult::Value(value)) => ("r", names.json(*value)),
                 Some(ReadResult::List(values)) => ("r", list_json(names, values)),
@@ -168,7 +168,7 @@ fn accesses_json(names: &ValueTable, model: Model, accesses: &[Access], results:
 }
 
 /// The name of a write access in this model's transactions.
-pub(super) fn write_name(model: Model) -> &'static str {
+pub(super) fn write_access_name(model: Model) -> &'static str {
     if model == Model::ListAppend { "append" } else { "w" }
 }
 

@@ -1,5 +1,6 @@
-//! Builds the edges of the dependency graph. An edge from one transaction to another means that the first must precede the
-//! second. Transactions, keys and versions are identified by their numbers in [`TracedHistory`] and [`Versions`].
+//! Builds the dependency graph of a history (Adya's direct serialization graph). An edge from one transaction to another means
+//! that the first must precede the second. Transactions, keys and versions are identified by their numbers in [`TracedHistory`]
+//! and [`Versions`]. A *chain* is a sequence of versions of one key that are known to be consecutive.
 
 use super::Level;
 use super::key_order::AssumedOrder;
@@ -21,9 +22,9 @@ pub(super) enum EdgeKind {
     /// `a` returned before `b` was invoked.
     RealTime,
     /// `a` is the start node of a transaction, and `b` is its commit node.
-    Within,
-    /// `a` is an auxiliary node, and the edge continues the edge into `a`. Auxiliary nodes connect many transactions to many
-    /// others without a quadratic number of edges.
+    StartToCommit,
+    /// `a` is an auxiliary node, and this edge continues the edge into `a`. An auxiliary node connects two groups of
+    /// transactions with a linear instead of a quadratic number of edges.
     Link,
 }
 
@@ -31,7 +32,7 @@ pub(super) enum EdgeKind {
 pub(super) struct Edge {
     pub(super) from: u32,
     pub(super) to: u32,
-    /// The key of a ww, wr or rw dependency.
+    /// The key of a ww, wr or rw dependency; [`NONE`] for ordering edges.
     pub(super) key: u32,
     pub(super) kind: EdgeKind,
     pub(super) certainty: Certainty,
@@ -44,7 +45,7 @@ pub(super) enum Certainty {
     Known,
     /// The opposite order would create a cycle.
     Forced,
-    /// The edge belongs to one case of a case analysis over two possible orders.
+    /// The edge holds only in one branch of a case analysis over two possible orders.
     Assumed,
     /// The edge follows from the [`KeyOrder`](super::KeyOrder) that the caller assumed.
     KeyOrder,
@@ -77,7 +78,7 @@ impl Layout {
 
 /// A dependency graph as an edge list.
 pub(super) struct Edges {
-    /// Includes the auxiliary nodes, which are numbered after the transactions' nodes.
+    /// Counts the auxiliary nodes too. They are numbered after the nodes of the transactions.
     pub(super) node_count: u32,
     pub(super) list: Vec<Edge>,
 }
@@ -90,7 +91,7 @@ pub(super) fn known_edges(trace: &TracedHistory<'_>, versions: &Versions, level:
         EdgeBuilder { layout, node_count, list: Vec::with_capacity(2 * trace.reads.len() + 4 * transaction_count as usize) };
     if layout == Layout::StartAndCommit {
         for transaction in 0..transaction_count {
-            builder.push(2 * transaction, 2 * transaction + 1, NONE, EdgeKind::Within);
+            builder.push(2 * transaction, 2 * transaction + 1, NONE, EdgeKind::StartToCommit);
         }
     }
     let included = IncludedDependencies { wr: level != Level::ReadUncommitted, rw: level.has_anti_dependencies() };
@@ -118,7 +119,7 @@ pub(super) fn known_edges(trace: &TracedHistory<'_>, versions: &Versions, level:
     Edges { node_count: builder.node_count, list: builder.list }
 }
 
-/// Which dependencies a level considers.
+/// Whether an isolation level includes wr and rw dependencies. Every level includes ww dependencies.
 #[derive(Clone, Copy)]
 struct IncludedDependencies {
     wr: bool,
@@ -148,8 +149,8 @@ impl EdgeBuilder {
         self.node_count - 1
     }
 
-    /// Adds an edge between two transactions. Does nothing if they are the same, or if either is [`NONE`], the writer of initial
-    /// versions.
+    /// Adds an edge between two transactions. Does nothing if they are the same transaction, or if either is [`NONE`], which
+    /// stands for the writer of the initial versions.
     fn add_dependency(&mut self, from: u32, to: u32, key: u32, kind: EdgeKind) {
         if from != to && from != NONE && to != NONE {
             let (from, to) = dependency_nodes(self.layout, from, to, kind);
@@ -168,36 +169,24 @@ impl EdgeBuilder {
             }
             let next_version = versions.next[version as usize];
             if next_version != NONE {
-                self.add_edges_to_next_version(versions, version, next_version, key, included);
+                let next_writer = versions.writer[next_version as usize];
+                self.add_dependency(writer, next_writer, key, EdgeKind::Ww);
+                if included.rw {
+                    for reader in versions.readers(version) {
+                        self.add_dependency(*reader, next_writer, key, EdgeKind::Rw);
+                    }
+                }
             }
         }
         self.add_edges_from_initial_chain(versions, key, included);
     }
 
-    /// Adds the edges from a version's writer and readers to the writer of the next version.
-    fn add_edges_to_next_version(
-        &mut self,
-        versions: &Versions,
-        version: u32,
-        next_version: u32,
-        key: u32,
-        included: IncludedDependencies,
-    ) {
-        let next_writer = versions.writer[next_version as usize];
-        self.add_dependency(versions.writer[version as usize], next_writer, key, EdgeKind::Ww);
-        if included.rw {
-            for reader in versions.readers(version) {
-                self.add_dependency(*reader, next_writer, key, EdgeKind::Rw);
-            }
-        }
-    }
-
-    /// Adds the edges from the chain with the initial version to all other chains of the key.
+    /// Adds the edges from the key's first chain, which starts with the initial version, to all its other chains.
     fn add_edges_from_initial_chain(&mut self, versions: &Versions, key: u32, included: IncludedDependencies) {
         let tail = versions.initial_tails[key as usize];
         // The first writer of each chain. The list is sorted, because versions without a known order are sorted by writer.
         let first_writers: Vec<u32> =
-            versions.open_chains_of(key).iter().map(|chain| versions.writer[chain.head as usize]).collect();
+            versions.unordered_chains_of(key).iter().map(|chain| versions.writer[chain.head as usize]).collect();
         for first_writer in &first_writers {
             self.add_dependency(versions.writer[tail as usize], *first_writer, key, EdgeKind::Ww);
         }
@@ -215,8 +204,8 @@ impl EdgeBuilder {
         }
         let auxiliary = self.add_auxiliary_node();
         for reader in readers {
-            // A reader that also starts a chain would reach itself through the auxiliary node, so it gets a direct edge. This
-            // occurs only in histories that are refuted anyway, so omitting its other edges is harmless.
+            // Through the auxiliary node, a reader that also starts a chain would reach itself, so it gets one direct edge
+            // instead. Omitting its other edges is harmless, because such a history violates the level anyway.
             if first_writers.binary_search(reader).is_ok() {
                 let other_writer = first_writers.iter().find(|first_writer| *first_writer != reader).unwrap_or(reader);
                 self.add_dependency(*reader, *other_writer, key, EdgeKind::Rw);
@@ -237,23 +226,20 @@ impl EdgeBuilder {
         for reads in trace.reads.chunk_by(|read, next| read.reader == next.reader) {
             let mut read_versions: Vec<(u32, u32)> = reads.iter().map(|read| (read.key, versions.version_of(read))).collect();
             read_versions.sort_unstable();
-            let mut seen_writers: Vec<u32> = read_versions
-                .iter()
-                .map(|(_, version)| versions.writer[*version as usize])
-                .filter(|writer| *writer != NONE)
-                .collect();
+            let writers = read_versions.iter().map(|(_, version)| versions.writer[*version as usize]);
+            let mut seen_writers: Vec<u32> = writers.filter(|writer| *writer != NONE).collect();
             seen_writers.sort_unstable();
             seen_writers.dedup();
             for writer in seen_writers {
-                for written in by_writer.group(writer) {
-                    let key = versions.key_of(*written);
+                for written_version in by_writer.group(writer) {
+                    let key = versions.key_of(*written_version);
                     let first = read_versions.partition_point(|(read_key, _)| *read_key < key);
-                    for (_, read) in read_versions[first..].iter().take_while(|(read_key, _)| *read_key == key) {
-                        match versions.compare(*read, *written) {
+                    for (_, read_version) in read_versions[first..].iter().take_while(|(read_key, _)| *read_key == key) {
+                        match versions.compare(*read_version, *written_version) {
                             Some(Ordering::Less) => self.add_dependency(reads[0].reader, writer, key, EdgeKind::Rw),
                             Some(_) => {}
                             None => {
-                                let (from, to) = (writer, versions.writer[*read as usize]);
+                                let (from, to) = (writer, versions.writer[*read_version as usize]);
                                 let (from, to) = dependency_nodes(self.layout, from, to, EdgeKind::Ww);
                                 self.list.push(Edge { from, to, key, kind: EdgeKind::Ww, certainty: Certainty::Forced });
                             }
@@ -264,7 +250,7 @@ impl EdgeBuilder {
         }
     }
 
-    /// Requires that a version that a transaction read and then overwrote directly precedes the transaction's own version.
+    /// Forbids lost updates: if a transaction reads a version and writes the key, its own version must be the next one.
     fn add_cursor_stability_edges(&mut self, trace: &TracedHistory<'_>, versions: &Versions) {
         for reads in trace.reads.chunk_by(|read, next| read.reader == next.reader) {
             for read in reads.iter().filter(|read| read.is_update) {
@@ -275,12 +261,8 @@ impl EdgeBuilder {
                 // If the transaction read two versions of the key, at most one can directly precede its own.
                 let other_version = |other: &&Read| other.key == read.key && other.version != read.version;
                 for other in reads.iter().filter(other_version) {
-                    self.add_dependency(
-                        read.reader,
-                        versions.writer[versions.version_of(other) as usize],
-                        read.key,
-                        EdgeKind::Rw,
-                    );
+                    let other_writer = versions.writer[versions.version_of(other) as usize];
+                    self.add_dependency(read.reader, other_writer, read.key, EdgeKind::Rw);
                 }
             }
         }
@@ -297,9 +279,10 @@ impl EdgeBuilder {
         let AssumedOrder { earlier, later, before, after } = order;
         let (key, next_writer) = (versions.key_of(earlier), versions.writer[later as usize]);
         if next_writer == NONE {
-            // No version precedes the initial one, so this is a contradiction: `after` read the initial version too late.
-            let process = |transaction: u32| trace.history.operations[trace.transactions[transaction as usize] as usize].process;
-            let kind = if process(before) == process(after) { EdgeKind::Process } else { EdgeKind::RealTime };
+            // No version precedes the initial one, so the assumption is already contradicted: `after` read the initial version
+            // after `before` had accessed a newer one. Add the cycle that shows this.
+            let is_same_process = trace.operation(before).process == trace.operation(after).process;
+            let kind = if is_same_process { EdgeKind::Process } else { EdgeKind::RealTime };
             self.push(self.layout.commit_node(before), self.layout.start_node(after), NONE, kind);
             self.add_dependency(versions.writer[earlier as usize], before, key, EdgeKind::Wr);
             return self.add_dependency(after, versions.writer[earlier as usize], key, EdgeKind::Rw);
@@ -318,7 +301,7 @@ impl EdgeBuilder {
 
     /// Adds an edge between successive transactions of each process.
     fn add_session_edges(&mut self, trace: &TracedHistory<'_>) {
-        let process_of = |transaction: u32| trace.history.operations[trace.transactions[transaction as usize] as usize].process;
+        let process_of = |transaction: u32| trace.operation(transaction).process;
         let mut order: Vec<u32> = (0..trace.transactions.len() as u32).collect();
         order.sort_unstable_by_key(|transaction| (process_of(*transaction), *transaction));
         for pair in order.windows(2).filter(|pair| process_of(pair[0]) == process_of(pair[1])) {
@@ -326,13 +309,13 @@ impl EdgeBuilder {
         }
     }
 
-    /// Encodes real-time order in a linear number of edges, with a chain of auxiliary nodes, one per response. Each node follows
-    /// the transactions that had returned by then, and precedes the transactions invoked later.
+    /// Encodes real-time order in a linear number of edges, with a path of auxiliary nodes, one per response. Each such node
+    /// follows the transactions that have returned by that response, and precedes the transactions that are invoked after it.
     fn add_real_time_edges(&mut self, trace: &TracedHistory<'_>) {
-        let operation_of = |transaction: u32| &trace.history.operations[trace.transactions[transaction as usize] as usize];
         let transaction_count = trace.transactions.len() as u32;
-        let mut returns: Vec<(i64, u32)> =
-            (0..transaction_count).filter_map(|transaction| Some((operation_of(transaction).response?, transaction))).collect();
+        let mut returns: Vec<(i64, u32)> = (0..transaction_count)
+            .filter_map(|transaction| Some((trace.operation(transaction).response?, transaction)))
+            .collect();
         returns.sort_unstable();
         let first_auxiliary = self.node_count;
         for (_, transaction) in &returns {
@@ -345,7 +328,7 @@ impl EdgeBuilder {
         // Transactions are sorted by invocation.
         let mut returned_count = 0;
         for transaction in 0..transaction_count {
-            while returns.get(returned_count).is_some_and(|(time, _)| *time < operation_of(transaction).invoke) {
+            while returns.get(returned_count).is_some_and(|(time, _)| *time < trace.operation(transaction).invoke) {
                 returned_count += 1;
             }
             if returned_count > 0 {

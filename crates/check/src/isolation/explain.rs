@@ -1,8 +1,9 @@
-//! Names and describes the anomalies of a history.
+//! Names and describes the anomalies of a history that violates an isolation level.
 //!
-//! A cycle is G0 if all its dependencies are ww (see [`EdgeKind`]), G1c if they are ww and wr, G-single if exactly one is rw,
-//! G-nonadjacent if several are rw but no two of those are adjacent, and G2 otherwise. G0, G1c and G2 are Adya's names. If the
-//! cycle also needs process order or real-time order, the name ends in `-process` or `-realtime`, as in Elle.
+//! The edges of a cycle are write-write (ww), write-read (wr) or read-write (rw) dependencies. A cycle is G0 if it has only ww
+//! edges, G1c if it also has wr edges, G-single if it has exactly one rw edge, G-nonadjacent if it has several but no two are
+//! adjacent, and G2 otherwise. G0, G1c and G2 are Adya's names. If the cycle also needs process order or real-time order, the
+//! name ends in `-process` or `-realtime`, as in Elle. A *chain* is a sequence of consecutive versions of one key.
 
 use super::edges::{Certainty, EdgeKind, Edges, Layout, edges_between_chains, known_edges};
 use super::read::{InvalidRead, TracedHistory};
@@ -17,19 +18,18 @@ use serde_json::{Value as Json, json};
 mod cycles;
 mod describe;
 
-/// A phenomenon that the level forbids.
+/// A phenomenon that the isolation level forbids.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Anomaly {
     pub(super) name: String,
     /// The ids of the transactions involved.
     pub(super) transactions: Vec<i64>,
     pub(super) edges: Vec<Json>,
-    /// The human-readable description.
-    pub(super) text: String,
+    pub(super) description: String,
 }
 
 impl Anomaly {
-    /// The anomaly as JSON, for the facts of the judgement.
+    /// The anomaly as JSON, for the machine-readable part of the judgement.
     pub(super) fn json(&self) -> Json {
         json!({ "name": self.name, "transactions": self.transactions, "edges": self.edges })
     }
@@ -58,7 +58,6 @@ impl CycleClass {
         }
     }
 
-    /// The classes that a level forbids.
     fn forbidden_by(level: Level) -> &'static [CycleClass] {
         match level {
             Level::ReadUncommitted => &CycleClass::ALL[..1],
@@ -70,7 +69,7 @@ impl CycleClass {
     }
 }
 
-/// The names of anomalies, the most severe first. A cycle's name may have a suffix.
+/// The names of anomalies, the most severe first. They are matched as prefixes, because a cycle's name may have a suffix.
 const BY_SEVERITY: [&str; 13] = [
     "garbage-read",
     "duplicates",
@@ -90,8 +89,8 @@ const BY_SEVERITY: [&str; 13] = [
 /// The step budget for building evidence. A step is an edge visited in the search for short cycles.
 const STEPS_MAX: u64 = 50_000_000;
 
-/// Returns one example of each kind of anomaly, the most severe first. The result is never empty, because the history was
-/// refuted.
+/// Returns one example of each kind of anomaly, the most severe first. `refutation` is the solver's proof that the level is
+/// violated, so the result is never empty.
 pub(super) fn describe_anomalies(
     trace: &TracedHistory<'_>,
     versions: &Versions,
@@ -110,20 +109,20 @@ pub(super) fn describe_anomalies(
     }
     anomalies.extend(cycles.iter().map(|(class, cycle)| describer.describe_cycle(&name_cycle(*class, cycle), cycle)));
     anomalies.extend(versions.lost_updates.first().map(|update| describe_lost_update(trace, update, &describer)));
-    if !refutation.open.is_empty() && anomalies.is_empty() {
+    if !refutation.undecided.is_empty() && anomalies.is_empty() {
         let mut cases = CaseAnalysis { trace, versions, level, describer: &describer, budget };
         anomalies.push(cases.describe(refutation));
     }
     if anomalies.is_empty() {
-        // The search for short cycles in a large graph may stop early.
-        let text = "cycle: the transactions have a cyclic dependency, but it is too long to show".to_string();
-        anomalies.push(Anomaly { name: "cycle".into(), transactions: Vec::new(), edges: Vec::new(), text });
+        // In a large graph, the search for short cycles may have run out of budget.
+        let description = "cycle: the dependencies of the transactions form a cycle that is too long to show".to_string();
+        anomalies.push(Anomaly { name: "cycle".into(), transactions: Vec::new(), edges: Vec::new(), description });
     }
     anomalies.sort_by_key(|anomaly| BY_SEVERITY.iter().position(|name| anomaly.name.starts_with(name)));
     anomalies
 }
 
-/// States that the first chain of versions precedes the second, and on what grounds.
+/// (earlier chain, later chain, the reason for this order).
 type ChainOrder = (Chain, Chain, Certainty);
 
 fn forced_orders(refutation: &Refutation) -> Vec<ChainOrder> {
@@ -176,18 +175,18 @@ fn describe_lost_update(trace: &TracedHistory<'_>, lost_update: &LostUpdate, des
     let key = trace.keys[key as usize].name;
     let read_value = describer.describe_version(first, key, version);
     let key_name = trace.history.names.describe(key);
-    let text = format!(
-        "lost update: T{first_id} and T{second_id} both read {read_value} of {key_name} and then wrote {key_name}: neither saw the other's write"
+    let description = format!(
+        "lost update: T{first_id} and T{second_id} both read {read_value} of {key_name} and then wrote {key_name}, so neither saw the other's write"
     );
     let edge = |from: i64, to: i64| {
-        let text = format!("T{from} read {key_name} without T{to}'s write (rw)");
+        let text = format!("T{from} read {key_name} without seeing T{to}'s write (rw)");
         json!({ "from": from, "to": to, "kind": "rw", "key": trace.history.names.json(key), "text": text })
     };
     Anomaly {
         name: "lost-update".into(),
         transactions: vec![first_id, second_id],
         edges: vec![edge(first_id, second_id), edge(second_id, first_id)],
-        text,
+        description,
     }
 }
 
@@ -200,8 +199,8 @@ struct CaseAnalysis<'b, 'a> {
     budget: Budget<'b>,
 }
 
-/// The maximum number of open choices for which all cases are shown. Each choice doubles the number of cases.
-const CHOICES_MAX: usize = 3;
+/// The maximum number of undecided pairs for which all cases are shown. Each pair doubles the number of cases.
+const PAIRS_SHOWN_MAX: usize = 3;
 
 /// The evidence accumulated over all cases.
 #[derive(Default)]
@@ -217,37 +216,37 @@ struct CaseEvidence {
 impl CaseAnalysis<'_, '_> {
     fn describe(&mut self, refutation: &Refutation) -> Anomaly {
         let mut cases = CaseEvidence::default();
-        let shown_pairs = &refutation.open[..refutation.open.len().min(CHOICES_MAX)];
-        if refutation.open.len() <= CHOICES_MAX && self.budget.spend(0).is_ok() {
+        let shown_pairs = &refutation.undecided[..refutation.undecided.len().min(PAIRS_SHOWN_MAX)];
+        if refutation.undecided.len() <= PAIRS_SHOWN_MAX && self.budget.spend(0).is_ok() {
             self.describe_choice(&mut forced_orders(refutation), shown_pairs, 1, &mut cases);
         }
         let pairs: Vec<String> = shown_pairs.iter().map(|pair| self.describe_pair(pair)).collect();
-        let hidden_count = refutation.open.len() - shown_pairs.len();
-        let suffix = if hidden_count > 0 { format!(", and {hidden_count} more such pairs") } else { String::new() };
-        for (first, second) in &refutation.open {
+        let hidden_count = refutation.undecided.len() - shown_pairs.len();
+        let suffix = if hidden_count > 0 { format!(", and {hidden_count} more") } else { String::new() };
+        for (first, second) in &refutation.undecided {
             cases.transactions.extend([self.writer_id(first.head), self.writer_id(second.head)]);
         }
         cases.transactions.sort_unstable();
         cases.transactions.dedup();
         let name = if cases.name.is_empty() { "cycle".to_string() } else { cases.name };
-        let text = format!("{name}: every order of {}{suffix} leads to a cycle{}", pairs.join(", and "), cases.text);
-        Anomaly { name, transactions: cases.transactions, edges: cases.edges, text }
+        let description = format!("{name}: every order of {}{suffix} leads to a cycle{}", pairs.join(", and "), cases.text);
+        Anomaly { name, transactions: cases.transactions, edges: cases.edges, description }
     }
 
-    /// Describes both orders of the first open pair. If an order alone creates no cycle, recurses into the next pair.
+    /// Describes both orders of the first undecided pair. If an order creates no cycle by itself, recurses into the next pair.
     fn describe_choice(
         &mut self,
         orders: &mut Vec<ChainOrder>,
-        open_pairs: &[(Chain, Chain)],
+        undecided_pairs: &[(Chain, Chain)],
         depth: usize,
         cases: &mut CaseEvidence,
     ) {
-        let Some(((chain, other_chain), rest)) = open_pairs.split_first() else { return };
+        let Some(((chain, other_chain), rest)) = undecided_pairs.split_first() else { return };
         for (first, second) in [(chain, other_chain), (other_chain, chain)] {
             orders.push((*first, *second, Certainty::Assumed));
             let (first_writer, second_writer) = (self.writer_id(first.tail), self.writer_id(second.head));
             let key = self.key_name(first);
-            cases.text += &format!("\n{}if T{first_writer} wrote {key} before T{second_writer}:", "  ".repeat(depth));
+            cases.text += &format!("\n{}if T{first_writer} wrote {key} before T{second_writer} did:", "  ".repeat(depth));
             let edges = edges_with_orders(self.trace, self.versions, self.level, orders);
             match find_cycles(self.trace, &edges, self.level, &mut self.budget).into_iter().next() {
                 Some((class, cycle)) => self.add_case(class, &cycle, depth, cases),
@@ -259,7 +258,7 @@ impl CaseAnalysis<'_, '_> {
 
     fn add_case(&self, class: CycleClass, cycle: &[CycleEdge], depth: usize, cases: &mut CaseEvidence) {
         let anomaly = self.describer.describe_cycle(&name_cycle(class, cycle), cycle);
-        cases.text += &format!(" {}", anomaly.text.replace('\n', &format!("\n{}", "  ".repeat(depth))));
+        cases.text += &format!(" {}", anomaly.description.replace('\n', &format!("\n{}", "  ".repeat(depth))));
         cases.edges.extend(anomaly.edges);
         cases.transactions.extend(anomaly.transactions);
         if cases.class.is_none_or(|least_severe| least_severe < class) {

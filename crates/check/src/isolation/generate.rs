@@ -1,23 +1,23 @@
-//! Generates histories for tests by simulating databases with different isolation levels. Many of the histories are then
-//! corrupted at random.
+//! Generates transaction histories for tests by simulating databases with different isolation levels. About half of the small
+//! histories are then corrupted at random.
 
 use super::oracle::{Store, read_key, write_key};
 use crate::history::{Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, Value};
 use crate::test_random::TestRandom;
 use crate::testing::HistoryBuilder;
 
-/// The isolation of the simulated database.
+/// How the simulated database isolates transactions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum DatabaseKind {
     /// Executes transactions one after the other.
     Serial,
     /// Reads from a snapshot taken at the start, and aborts if another transaction has written one of its keys since then.
     Snapshot,
-    /// Like `Snapshot`, but reads an older state.
+    /// Like `Snapshot`, but the snapshot is a randomly chosen earlier state.
     OldSnapshot,
     /// Each access sees the latest committed state.
     ReadCommitted,
-    /// Each access sees any committed state.
+    /// Each access sees a randomly chosen committed state.
     Random,
 }
 
@@ -38,7 +38,7 @@ struct Generator {
     history: History,
     database_kind: DatabaseKind,
     size: Size,
-    /// Whether several writes may write the same value.
+    /// Whether different writes may use the same value.
     repeats_values: bool,
     /// The committed states, the oldest first.
     states: Vec<Store>,
@@ -47,8 +47,8 @@ struct Generator {
     values_written: i64,
 }
 
-/// A transaction that has not ended.
 struct OpenTransaction {
+    /// The index in the history's operations.
     operation: usize,
     accesses: Vec<Access>,
     /// The index of the state at which the transaction started; `usize::MAX` before it starts.
@@ -57,11 +57,13 @@ struct OpenTransaction {
     snapshot: Store,
     own_writes: Vec<Access>,
     results: Vec<ReadResult>,
+    /// The number of accesses executed so far.
     executed_count: usize,
-    is_committed: bool,
+    /// Whether the transaction has committed or aborted. Only the response is then still pending.
+    is_finished: bool,
 }
 
-/// Generates a small history, possibly with errors.
+/// Generates a small history that may contain anomalies.
 pub(super) fn history(model: Model, seed: u64) -> History {
     let mut random = TestRandom::new(seed);
     let size = Size {
@@ -84,7 +86,7 @@ pub(super) fn history(model: Model, seed: u64) -> History {
     generator.history
 }
 
-/// Generates a history of a correct database: snapshot-isolated or serial.
+/// Generates a history of a correct database, which is snapshot-isolated if `is_snapshot` and serial otherwise.
 pub(super) fn correct_history(model: Model, size: Size, is_snapshot: bool, seed: u64) -> History {
     let database_kind = if is_snapshot { DatabaseKind::Snapshot } else { DatabaseKind::Serial };
     let mut generator = Generator::new(model, size, database_kind, TestRandom::new(seed));
@@ -122,7 +124,7 @@ impl Generator {
                 }
                 None => {}
                 Some(mut transaction) => {
-                    if transaction.is_committed {
+                    if transaction.is_finished {
                         if self.end_transaction(transaction, time) {
                             processes[slot] += process_count as i64;
                         }
@@ -157,7 +159,7 @@ impl Generator {
             own_writes: Vec::new(),
             results: Vec::new(),
             executed_count: 0,
-            is_committed: false,
+            is_finished: false,
         }
     }
 
@@ -222,9 +224,9 @@ impl Generator {
         }
     }
 
-    /// Commits a transaction. Under snapshot isolation it aborts if another transaction wrote the same keys since its start.
+    /// Tries to commit. Under snapshot isolation, the transaction aborts if a concurrent one has written any of its keys.
     fn commit(&mut self, transaction: &mut OpenTransaction) {
-        transaction.is_committed = true;
+        transaction.is_finished = true;
         let keys: Vec<Value> = transaction.own_writes.iter().map(|access| access.key).collect();
         let later_commits = &self.commits[transaction.start_state.min(self.commits.len())..];
         let is_snapshot = matches!(self.database_kind, DatabaseKind::Snapshot | DatabaseKind::OldSnapshot);
@@ -266,7 +268,7 @@ impl Generator {
         }
     }
 
-    /// Delivers or loses the response. Returns `true` if the outcome is unknown, in which case a new process replaces the client.
+    /// Delivers or drops the response. Returns `true` if the outcome is unknown; the client then continues as a new process.
     fn end_transaction(&mut self, transaction: OpenTransaction, time: i64) -> bool {
         let is_response_lost = self.random.one_in(12);
         let operation = &mut self.history.operations[transaction.operation];

@@ -6,7 +6,7 @@ use super::read::NONE;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// The edges grouped by source node.
+/// Stores the edges grouped by source node.
 pub(super) struct Graph {
     /// For each node, the indices of its outgoing edges in the edge list passed to [`Graph::new`].
     edges: Groups,
@@ -43,7 +43,7 @@ impl Graph {
         degrees
     }
 
-    /// A topological order; `None` if there is a cycle (Kahn 1962).
+    /// Returns a topological order, or `None` if there is a cycle (Kahn 1962).
     pub(super) fn topological_order(&self) -> Option<Vec<u32>> {
         let mut in_degrees = self.in_degrees();
         let mut order: Vec<u32> = (0..self.node_count()).filter(|node| in_degrees[*node as usize] == 0).collect();
@@ -60,7 +60,7 @@ impl Graph {
         (order.len() == self.node_count() as usize).then_some(order)
     }
 
-    /// A topological order that always takes the ready node with the smallest `time`; `None` if there is a cycle.
+    /// Like [`Graph::topological_order`], but always takes the ready node with the smallest `time` next.
     pub(super) fn topological_order_by(&self, time: impl Fn(u32) -> i64) -> Option<Vec<u32>> {
         let mut in_degrees = self.in_degrees();
         let ready = (0..self.node_count()).filter(|node| in_degrees[*node as usize] == 0);
@@ -78,9 +78,9 @@ impl Graph {
         (order.len() == self.node_count() as usize).then_some(order)
     }
 
-    /// The strongly connected component of each node, or [`NONE`] if the node is on no cycle (Tarjan 1972). `petgraph` is not
-    /// used, because its implementations either recurse, which overflows the stack on long histories, or double the time for
-    /// refuted histories.
+    /// Returns the strongly connected component of each node, or [`NONE`] if the node is on no cycle (Tarjan 1972). The
+    /// implementations in `petgraph` do not fit: they either recurse, which overflows the stack on long histories, or double the
+    /// time to check a history with a violation.
     pub(super) fn components(&self) -> Vec<u32> {
         let mut search = ComponentSearch {
             discovery_index: vec![NONE; self.node_count() as usize],
@@ -109,7 +109,7 @@ struct ComponentSearch {
     low_link: Vec<u32>,
     component: Vec<u32>,
     is_on_stack: Vec<bool>,
-    /// The nodes whose component is not complete.
+    /// The visited nodes that are not yet assigned to a component.
     stack: Vec<u32>,
     discovered_count: u32,
 }
@@ -148,10 +148,10 @@ impl ComponentSearch {
 
     /// Pops a complete component off the stack. A component of one node is not a cycle, because the graph has no self-loops.
     fn finish_component(&mut self, root: u32) {
-        let is_single = self.stack.last() == Some(&root);
+        let is_singleton = self.stack.last() == Some(&root);
         while let Some(node) = self.stack.pop() {
             self.is_on_stack[node as usize] = false;
-            if !is_single {
+            if !is_singleton {
                 self.component[node as usize] = root;
             }
             if node == root {

@@ -31,7 +31,7 @@ impl Groups {
         self.offsets.len() as u32 - 1
     }
 
-    /// The items of a group, as indices in `items`.
+    /// The range of `items` that holds a group.
     pub(super) fn range(&self, group: u32) -> Range<usize> {
         self.offsets[group as usize] as usize..self.offsets[group as usize + 1] as usize
     }

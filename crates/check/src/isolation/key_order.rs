@@ -2,21 +2,21 @@
 //! version order, but a read of a register does not. The stronger the assumption, the more violations the checker finds in the
 //! same history.
 
-use super::read::{NONE, TracedHistory};
+use super::read::{NONE, Read, TracedHistory};
 use super::versions::Versions;
 
 /// What the checker assumes about the order of each register's versions. Each variant implies the variants before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub enum KeyOrder {
-    /// No assumption: every order is considered.
+    /// Assumes nothing: the version order is left open, and the checker considers every possible order.
     #[default]
     Open,
     /// A transaction that reads a version and writes the key creates a later version (Elle: `wfr-keys`).
     WritesFollowReads,
     /// The versions that a process reads or writes never go backwards (Elle: `sequential-keys`).
     Sequential,
-    /// Each key by itself is linearizable: a version that was read or written before a transaction began is no later than the
-    /// versions that the transaction reads or writes (Elle: `linearizable-keys`).
+    /// Each key is linearizable on its own: a transaction never accesses an older version than any transaction that returned
+    /// before it began (Elle: `linearizable-keys`).
     Linearizable,
 }
 
@@ -55,13 +55,13 @@ impl KeyOrder {
         KeyOrder::ALL.into_iter().find(|order| order.name() == name)
     }
 
-    /// The assumption in one sentence.
+    /// Describes the assumption in one sentence, for reports.
     pub(super) fn rule(self) -> Option<&'static str> {
         match self {
             KeyOrder::Open => None,
             KeyOrder::WritesFollowReads => Some("a transaction that reads a version and writes the key creates a later version"),
-            KeyOrder::Sequential => Some("the versions of a key that a process sees never go backwards"),
-            KeyOrder::Linearizable => Some("each key by itself is linearizable"),
+            KeyOrder::Sequential => Some("a process never sees an older version of a key after a newer one"),
+            KeyOrder::Linearizable => Some("each key is linearizable on its own"),
         }
     }
 
@@ -70,11 +70,9 @@ impl KeyOrder {
         if self == KeyOrder::Open {
             return Vec::new();
         }
-        let mut accesses: Vec<VersionAccess> = trace
-            .reads
-            .iter()
-            .map(|read| VersionAccess { version: versions.version_of(read), transaction: read.reader, is_write: false })
-            .collect();
+        let as_access =
+            |read: &Read| VersionAccess { version: versions.version_of(read), transaction: read.reader, is_write: false };
+        let mut accesses: Vec<VersionAccess> = trace.reads.iter().map(as_access).collect();
         let written = versions.writer.iter().zip(0..).filter(|(writer, _)| **writer != NONE);
         accesses.extend(written.map(|(writer, version)| VersionAccess { version, transaction: *writer, is_write: true }));
         let mut orders = orders_in_sessions(self, trace, versions, &mut accesses);
@@ -97,11 +95,10 @@ fn orders_in_sessions(
 ) -> Vec<AssumedOrder> {
     let session = |access: &VersionAccess| match key_order {
         KeyOrder::WritesFollowReads => i64::from(access.transaction),
-        _ => trace.history.operations[trace.transactions[access.transaction as usize] as usize].process,
+        _ => trace.operation(access.transaction).process,
     };
     let group = |access: &VersionAccess| (versions.key_of(access.version), session(access));
-    // Within a transaction, reads sort before the write, because it reads other transactions' versions only before it writes the
-    // key.
+    // Within a transaction, reads sort before the write: once it has written a key, it reads only its own version.
     accesses.sort_by_cached_key(|access| (group(access), access.transaction, access.is_write, access.version));
     let order = |pair: &[VersionAccess]| AssumedOrder {
         earlier: pair[0].version,
@@ -114,7 +111,7 @@ fn orders_in_sessions(
 
 /// The earliest response and the latest invocation among the transactions that accessed a version, each as (time, transaction).
 #[derive(Clone, Copy)]
-struct Lifetime {
+struct AccessTimes {
     version: u32,
     first_response: (i64, u32),
     last_invoke: (i64, u32),
@@ -123,24 +120,24 @@ struct Lifetime {
 /// Orders two versions if a transaction that accessed the first returned before a transaction that accessed the second was
 /// invoked.
 fn orders_in_real_time(trace: &TracedHistory<'_>, versions: &Versions, accesses: &[VersionAccess]) -> Vec<AssumedOrder> {
-    let unaccessed = |version| Lifetime { version, first_response: (i64::MAX, NONE), last_invoke: (i64::MIN, NONE) };
-    let mut lifetimes: Vec<Lifetime> = (0..versions.writer.len() as u32).map(unaccessed).collect();
+    let unaccessed = |version| AccessTimes { version, first_response: (i64::MAX, NONE), last_invoke: (i64::MIN, NONE) };
+    let mut access_times: Vec<AccessTimes> = (0..versions.writer.len() as u32).map(unaccessed).collect();
     for VersionAccess { version, transaction, .. } in accesses {
-        let operation = &trace.history.operations[trace.transactions[*transaction as usize] as usize];
-        let lifetime = &mut lifetimes[*version as usize];
-        lifetime.first_response = lifetime.first_response.min((operation.response.unwrap_or(i64::MAX), *transaction));
-        lifetime.last_invoke = lifetime.last_invoke.max((operation.invoke, *transaction));
+        let operation = trace.operation(*transaction);
+        let times = &mut access_times[*version as usize];
+        times.first_response = times.first_response.min((operation.response.unwrap_or(i64::MAX), *transaction));
+        times.last_invoke = times.last_invoke.max((operation.invoke, *transaction));
     }
     let mut orders = Vec::new();
     for key in 0..trace.keys.len() as u32 {
         let range = versions.versions_of(key);
-        let by_response = &mut lifetimes[range.start as usize..range.end as usize];
-        by_response.sort_by_key(|lifetime| lifetime.first_response);
+        let by_response = &mut access_times[range.start as usize..range.end as usize];
+        by_response.sort_by_key(|times| times.first_response);
         // For each prefix of `by_response`, the indices of the two versions with the latest `last_invoke`.
-        let mut latest: Vec<[usize; 2]> = Vec::with_capacity(by_response.len());
+        let mut latest_two: Vec<[usize; 2]> = Vec::with_capacity(by_response.len());
         for index in 0..by_response.len() {
-            let [first, second] = latest.last().copied().unwrap_or([index; 2]);
-            latest.push(match by_response[index].last_invoke {
+            let [first, second] = latest_two.last().copied().unwrap_or([index; 2]);
+            latest_two.push(match by_response[index].last_invoke {
                 invoked_at if invoked_at >= by_response[first].last_invoke => [index, first],
                 invoked_at if invoked_at >= by_response[second].last_invoke || first == second => [first, index],
                 _ => [first, second],
@@ -150,7 +147,8 @@ fn orders_in_real_time(trace: &TracedHistory<'_>, versions: &Versions, accesses:
             // The first `preceding_count` versions precede `later`. They may include `later` itself.
             let preceding_count = by_response.partition_point(|earlier| earlier.first_response.0 < later.last_invoke.0);
             let Some(last) = preceding_count.checked_sub(1) else { continue };
-            let Some(nearest) = latest[last].into_iter().find(|other| *other != index) else { continue };
+            // `nearest` is the predecessor with the latest `last_invoke`, other than `later` itself.
+            let Some(nearest) = latest_two[last].into_iter().find(|other| *other != index) else { continue };
             // Versions whose `first_response` is before the `last_invoke` of `nearest` precede `nearest`, so they precede `later`
             // by transitivity.
             let is_direct = |other: &usize| by_response[*other].first_response.0 >= by_response[nearest].last_invoke.0;

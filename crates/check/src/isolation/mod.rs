@@ -18,19 +18,19 @@
 //! strictly before the other was invoked.
 //!
 //! A history satisfies a level if it does so for some resolution of the following unknowns:
-//! - Which transactions committed. Successful ones did; failed ones did not. An unknown outcome counts as a commit if a committed
-//!   transaction read the writes, and is ignored otherwise. *Read uncommitted* allows reads of uncommitted writes, so it always
-//!   ignores transactions with unknown outcomes.
+//! - Which transactions committed. Successful transactions did, and failed ones did not. A transaction with an unknown outcome
+//!   counts as committed if a committed transaction read its writes, and is ignored otherwise. *Read uncommitted* allows reads of
+//!   uncommitted writes, so it always ignores such transactions.
 //! - The order of a key's versions. Lists reveal it (Kingsbury and Alvaro, "Elle", VLDB 2020), except for versions that no
-//!   transaction read; these come last in any order. For registers only the initial version is known to be first. An open order
-//!   is a choice between two sets of edges, which gives a polygraph (Papadimitriou, "The serializability of concurrent database
-//!   updates", JACM 1979), as in Cobra (OSDI 2020), PolySI (VLDB 2023) and Viper (EuroSys 2023).
-//! - Which transaction wrote a value that several transactions wrote.
+//!   transaction read; these come last in any order. For registers only the initial version is known to be first. Each unknown
+//!   order is a choice between two sets of edges, which gives a polygraph (Papadimitriou, "The serializability of concurrent
+//!   database updates", JACM 1979), as in Cobra (OSDI 2020), PolySI (VLDB 2023) and Viper (EuroSys 2023).
+//! - Which write a read saw, if several transactions wrote the same value.
 //!
 //! The level is satisfied if and only if no read is invalid, no update is lost, and the dependency graph has no cycle. For
-//! snapshot isolation each transaction has a start and a commit node: write and read dependencies (ww, wr), sessions and real
-//! time lead from commit to start, anti-dependencies (rw) from start to commit. For other levels each transaction is one node.
-//! Parallel snapshot isolation allows cycles with two anti-dependencies or more, so it has a solver of its own.
+//! snapshot isolation each transaction has a start node and a commit node. Write and read dependencies (ww, wr), process order
+//! and real-time order lead from a commit to a start; anti-dependencies (rw) lead from a start to a commit. For other levels each
+//! transaction is one node. Parallel snapshot isolation allows cycles with several anti-dependencies, so it has its own solver.
 //!
 //! [`KeyOrder`] adds assumptions about the versions of each key.
 
@@ -75,11 +75,11 @@ pub enum Level {
     RepeatableRead,
     /// Like snapshot isolation, but transactions that do not see each other may become visible in different orders.
     ParallelSnapshotIsolation,
-    /// Each transaction reads a snapshot; of two concurrent writers of a key only one commits.
+    /// Each transaction reads from a snapshot, and only one of two concurrent writers of a key commits.
     SnapshotIsolation,
     /// Snapshot isolation in which each snapshot contains the earlier transactions of the process.
     StrongSessionSnapshotIsolation,
-    /// Snapshot isolation in which each snapshot contains all transactions that ended before it.
+    /// Snapshot isolation in which each snapshot contains all transactions that returned before it was taken.
     StrongSnapshotIsolation,
     /// PL-3: a serial order explains all reads.
     Serializable,
@@ -122,7 +122,7 @@ impl Level {
         }
     }
 
-    /// Whether transactions have separate start and commit points.
+    /// Whether the level is a form of snapshot isolation in which each transaction has separate start and commit points.
     fn is_snapshot(self) -> bool {
         use Level::*;
         matches!(self, SnapshotIsolation | StrongSessionSnapshotIsolation | StrongSnapshotIsolation)
@@ -162,7 +162,7 @@ pub fn judge(history: &History, level: Level, budget: &mut Budget<'_>) -> Judgem
 /// Like [`judge`], with an assumption about the version order of each register. Lists need none, because their reads reveal the
 /// order.
 pub fn judge_with_key_order(history: &History, level: Level, key_order: KeyOrder, budget: &mut Budget<'_>) -> Judgement {
-    assert!(MODELS.contains(&history.model), "not a history of transactions");
+    assert!(MODELS.contains(&history.model), "isolation levels apply only to histories of transactions");
     if let Some(mismatch) = read::find_wrong_result_count(history) {
         return Judgement::from(Verdict::Violation(mismatch));
     }
@@ -184,31 +184,31 @@ pub fn judge_with_key_order(history: &History, level: Level, key_order: KeyOrder
             let mut trace = read::trace_history(history, level, &mut choices);
             trace.key_order = key_order;
             ambiguity = trace.ambiguity.clone().or(ambiguity.take());
-            find_anomalies(&trace, level, first_anomalies.is_none(), budget).map(|found| (found, trace.transactions.len()))
+            find_anomalies(&trace, level, first_anomalies.is_none(), budget).map(|outcome| (outcome, trace.transactions.len()))
         });
-        let (found, committed_count) = match result {
+        let (outcome, committed_count) = match result {
             Err(exhausted) => break unknown_judgement(level, &ambiguity, &exhausted),
-            Ok(found) => found,
+            Ok(outcome) => outcome,
         };
-        let Some(anomalies) = found else {
+        let Some(anomalies) = outcome else {
             break Judgement::from(Verdict::Ok).with_fact("transactions", committed_count);
         };
-        let is_first = first_anomalies.is_none();
+        let is_first_choice = first_anomalies.is_none();
         let (anomalies, first_committed_count) = first_anomalies.get_or_insert((anomalies, committed_count));
         if !choices.next_combination() {
             let judgement = violation_judgement(level, anomalies, ambiguity.as_deref());
             break judgement.with_fact("transactions", *first_committed_count);
         }
-        // Try a shortcut before enumerating further choices: the search for an execution covers all possible writers at once.
-        if is_first && history.model == Model::RwRegister && witness::find_execution(history, level, key_order, budget) {
+        // Before enumerating more choices, try a shortcut: a search for an execution covers all possible writers at once.
+        if is_first_choice && history.model == Model::RwRegister && witness::find_execution(history, level, key_order, budget) {
             break Judgement::from(Verdict::Ok).with_fact("transactions", committed_count);
         }
     };
     judgement.with_fact("inference", assumptions(history.model, level, key_order)).with_fact("steps", budget.steps())
 }
 
-/// A fast path for lists: checks strict serializability, which implies every other level, on a small budget. It is often quicker,
-/// because real time leaves fewer choices open. Returns the number of committed transactions if the level holds.
+/// A fast path for lists: checks strict serializability, which implies every other level, on a small budget. This is often
+/// quicker, because real time leaves fewer orders undecided. Returns the number of committed transactions if the check passes.
 fn try_strict_serializable(history: &History, budget: &mut Budget<'_>) -> Option<usize> {
     const STEPS_PER_TRANSACTION: u64 = 64;
     let mut trial_budget = budget.sub_budget(STEPS_PER_TRANSACTION * history.operations.len() as u64);
@@ -240,27 +240,27 @@ fn find_anomalies(
     Ok(Some(if needs_evidence { explain::describe_anomalies(trace, &versions, level, &refutation, budget) } else { Vec::new() }))
 }
 
-/// The judgement if the budget is exhausted.
+/// Builds the *unknown* judgement for an exhausted budget.
 fn unknown_judgement(level: Level, ambiguity: &Option<String>, exhausted: &Exhausted) -> Judgement {
     let text = match ambiguity {
         Some(ambiguity) => {
-            format!("{ambiguity}, so some reads have several possible writers, and {exhausted} before all were tried")
+            format!("{ambiguity}, so some reads have several possible writers, and not all were tried: {exhausted}")
         }
-        None => format!("{exhausted} before it was known whether some order of the writes is {}", level.name()),
+        None => format!("{exhausted}; it is undecided whether some order of the writes satisfies {}", level.name()),
     };
     Judgement::from(Verdict::Unknown(text))
 }
 
-/// The judgement if every choice of writers has anomalies.
+/// Builds the judgement for a history in which every choice of writers leads to anomalies.
 fn violation_judgement(level: Level, anomalies: &[Anomaly], ambiguity: Option<&str>) -> Judgement {
     let names: Vec<&str> = anomalies.iter().map(|anomaly| &*anomaly.name).collect();
     let mut text = format!("not {}: {}", level.name(), names.join(", "));
     if let Some(ambiguity) = ambiguity {
-        text += &format!("\n{ambiguity}; every choice of writer leads to an anomaly, such as");
+        text += &format!("\n{ambiguity}; every possible writer leads to an anomaly, for example:");
     }
     for anomaly in anomalies {
         text += "\n";
-        text += &anomaly.text;
+        text += &anomaly.description;
     }
     let facts: Vec<Json> = anomalies.iter().map(Anomaly::json).collect();
     Judgement::from(Verdict::Violation(text)).with_fact("anomalies", facts)

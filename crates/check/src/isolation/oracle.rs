@@ -1,8 +1,8 @@
-//! A brute-force oracle for tests. It uses no dependency graph, and applies the definition of each level to every possible
-//! execution of a few transactions.
+//! A brute-force oracle for tests of the isolation checker. It uses no dependency graph, and instead applies the definition of
+//! each level to every possible execution of a few transactions.
 //!
-//! Serializable levels execute the transactions serially in every order. Snapshot isolation simulates such a database for every
-//! order of starts and commits. The weak levels try every order of the transactions as the version order.
+//! For serializable levels, it executes the transactions serially in every order. For snapshot isolation, it simulates a database
+//! for every order of starts and commits. For the weaker levels, it tries every order of the transactions as the version order.
 
 use super::Level;
 use crate::history::{Access, Act, History, Init, Model, Operation, Outcome, ReadResult, Value, read_results};
@@ -25,7 +25,7 @@ pub(super) fn holds(history: &History, level: Level) -> bool {
         level if level.is_snapshot() => oracle.snapshot_run_exists(&SnapshotRun {
             store: oracle.initial_store(),
             has_started: vec![false; history.operations.len()],
-            commits: BTreeSet::new(),
+            committed: BTreeSet::new(),
             commits_since_start: vec![BTreeSet::new(); history.operations.len()],
         }),
         _ => oracle.serial_order_exists(&BTreeSet::new(), &oracle.initial_store()),
@@ -62,7 +62,8 @@ struct Oracle<'a> {
 struct SnapshotRun {
     store: Store,
     has_started: Vec<bool>,
-    commits: BTreeSet<usize>,
+    /// The transactions that have committed.
+    committed: BTreeSet<usize>,
     /// For each transaction, the transactions that committed after it started.
     commits_since_start: Vec<BTreeSet<usize>>,
 }
@@ -115,11 +116,12 @@ impl Oracle<'_> {
             .all(|other| !self.operation(other).is_ok() || executed.contains(&other) || !self.must_precede(other, index))
     }
 
+    /// Whether every successful transaction is in `executed`.
     fn is_complete(&self, executed: &BTreeSet<usize>) -> bool {
         self.indices().all(|index| !self.operation(index).is_ok() || executed.contains(&index))
     }
 
-    /// Whether the remaining transactions have a serial order.
+    /// Whether the transactions that are not in `executed` have a serial order that starts from `store`.
     fn serial_order_exists(&self, executed: &BTreeSet<usize>, store: &Store) -> bool {
         let can_be_next = |index: &usize| {
             !executed.contains(index) && self.operation(*index).outcome != Outcome::Fail && self.can_begin(*index, executed)
@@ -132,13 +134,13 @@ impl Oracle<'_> {
             })
     }
 
-    /// Whether the remaining transactions have an order of starts and commits.
+    /// Whether some order of starts and commits completes `run`.
     fn snapshot_run_exists(&self, run: &SnapshotRun) -> bool {
-        self.is_complete(&run.commits)
+        self.is_complete(&run.committed)
             || self.indices().any(|index| {
                 let mut next_run = run.clone();
                 let is_possible = match run.has_started[index] {
-                    _ if run.commits.contains(&index) => false,
+                    _ if run.committed.contains(&index) => false,
                     false => self.start(index, &mut next_run),
                     true => self.commit(index, &mut next_run),
                 };
@@ -153,7 +155,9 @@ impl Oracle<'_> {
     /// Starts a transaction if its reads match the current store. Returns whether it could start.
     fn start(&self, index: usize, run: &mut SnapshotRun) -> bool {
         let operation = self.operation(index);
-        if operation.outcome == Outcome::Fail || !self.can_begin(index, &run.commits) || self.execute(index, &run.store).is_none()
+        if operation.outcome == Outcome::Fail
+            || !self.can_begin(index, &run.committed)
+            || self.execute(index, &run.store).is_none()
         {
             return false;
         }
@@ -162,7 +166,7 @@ impl Oracle<'_> {
         !self.keys_written(index).is_empty() || operation.is_ok() && self.commit(index, run)
     }
 
-    /// Commits a transaction. Returns `false` if another one has written the same keys since it started.
+    /// Commits a transaction. Returns `false` if another transaction has written any of its keys since it started.
     fn commit(&self, index: usize, run: &mut SnapshotRun) -> bool {
         let own_keys = self.keys_written(index);
         if run.commits_since_start[index].iter().any(|other| !self.keys_written(*other).is_disjoint(&own_keys)) {
@@ -173,7 +177,7 @@ impl Oracle<'_> {
                 write_key(self.history.model, &mut run.store, access.key, value);
             }
         }
-        run.commits.insert(index);
+        run.committed.insert(index);
         for other in self.indices().filter(|other| run.has_started[*other]) {
             run.commits_since_start[other].insert(index);
         }
@@ -198,7 +202,7 @@ impl Oracle<'_> {
         })
     }
 
-    /// Whether the order can be completed so that every read matches it.
+    /// Whether the partial `order` can be extended to all of `committed` so that every read matches it.
     fn version_order_exists(&self, order: &mut Vec<usize>, committed: &[usize]) -> bool {
         if order.len() == committed.len() {
             return order.iter().all(|index| !self.operation(*index).is_ok() || self.reads_match(*index, order))
@@ -215,7 +219,7 @@ impl Oracle<'_> {
         })
     }
 
-    /// Whether the reads have writers that satisfy the level, if the transactions committed in this order.
+    /// Whether each read can be assigned a writer so that the level holds, if the transactions committed in `order`.
     fn writers_satisfy_level(&self, order: &[usize]) -> bool {
         if matches!(self.level, Level::ReadUncommitted | Level::ReadCommitted) {
             return true;
@@ -239,7 +243,7 @@ impl Oracle<'_> {
             let result = results.next().expect("every read has a result");
             let own_count = own_writes.iter().filter(|key| **key == access.key).count();
             let writers = match result {
-                // A list also shows what others appended before the transaction did.
+                // A list also contains the appends that precede the transaction's own. The last of them identifies the writer.
                 ReadResult::List(list) => {
                     let mut writes =
                         earlier_transactions().flat_map(|other| self.writes(other, access.key).into_iter().map(move |_| other));

@@ -1,5 +1,5 @@
-//! Traces each value that was read back to the transaction that wrote it, and detects reads that are invalid regardless of any
-//! order of transactions. The solver looks for cycles afterwards.
+//! Traces each value that was read back to the transaction that wrote it (the reads-from relation). Also detects *invalid* reads,
+//! which no order of the transactions can explain. The solver then looks for dependency cycles in the result.
 
 use super::groups::Groups;
 use super::{KeyOrder, Level};
@@ -11,7 +11,7 @@ mod registers;
 /// Marks the absence of a transaction, write or index.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// A history in which the writer of every read value is known.
+/// A history in which every read has been assigned its writer.
 pub(super) struct TracedHistory<'a> {
     pub(super) history: &'a History,
     /// The committed transactions, as indices of operations. A transaction's number is its index here.
@@ -21,10 +21,17 @@ pub(super) struct TracedHistory<'a> {
     pub(super) reads: Vec<Read>,
     /// Reads that are invalid at this level.
     pub(super) invalid_reads: Vec<InvalidRead>,
-    /// If some read has several possible writers, a description of one such value.
+    /// Describes one value that has several possible writers, if there is such a value.
     pub(super) ambiguity: Option<String>,
     /// An assumption about the versions of each register.
     pub(super) key_order: KeyOrder,
+}
+
+impl TracedHistory<'_> {
+    /// The operation of the committed transaction with this number.
+    pub(super) fn operation(&self, transaction: u32) -> &Operation {
+        &self.history.operations[self.transactions[transaction as usize] as usize]
+    }
 }
 
 /// A key with its committed versions. Version 0 is the initial version; the `observed` versions follow, then the `unobserved`.
@@ -46,13 +53,13 @@ pub(super) struct Read {
     pub(super) is_update: bool,
 }
 
-/// A read that is invalid regardless of any order of transactions.
+/// A read that no order of the transactions can explain.
 #[derive(Clone, Copy)]
 pub(super) struct InvalidRead {
     pub(super) kind: InvalidReadKind,
     /// The index of the reading operation.
     pub(super) reader: u32,
-    /// The index of another operation involved, or [`NONE`].
+    /// The index of the other operation involved, such as the aborted writer, or [`NONE`].
     pub(super) other: u32,
     pub(super) key: Value,
     /// The value that makes the read invalid.
@@ -88,7 +95,7 @@ pub(super) struct WriterChoices {
 }
 
 impl WriterChoices {
-    /// Starts again with the first choice.
+    /// Restarts the replay of the recorded selections at the first choice.
     pub(super) fn rewind(&mut self) {
         self.next_choice = 0;
     }
@@ -131,12 +138,13 @@ pub(super) fn accesses(operation: &Operation) -> &[Access] {
     }
 }
 
-/// Finds a transaction with more or fewer results than reads.
+/// Describes the first transaction whose number of results differs from its number of reads, if any.
 pub(super) fn find_wrong_result_count(history: &History) -> Option<String> {
     history.operations.iter().find_map(|operation| {
         let Some(Answer::Found(results)) = operation.answer() else { return None };
         let read_count = accesses(operation).iter().filter(|access| access.act == Act::Read).count();
-        let describe = || format!("operation {} has {read_count} reads, but {} results", operation.id, results.len());
+        let describe =
+            || format!("operation {} needs one result per read: expected {read_count}, found {}", operation.id, results.len());
         (read_count != results.len()).then(describe)
     })
 }
@@ -258,7 +266,7 @@ impl<'a> Writes<'a> {
         InvalidRead { kind, reader, other, key: self.keys[key as usize], value, read_index }
     }
 
-    /// Describes a value with two writers: `7 was written to x by T1 and by T2`.
+    /// Describes a value with two writers, such as `7 was written to x by T1 and by T2`. [`NONE`] stands for the initial value.
     fn describe_ambiguity(&self, key: u32, value: Value, first: u32, second: u32) -> String {
         let names = &self.history.names;
         let describe_writer = |operation: u32| match operation {

@@ -19,29 +19,29 @@ fn verdict(history: &History, level: Level) -> Verdict {
 
 /// Compares the checker with the oracle at all levels, and checks that each level is often satisfied and often violated.
 fn compare_with_oracle(model: Model, seeds: std::ops::Range<u64>) {
-    let mut held_counts = [0u64; 12];
+    let mut pass_counts = [0u64; 12];
     let count = seeds.end - seeds.start;
     for seed in seeds {
         let history = generate::history(model, seed);
-        for (level, held_count) in Level::ALL.into_iter().zip(&mut held_counts) {
+        for (level, pass_count) in Level::ALL.into_iter().zip(&mut pass_counts) {
             if level == Level::ReadUncommitted && is_ambiguous_at_read_uncommitted(&history) {
                 continue;
             }
             let (actual, expected) = (verdict(&history, level), oracle::holds(&history, level));
-            *held_count += u64::from(expected);
+            *pass_count += u64::from(expected);
             let agrees = matches!((&actual, expected), (Verdict::Ok, true) | (Verdict::Violation(_), false));
             assert!(
                 agrees,
-                "{model:?} {seed} {level:?}: the oracle says {expected}, the checker {}\n{}\n{}",
+                "{model:?} {seed} {level:?}: the oracle says {expected}, but the checker says {}\n{}\n{}",
                 actual.name(),
                 actual.evidence(),
                 write::text(&history)
             );
         }
     }
-    eprintln!("{model:?}: {count} histories, of which held {held_counts:?}");
-    for (level, held_count) in Level::ALL.iter().zip(held_counts) {
-        assert!(held_count * 10 > count && held_count * 20 < count * 19, "{level:?} held {held_count} times of {count}");
+    eprintln!("{model:?}: {count} histories, valid at each level: {pass_counts:?}");
+    for (level, pass_count) in Level::ALL.iter().zip(pass_counts) {
+        assert!(pass_count * 10 > count && pass_count * 20 < count * 19, "{level:?} held in {pass_count} of {count} histories");
     }
 }
 
@@ -72,13 +72,13 @@ fn registers_agree_with_the_oracle() {
 }
 
 #[test]
-#[ignore = "100,000 histories of each model: minutes in release"]
+#[ignore = "checks 100,000 histories, which takes minutes in a release build"]
 fn many_lists_agree_with_the_oracle() {
     compare_with_oracle(Model::ListAppend, 1_000_000..1_100_000);
 }
 
 #[test]
-#[ignore = "100,000 histories of each model: minutes in release"]
+#[ignore = "checks 100,000 histories, which takes minutes in a release build"]
 fn many_registers_agree_with_the_oracle() {
     compare_with_oracle(Model::RwRegister, 1_000_000..1_100_000);
 }
@@ -143,8 +143,8 @@ const SESSION_SI: Level = Level::StrongSessionSnapshotIsolation;
 const STRONG_SI: Level = Level::StrongSnapshotIsolation;
 
 #[test]
-fn long_histories_of_registers_are_confirmed() {
-    // Each key gets many writes, and their order is open.
+fn long_register_histories_pass_on_a_small_budget() {
+    // Each key gets many writes, whose order is unknown.
     let size = Size { transactions: 3_000, keys: 4, accesses: 4, processes: 10 };
     for is_snapshot in [false, true] {
         let history = generate::correct_history(Model::RwRegister, size, is_snapshot, 1);
@@ -175,7 +175,7 @@ fn a_missing_read_result_is_a_violation_at_every_level() {
         Outcome::Ok(Answer::Found(results)) if !results.is_empty() => {
             let reads = results.len();
             *results = results[1..].into();
-            Some(format!("operation {} has {reads} reads, but {} results", operation.id, reads - 1))
+            Some(format!("operation {} needs one result per read: expected {reads}, found {}", operation.id, reads - 1))
         }
         _ => None,
     });
@@ -224,19 +224,19 @@ fn has_serial_order(history: &History, key_order: KeyOrder, executed: &[usize]) 
 }
 
 #[test]
-fn assumptions_about_keys_agree_with_all_serial_orders() {
+fn key_orders_agree_with_brute_force() {
     compare_key_orders(8_000);
 }
 
 #[test]
 #[ignore = "long"]
-fn many_assumptions_about_keys_agree_with_all_serial_orders() {
+fn key_orders_agree_with_brute_force_on_many_histories() {
     compare_key_orders(100_000);
 }
 
 /// Compares the checker with [`has_serial_order`] on `history_count` histories, skipping histories that the oracle cannot judge.
 fn compare_key_orders(history_count: u32) {
-    // For each key order, the numbers of [violations, valid histories].
+    // For each key order, the counts of [violating, valid] histories.
     let mut counts = [[0; 2]; 4];
     for seed in 0.. {
         if counts[0][0] + counts[0][1] == history_count {
@@ -252,7 +252,7 @@ fn compare_key_orders(history_count: u32) {
         written.sort_unstable();
         written.dedup();
         let is_simple = written.len() == write_count && history.init == Init::Default && history.operations.len() < 6;
-        // A transaction that writes a key twice creates only one version for others.
+        // Skip transactions that write a key twice: the oracle counts two versions, but other transactions see only one.
         let writes_once = history.operations.iter().all(|operation| {
             let keys: Vec<Value> =
                 read::accesses(operation).iter().filter(|access| access.act != Act::Read).map(|access| access.key).collect();

@@ -1,12 +1,13 @@
-//! Groups the versions of each key into chains. Within a chain, each version is known to directly follow the previous version;
-//! the order between chains is left to the solver. Version numbers are unique across all keys.
+//! Groups the versions of each key into *chains*. Within a chain, each version is known to directly follow the previous one; the
+//! solver decides the order between chains. Version numbers are unique across all keys. An *update* is a transaction's read of a
+//! version followed by its write of the same key.
 
 use super::Level;
 use super::groups::Groups;
 use super::read::{NONE, Read, TracedHistory};
 use std::cmp::Ordering;
 
-/// A sequence of successive versions of a key, from `head` to `tail`.
+/// A sequence of consecutive versions of a key, from `head` to `tail`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Chain {
     pub(super) key: u32,
@@ -38,10 +39,10 @@ pub(super) struct Versions {
     readers: Groups,
     /// The tail of each key's first chain, which starts with the initial version.
     pub(super) initial_tails: Vec<u32>,
-    /// All other chains, sorted by key. They follow their key's first chain in an unknown ("open") order.
-    pub(super) open_chains: Vec<Chain>,
-    /// The rank within its key of the initial version and of each version whose order follows from reads. All other versions have
-    /// [`NONE`], which sorts last.
+    /// All other chains, sorted by key. They follow their key's first chain in an unknown order.
+    pub(super) unordered_chains: Vec<Chain>,
+    /// Each version's position in the known order of its key, starting with 0 for the initial version. A version whose position
+    /// does not follow from reads has [`NONE`], which sorts last.
     known_ranks: Vec<u32>,
     /// Collected only at levels that forbid lost updates.
     pub(super) lost_updates: Vec<LostUpdate>,
@@ -65,7 +66,7 @@ impl Versions {
             offsets,
             writer,
             initial_tails: Vec::new(),
-            open_chains: Vec::new(),
+            unordered_chains: Vec::new(),
             lost_updates: Vec::new(),
             known_ranks,
         };
@@ -86,8 +87,8 @@ impl Versions {
         self.offsets[read.key as usize] + read.version
     }
 
-    /// Compares two versions of a key. `None` if their order is open. For registers only the initial version is
-    /// known to be first; for lists, versions that were never read come last.
+    /// Compares two versions of a key. Returns `None` if their order is unknown. For registers, only the initial version is known
+    /// to be first; for lists, versions that were never read come last.
     pub(super) fn compare(&self, version: u32, other: u32) -> Option<Ordering> {
         let rank = |version: u32| self.known_ranks[version as usize];
         match (version == other, rank(version), rank(other)) {
@@ -107,19 +108,19 @@ impl Versions {
         Groups::new(transaction_count, written)
     }
 
-    /// The open chains of each key that has several.
-    pub(super) fn undecided_chains(&self) -> impl Iterator<Item = &[Chain]> {
-        self.open_chains.chunk_by(|chain, next| chain.key == next.key).filter(|chains| chains.len() > 1)
+    /// Yields the unordered chains of each key that has more than one.
+    pub(super) fn chains_to_order(&self) -> impl Iterator<Item = &[Chain]> {
+        self.unordered_chains.chunk_by(|chain, next| chain.key == next.key).filter(|chains| chains.len() > 1)
     }
 
     pub(super) fn versions_of(&self, key: u32) -> std::ops::Range<u32> {
         self.offsets[key as usize]..self.offsets[key as usize + 1]
     }
 
-    pub(super) fn open_chains_of(&self, key: u32) -> &[Chain] {
-        let start = self.open_chains.partition_point(|chain| chain.key < key);
-        let count = self.open_chains[start..].partition_point(|chain| chain.key == key);
-        &self.open_chains[start..start + count]
+    pub(super) fn unordered_chains_of(&self, key: u32) -> &[Chain] {
+        let start = self.unordered_chains.partition_point(|chain| chain.key < key);
+        let count = self.unordered_chains[start..].partition_point(|chain| chain.key == key);
+        &self.unordered_chains[start..start + count]
     }
 
     /// Links versions whose order follows from reads. Returns whether each version has a predecessor in its chain.
@@ -171,11 +172,10 @@ impl Versions {
             self.initial_tails.push(tail);
             for head in initial + 1..self.offsets[key + 1] {
                 if !has_predecessor[head as usize] {
-                    self.open_chains.push(Chain { key: key as u32, head, tail: self.find_tail(head) });
+                    self.unordered_chains.push(Chain { key: key as u32, head, tail: self.find_tail(head) });
                 }
             }
-            // Versions that belong to no chain form a ring in which each updates the previous version. Their wr edges form a
-            // cycle, which is found later.
+            // Versions that belong to no chain form a ring of updates. The solver finds that ring later, as a cycle of wr edges.
         }
     }
 

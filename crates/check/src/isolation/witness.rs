@@ -1,14 +1,14 @@
 //! A fast path for register histories: looks for a concrete execution (a witness) that satisfies the isolation level.
 //!
-//! Reads of registers do not reveal the order of the writes, so the solver's choices grow quadratically with the writes to a key.
-//! But a database executes each transaction close to the time of its request, and each read shows which write was the latest. So
-//! a search that executes the transactions one by one rarely backtracks (see [`crate::linearizable`]). It confirms histories of a
-//! hundred thousand transactions in a second. Finding no execution proves nothing.
+//! Reads of registers do not reveal the order of the writes, so the solver's work grows quadratically with the writes to a key.
+//! But a real database executes each transaction close to the time of its request, and each read shows which write was the
+//! latest. So the linearizability search, which executes the transactions one by one, rarely backtracks. It confirms histories of
+//! a hundred thousand transactions in a second. If it finds no execution, the history may still be valid.
 //!
-//! At serializable levels, a transaction is one atomic step. Under snapshot isolation, it has up to two. The start step reads,
-//! and writes the transaction's number into a lock register for each key that it will write. The commit step requires those locks
-//! to still hold that number, which shows that no other transaction wrote the keys in between. Process order is enforced by a
-//! register that holds the number of the process's latest transaction.
+//! At serializable levels, a transaction is one atomic step. Under snapshot isolation, it has up to two steps. The start step
+//! performs the reads, and stores the transaction's number in a lock register for each key that it will write. The commit step
+//! requires those locks to still hold that number, which shows that no other transaction wrote the keys in between. To enforce
+//! process order, each process gets a register that holds the number of its latest transaction.
 
 use super::read::accesses;
 use super::{KeyOrder, Level};
@@ -30,8 +30,8 @@ const ATTEMPTS: [Attempt; 3] = [
     Attempt { slack: 32, steps_per_transaction: 1024 },
 ];
 
-/// Returns whether it found an execution that satisfies the level. With a `key_order` assumption, the execution must respect real
-/// time, which implies every such assumption.
+/// Returns whether an execution that satisfies the level was found. If `key_order` assumes anything, the execution must respect
+/// real time, which implies every such assumption.
 pub(super) fn find_execution(history: &History, level: Level, key_order: KeyOrder, budget: &mut Budget<'_>) -> bool {
     let durations = history.operations.iter().filter_map(|operation| operation.response?.checked_sub(operation.invoke));
     let total_duration: i128 = durations.map(i128::from).sum();
@@ -40,17 +40,17 @@ pub(super) fn find_execution(history: &History, level: Level, key_order: KeyOrde
     let attempts = if needs_real_time { &ATTEMPTS[..1] } else { &ATTEMPTS };
     attempts.iter().any(|attempt| {
         let slack = average_duration.saturating_mul(attempt.slack);
-        let Some(execution) = Execution::new(history, level, slack) else { return false };
+        let Some(input) = SearchInput::new(history, level, slack) else { return false };
         let mut trial_budget = budget.sub_budget(attempt.steps_per_transaction * history.operations.len() as u64);
-        let result = steps::have_order(&execution.initial_values, execution.steps, &mut trial_budget);
-        // If the budget is exceeded here, the caller notices it.
+        let result = steps::have_order(&input.initial_values, input.steps, &mut trial_budget);
+        // Ignore an exhausted budget here: the caller's next `spend` reports it.
         let _ = budget.spend(trial_budget.steps());
         result == Ok(true)
     })
 }
 
-/// The input of the search. The registers are the keys, then their locks under snapshot isolation, then the process registers.
-struct Execution {
+/// The registers are numbered in this order: the keys, their locks (under snapshot isolation), and the process registers.
+struct SearchInput {
     initial_values: Vec<Value>,
     steps: Vec<Step>,
 }
@@ -65,10 +65,10 @@ struct Effect {
     reads_unwritten_key: bool,
 }
 
-impl Execution {
-    /// `None` if a read contradicts the transaction's own writes.
-    fn new(history: &History, level: Level, slack: i64) -> Option<Execution> {
-        let mut keys = KeyNumbers::new(history);
+impl SearchInput {
+    /// Returns `None` if a read contradicts its transaction's own writes.
+    fn new(history: &History, level: Level, slack: i64) -> Option<SearchInput> {
+        let mut keys = KeyTable::new(history);
         let observed = observed_values(history);
         // Treat a transaction with an unknown outcome as failed unless some read observed its writes.
         let is_needed = |operation: &&Operation| match operation.outcome {
@@ -92,23 +92,23 @@ impl Execution {
         initial_values.extend(sessions.iter().map(|_| Value::NULL));
         let mut latest_in_session = vec![Value::NULL; sessions.len()];
         let mut steps = Vec::with_capacity(effects.len());
-        for ((operation, effect), number) in effects.into_iter().zip(1..) {
-            let number = Value(number);
+        for ((operation, effect), transaction_number) in effects.into_iter().zip(1..) {
+            let stamp = Value(transaction_number);
             let mut start: Vec<(u32, Access)> = effect.reads.iter().map(|(key, value)| (*key, Access::Read(*value))).collect();
             let mut commit: Vec<(u32, Access)> = Vec::new();
             let locks = effect.writes.iter().filter(|_| level.is_snapshot()).map(|(key, _)| key_count + key);
             let writes = effect.writes.iter().map(|(key, value)| (*key, Access::Write(*value)));
-            start.extend(locks.clone().map(|lock| (lock, Access::Write(number))));
+            start.extend(locks.clone().map(|lock| (lock, Access::Write(stamp))));
             let has_two_steps = level.is_snapshot() && effect.reads_unwritten_key && !effect.writes.is_empty();
             if has_two_steps {
-                commit.extend(locks.map(|lock| (lock, Access::Read(number))));
+                commit.extend(locks.map(|lock| (lock, Access::Read(stamp))));
             }
             if let Ok(session) = sessions.binary_search(&operation.process) {
                 let (register, latest) = (first_session + session as u32, &mut latest_in_session[session]);
                 start.push((register, Access::Read(*latest)));
-                *latest = number;
+                *latest = stamp;
                 let last_step = if has_two_steps { &mut commit } else { &mut start };
-                last_step.push((register, Access::Write(number)));
+                last_step.push((register, Access::Write(stamp)));
             }
             if has_two_steps { &mut commit } else { &mut start }.extend(writes);
             let invoke = operation.invoke.saturating_sub(slack);
@@ -117,12 +117,12 @@ impl Execution {
                 steps.push(Step { invoke, response, accesses });
             }
         }
-        Some(Execution { initial_values, steps })
+        Some(SearchInput { initial_values, steps })
     }
 }
 
-/// The (key, value) pairs that were read, sorted. Left empty if no transaction has an unknown outcome, because nothing needs them
-/// then.
+/// Returns the sorted (key, value) pairs that were read. Only transactions with an unknown outcome need them, so the list is
+/// empty if there are no such transactions.
 fn observed_values(history: &History) -> Vec<(Value, Value)> {
     let mut observed = Vec::new();
     if history.operations.iter().any(|operation| operation.outcome == Outcome::Unknown) {
@@ -140,12 +140,8 @@ fn observed_values(history: &History) -> Vec<(Value, Value)> {
 /// Returns, in ascending order, the processes that need a register to enforce process order. Without slack, real time already
 /// orders the transactions of a process, unless one was invoked at the instant when the previous one returned.
 fn processes_needing_registers(history: &History, slack: i64) -> Vec<i64> {
-    // Each entry is (process, invocation, response).
-    let mut by_process: Vec<(i64, i64, i64)> = history
-        .operations
-        .iter()
-        .map(|operation| (operation.process, operation.invoke, operation.response.unwrap_or(i64::MAX)))
-        .collect();
+    let entry = |operation: &Operation| (operation.process, operation.invoke, operation.response.unwrap_or(i64::MAX));
+    let mut by_process: Vec<(i64, i64, i64)> = history.operations.iter().map(entry).collect();
     by_process.sort_unstable();
     let needs_register = |pair: &&[(i64, i64, i64)]| pair[0].0 == pair[1].0 && (slack > 0 || pair[0].2 >= pair[1].1);
     let mut processes: Vec<i64> = by_process.windows(2).filter(needs_register).map(|pair| pair[0].0).collect();
@@ -154,7 +150,7 @@ fn processes_needing_registers(history: &History, slack: i64) -> Vec<i64> {
 }
 
 /// Numbers the keys, and remembers the latest write to each.
-struct KeyNumbers {
+struct KeyTable {
     names: Vec<Value>,
     /// Maps a key's [`Value::index`] to its number.
     numbers: Vec<Option<u32>>,
@@ -162,9 +158,9 @@ struct KeyNumbers {
     latest_writes: Vec<(i64, usize)>,
 }
 
-impl KeyNumbers {
-    fn new(history: &History) -> KeyNumbers {
-        KeyNumbers { names: Vec::new(), numbers: vec![None; history.names.count()], latest_writes: Vec::new() }
+impl KeyTable {
+    fn new(history: &History) -> KeyTable {
+        KeyTable { names: Vec::new(), numbers: vec![None; history.names.count()], latest_writes: Vec::new() }
     }
 
     fn number(&mut self, key: Value) -> u32 {
@@ -175,7 +171,7 @@ impl KeyNumbers {
         })
     }
 
-    /// `None` if a read contradicts the transaction's own writes.
+    /// Returns `None` if a read contradicts the transaction's own writes.
     fn effect_of(&mut self, operation: &Operation) -> Option<Effect> {
         let mut effect = Effect { reads: Vec::new(), writes: Vec::new(), reads_unwritten_key: false };
         let mut results = read_results(operation.answer()).iter();

@@ -1,13 +1,13 @@
-//! Checks broadcasts by the deliveries at each process (Hadzilacos and Toueg, "A modular approach to fault-tolerant broadcasts
-//! and related problems", 1994; Défago, Schiper and Urbán, "Total order broadcast and multicast algorithms", ACM Computing
-//! Surveys 2004; Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Distributed Programming", 2011). Each
-//! [`Property`] is checked separately; [`judge`] reports the first violation of the first property that does not hold.
+//! Checks the properties of broadcast protocols from the deliveries at each process (Hadzilacos and Toueg, "A modular approach to
+//! fault-tolerant broadcasts and related problems", 1994; Défago, Schiper and Urbán, "Total order broadcast and multicast
+//! algorithms", ACM Computing Surveys 2004; Cachin, Guerraoui and Rodrigues, "Introduction to Reliable and Secure Distributed
+//! Programming", 2011). [`judge`] checks each [`Property`] separately and reports the first violation.
 //!
 //! A process is either correct or crashed. [`Scope::Correct`] applies a property to correct processes only. [`Scope::All`] gives
 //! the uniform variant, which also covers what a process did before it crashed. The liveness properties, validity and agreement,
-//! are checked only if the run is `settled`; otherwise their verdict is unknown. A process that restarts and forgets its
-//! deliveries counts as a new process. The ordering properties consider only the first delivery of a message at each process;
-//! [`Property::NoDuplication`] covers the others.
+//! are checked only if the run has settled, that is, if no delivery is pending; otherwise their verdict is unknown. A process
+//! that restarts and forgets its deliveries counts as a new process. The ordering properties consider only the first delivery of
+//! a message at each process; [`Property::NoDuplication`] covers repeated deliveries.
 //!
 //! The running time is O(n log n) in the number of events. Total order compares all pairs of processes, so that property is
 //! quadratic in the number of processes.
@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Copy, Debug)]
 pub struct Run<'a> {
     pub processes: &'a [Process],
-    /// The events of each process must be in sequence, and each broadcast must precede the deliveries of its message.
+    /// The events of each process must be in order, and each broadcast must precede the deliveries of its message.
     pub events: &'a [Event],
     /// Whether all deliveries have happened: no message is in transit and all faults are repaired.
     pub settled: bool,
@@ -66,21 +66,22 @@ pub enum Scope {
 /// A property of a broadcast.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Property {
-    /// A correct process delivers its own broadcasts. With agreement, all correct processes do.
+    /// A correct process delivers its own broadcasts. Together with agreement, all correct processes deliver them.
     Validity,
     /// If a process in the scope delivers a message, every correct process does.
     Agreement(Scope),
     /// A process delivers only messages that were previously broadcast.
     NoCreation,
+    /// A process delivers each message at most once.
     NoDuplication,
     /// A process delivers a message only after all earlier broadcasts of the same sender.
     Fifo(Scope),
-    /// A process delivers a message only after all messages that causally precede it: the messages that its sender had broadcast
-    /// or delivered before, and transitively their causes.
+    /// A process delivers a message only after all messages that causally precede it: the messages that the sender had already
+    /// broadcast or delivered, and transitively their predecessors.
     Causal(Scope),
-    /// Two processes that both deliver two messages deliver them in the same order. Each may omit messages.
+    /// If two processes both deliver two messages, they deliver them in the same order. Either process may skip messages.
     TotalOrder(Scope),
-    /// The deliveries of any two processes are prefixes of one another: total order without gaps.
+    /// Of any two processes, one has delivered a prefix of the other's sequence. This is total order without gaps.
     Prefix(Scope),
     /// Sequence numbers and messages correspond one to one. Each process delivers consecutive numbers, starting with the lowest
     /// number delivered anywhere. A gap before that lowest number is not detected.
@@ -95,7 +96,7 @@ pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
     }
     let is_liveness = |property: &Property| matches!(property, Property::Validity | Property::Agreement(_));
     if !run.settled && properties.iter().any(is_liveness) {
-        return Verdict::Unknown("deliveries were still to come when the run ended".to_string());
+        return Verdict::Unknown("the run ended while deliveries were still pending".to_string());
     }
     Verdict::Ok
 }
@@ -142,7 +143,7 @@ impl<'a> DeliveryIndex<'a> {
         match property {
             Property::Validity => self.find_validity_violation(),
             Property::Agreement(scope) => self.find_agreement_violation(scope),
-            Property::NoCreation => self.find_created_message(),
+            Property::NoCreation => self.find_unbroadcast_delivery(),
             Property::NoDuplication => self.find_duplicate_delivery(),
             Property::Fifo(scope) => self.find_fifo_violation(scope),
             Property::Causal(scope) => self.find_causal_violation(scope),
@@ -152,25 +153,23 @@ impl<'a> DeliveryIndex<'a> {
         }
     }
 
-    fn is_in(&self, scope: Scope, process: u32) -> bool {
+    fn is_in_scope(&self, scope: Scope, process: u32) -> bool {
         scope == Scope::All || self.correct.contains(&process)
     }
 
     /// The deliveries of each process in the scope.
-    fn deliveries_within(&self, scope: Scope) -> impl Iterator<Item = (u32, &[Delivery])> {
-        self.delivered
-            .iter()
-            .filter(move |(process, _)| self.is_in(scope, **process))
-            .map(|(process, list)| (*process, &list[..]))
+    fn deliveries_in_scope(&self, scope: Scope) -> impl Iterator<Item = (u32, &[Delivery])> {
+        let lists = self.delivered.iter().map(|(process, list)| (*process, &list[..]));
+        lists.filter(move |(process, _)| self.is_in_scope(scope, *process))
     }
 
     /// The index of the first delivery of a message at a process.
-    fn index_of(&self, process: u32, message: u64) -> Option<usize> {
+    fn delivery_index(&self, process: u32, message: u64) -> Option<usize> {
         self.first_deliveries.get(&process)?.get(&message).copied()
     }
 
     fn is_first_delivery(&self, process: u32, index: usize, message: u64) -> bool {
-        self.index_of(process, message) == Some(index)
+        self.delivery_index(process, message) == Some(index)
     }
 
     fn find_validity_violation(&self) -> Option<String> {
@@ -180,7 +179,7 @@ impl<'a> DeliveryIndex<'a> {
         let is_undelivered = |event: &&Event| {
             event.action == Action::Broadcast
                 && self.correct.contains(&event.process)
-                && self.index_of(event.process, event.message).is_none()
+                && self.delivery_index(event.process, event.message).is_none()
         };
         let Event { process, message, .. } = self.run.events.iter().find(is_undelivered)?;
         Some(format!("validity: n{process} broadcast message {message} and never delivered it"))
@@ -191,24 +190,24 @@ impl<'a> DeliveryIndex<'a> {
             return None;
         }
         let mut required_messages: BTreeMap<u64, u32> = BTreeMap::new();
-        for (process, list) in self.deliveries_within(scope) {
+        for (process, list) in self.deliveries_in_scope(scope) {
             for delivery in list {
                 required_messages.entry(delivery.message).or_insert(process);
             }
         }
         self.correct.iter().find_map(|process| {
             let (message, deliverer) =
-                required_messages.iter().find(|(message, _)| self.index_of(*process, **message).is_none())?;
+                required_messages.iter().find(|(message, _)| self.delivery_index(*process, **message).is_none())?;
             let crash_note = if self.correct.contains(deliverer) { "" } else { " before it crashed" };
-            Some(format!("agreement: n{deliverer} delivered message {message}{crash_note}, n{process} never did"))
+            Some(format!("agreement: n{deliverer} delivered message {message}{crash_note}, but n{process} never did"))
         })
     }
 
-    fn find_created_message(&self) -> Option<String> {
+    fn find_unbroadcast_delivery(&self) -> Option<String> {
         self.run.events.iter().enumerate().filter(|(_, event)| event.action != Action::Broadcast).find_map(|(index, event)| {
             let problem = match self.broadcasts.get(&event.message) {
                 Some((_, broadcast_index)) if *broadcast_index < index => return None,
-                Some((sender, _)) => format!("n{sender} broadcast only later"),
+                Some((sender, _)) => format!("n{sender} had not yet broadcast"),
                 None => "was never broadcast".to_string(),
             };
             Some(format!("no creation: n{} delivered message {}, which {problem}", event.process, event.message))
@@ -216,12 +215,12 @@ impl<'a> DeliveryIndex<'a> {
     }
 
     fn find_duplicate_delivery(&self) -> Option<String> {
-        self.deliveries_within(Scope::All).find_map(|(process, list)| {
+        self.deliveries_in_scope(Scope::All).find_map(|(process, list)| {
             let repetition = (0..list.len()).find(|index| !self.is_first_delivery(process, *index, list[*index].message))?;
             let message = list[repetition].message;
-            let first_index = self.index_of(process, message)?;
+            let first_index = self.delivery_index(process, message)?;
             Some(format!(
-                "no duplication: n{process} delivered message {message} as its delivery {} and again as {}",
+                "no duplication: n{process} delivered message {message} twice, at positions {} and {}",
                 first_index + 1,
                 repetition + 1
             ))

@@ -1,4 +1,5 @@
-//! Finds violations of the ordering properties of a broadcast. Each `find_*` method returns a description of the first violation.
+//! Finds violations of the ordering properties of a broadcast protocol: FIFO, causal and total order, common prefixes, and
+//! sequence numbers. Each `find_*_violation` method describes the first violation, and refers to process 3 as `n3`.
 
 use super::{Action, Delivery, DeliveryIndex, Event, Scope};
 use std::collections::BTreeMap;
@@ -20,14 +21,14 @@ impl DeliveryIndex<'_> {
             let order = self.find_wrong_order(process, index, previous)?;
             let (sender, _) = self.broadcasts[&previous];
             Some(format!(
-                "FIFO: n{sender} broadcast {previous} before {message}, but n{process} delivered {message} {order} {previous}"
+                "FIFO: n{sender} broadcast message {previous} before {message}, but n{process} delivered {message} {order} {previous}"
             ))
         })
     }
 
     pub(super) fn find_causal_violation(&self, scope: Scope) -> Option<String> {
-        // Map each message to its direct causes: the sender's previous broadcast and its deliveries since then, each with a verb
-        // for the evidence. Checking only the direct causes suffices, by transitivity.
+        // Map each message to its direct causes: the sender's previous broadcast and its deliveries since then. Each cause
+        // carries the verb that the evidence uses. By transitivity, checking only the direct causes suffices.
         let mut causes: BTreeMap<u64, Vec<(u64, &str)>> = BTreeMap::new();
         let mut next_causes: BTreeMap<u32, Vec<(u64, &str)>> = BTreeMap::new();
         for (index, event) in self.run.events.iter().enumerate() {
@@ -44,7 +45,7 @@ impl DeliveryIndex<'_> {
             let (cause, action, order) = causes.get(&message)?.iter().find_map(with_wrong_order)?;
             let (sender, _) = self.broadcasts[&message];
             Some(format!(
-                "causal order: n{sender} had {action} {cause} before it broadcast {message}, but n{process} delivered {message} {order} {cause}"
+                "causal order: n{sender} had {action} message {cause} before it broadcast {message}, but n{process} delivered {message} {order} {cause}"
             ))
         })
     }
@@ -57,10 +58,10 @@ impl DeliveryIndex<'_> {
                 // increase.
                 let mut latest_common: Option<(usize, u64)> = None;
                 for message in messages {
-                    let Some(other_index) = self.index_of(*other, *message) else { continue };
+                    let Some(other_index) = self.delivery_index(*other, *message) else { continue };
                     if let Some((_, previous)) = latest_common.filter(|(latest_index, _)| *latest_index > other_index) {
                         return Some(format!(
-                            "total order: n{process} delivered {previous} before {message}, but n{other} delivered {message} before {previous}"
+                            "total order: n{process} delivered message {previous} before {message}, but n{other} delivered {message} before {previous}"
                         ));
                     }
                     latest_common = Some((other_index, *message));
@@ -76,9 +77,9 @@ impl DeliveryIndex<'_> {
             lists.iter().max_by_key(|(process, list)| (list.len(), std::cmp::Reverse(*process)))?;
         lists.iter().find_map(|(process, list)| {
             let index = (0..list.len()).find(|index| list[*index] != longest_list[*index])?;
-            let (message, longest_message, number) = (list[index], longest_list[index], index + 1);
+            let (message, longest_message, position) = (list[index], longest_list[index], index + 1);
             Some(format!(
-                "prefix: n{process} delivered message {message} as its delivery {number}, but n{longest_process} message {longest_message}"
+                "prefix: n{process} delivered message {message} at position {position}, but n{longest_process} delivered message {longest_message} there"
             ))
         })
     }
@@ -88,27 +89,27 @@ impl DeliveryIndex<'_> {
             let entries = list.iter().filter_map(move |delivery| Some((process, delivery.number?, delivery.message)));
             entries.collect::<Vec<(u32, u64, u64)>>()
         };
-        let deliveries: Vec<(u32, u64, u64)> = self.deliveries_within(scope).flat_map(numbered_deliveries).collect();
-        let (mut messages, mut numbers) = (BTreeMap::new(), BTreeMap::new());
+        let deliveries: Vec<(u32, u64, u64)> = self.deliveries_in_scope(scope).flat_map(numbered_deliveries).collect();
+        let (mut message_by_number, mut number_by_message) = (BTreeMap::new(), BTreeMap::new());
         let mut expected_numbers: BTreeMap<u32, u64> = BTreeMap::new();
         let lowest = deliveries.iter().map(|(_, number, _)| *number).min()?;
         for (process, number, message) in deliveries {
-            let (first_process, first_message) = *messages.entry(number).or_insert((process, message));
+            let (first_process, first_message) = *message_by_number.entry(number).or_insert((process, message));
             if first_message != message {
                 return Some(format!(
-                    "numbers: {number} is message {first_message} at n{first_process}, but {message} at n{process}"
+                    "numbers: n{first_process} gave sequence number {number} to message {first_message}, but n{process} gave it to message {message}"
                 ));
             }
-            let (first_process, first_number) = *numbers.entry(message).or_insert((process, number));
+            let (first_process, first_number) = *number_by_message.entry(message).or_insert((process, number));
             if first_number != number {
                 return Some(format!(
-                    "numbers: message {message} is number {first_number} at n{first_process}, but {number} at n{process}"
+                    "numbers: message {message} has sequence number {first_number} at n{first_process}, but {number} at n{process}"
                 ));
             }
             let expected = expected_numbers.entry(process).or_insert(lowest);
             if number != *expected {
-                let problem = if number > *expected { "after a gap" } else { "repeated or out of order" };
-                return Some(format!("numbers: n{process} delivered number {number}, {problem}: expected {expected}"));
+                let problem = if number > *expected { "after a gap" } else { "again or out of order" };
+                return Some(format!("numbers: n{process} delivered sequence number {number} {problem}; expected {expected}"));
             }
             *expected += 1;
         }
@@ -121,7 +122,7 @@ impl DeliveryIndex<'_> {
 
     /// The first delivery of each message at each process, as (process, index of the delivery, message).
     fn first_deliveries(&self, scope: Scope) -> impl Iterator<Item = (u32, usize, u64)> {
-        self.deliveries_within(scope)
+        self.deliveries_in_scope(scope)
             .flat_map(|(process, list)| (0..).zip(list).map(move |(index, delivery)| (process, index, delivery.message)))
             .filter(|(process, index, message)| self.is_first_delivery(*process, *index, *message))
     }
@@ -135,10 +136,10 @@ impl DeliveryIndex<'_> {
         lists.into_iter().collect()
     }
 
-    /// Checks that `process` delivered the message `earlier` before its delivery number `index`. If not, returns the word for the
-    /// evidence: "before" if `earlier` came too late, or "without" if it never came.
+    /// Checks that `process` delivered the message `earlier` before position `index` of its deliveries. If not, returns the word
+    /// for the evidence: "before" if `earlier` was delivered too late, or "without" if it was never delivered.
     fn find_wrong_order(&self, process: u32, index: usize, earlier: u64) -> Option<&'static str> {
-        match self.index_of(process, earlier) {
+        match self.delivery_index(process, earlier) {
             None => Some("without"),
             Some(earlier_index) => (earlier_index >= index).then_some("before"),
         }

@@ -1,3 +1,5 @@
+//! Tests the broadcast properties on fixed runs, and on random runs against their definitions.
+
 use super::*;
 use crate::testing::{Random, SETTLED, UNSETTLED, assert_verdict, test_many_seeds};
 
@@ -55,48 +57,53 @@ fn correct_runs_pass() {
     }
     check(TotalOrder(ALL), "", "a!1 a!2 a!3 a1 a3 b2 b3 c1 c2", "ok");
     let run = Run { processes: &processes_with_crashed(""), events: &events("a!1 b1"), settled: UNSETTLED };
-    assert_verdict(&judge(&run, &ALL_PROPERTIES), "unknown: deliveries were still to come");
+    assert_verdict(&judge(&run, &ALL_PROPERTIES), "unknown: the run ended while deliveries were still pending");
     assert_verdict(&judge(&run, &[NoCreation]), "ok");
 }
 
 #[test]
 fn violations_are_named() {
     check(Validity, "", "a!1 b1", "violation: validity: n0 broadcast message 1 and never delivered it");
-    check(Agreement(CORRECT), "", "a!1 a1 b1", "violation: agreement: n0 delivered message 1, n2 never did");
+    check(Agreement(CORRECT), "", "a!1 a1 b1", "violation: agreement: n0 delivered message 1, but n2 never did");
     check(Agreement(CORRECT), "a", "a!1 a1", "ok");
-    check(Agreement(ALL), "a", "a!1 a1", "violation: agreement: n0 delivered message 1 before it crashed, n1 never did");
+    check(Agreement(ALL), "a", "a!1 a1", "violation: agreement: n0 delivered message 1 before it crashed, but n1 never did");
     check(NoCreation, "", "a!1 a1 b2", "violation: no creation: n1 delivered message 2, which was never broadcast");
-    check(NoCreation, "", "b1 a!1", "violation: no creation: n1 delivered message 1, which n0 broadcast only later");
-    let expected = "violation: no duplication: n1 delivered message 1 as its delivery 1 and again as 3";
+    check(NoCreation, "", "b1 a!1", "violation: no creation: n1 delivered message 1, which n0 had not yet broadcast");
+    let expected = "violation: no duplication: n1 delivered message 1 twice, at positions 1 and 3";
     check(NoDuplication, "", "a!1 a!2 b1 b2 b1", expected);
-    check(Fifo(CORRECT), "", "a!1 a!2 b2 b1", "violation: FIFO: n0 broadcast 1 before 2, but n1 delivered 2 before 1");
-    check(Fifo(CORRECT), "", "a!1 a!2 b2", "violation: FIFO: n0 broadcast 1 before 2, but n1 delivered 2 without 1");
+    check(Fifo(CORRECT), "", "a!1 a!2 b2 b1", "violation: FIFO: n0 broadcast message 1 before 2, but n1 delivered 2 before 1");
+    check(Fifo(CORRECT), "", "a!1 a!2 b2", "violation: FIFO: n0 broadcast message 1 before 2, but n1 delivered 2 without 1");
     check(Fifo(CORRECT), "b", "a!1 a!2 b2 b1", "ok");
     check(Fifo(ALL), "b", "a!1 a!2 b2 b1", "violation");
-    let expected = "violation: causal order: n1 had delivered 1 before it broadcast 2, but n2 delivered 2 before 1";
+    let expected = "violation: causal order: n1 had delivered message 1 before it broadcast 2, but n2 delivered 2 before 1";
     check(Causal(CORRECT), "", "a!1 b1 b!2 c2 c1", expected);
-    let expected = "violation: causal order: n0 had broadcast 1 before it broadcast 2, but n2 delivered 2 without 1";
+    let expected = "violation: causal order: n0 had broadcast message 1 before it broadcast 2, but n2 delivered 2 without 1";
     check(Causal(CORRECT), "", "a!1 a!2 c2", expected);
     check(Fifo(ALL), "", "a!1 b1 b!2 c2 c1", "ok");
-    let expected = "violation: total order: n1 delivered 2 before 1, but n0 delivered 1 before 2";
+    let expected = "violation: total order: n1 delivered message 2 before 1, but n0 delivered 1 before 2";
     check(TotalOrder(CORRECT), "", "a!1 b!2 a1 a2 b2 b1", expected);
     check(TotalOrder(CORRECT), "b", "a!1 b!2 a1 a2 b2 b1", "ok");
     check(TotalOrder(ALL), "b", "a!1 b!2 a1 a2 b2 b1", "violation");
-    check(Prefix(ALL), "", "a!1 a!2 a1 a2 b2", "violation: prefix: n1 delivered message 2 as its delivery 1, but n0 message 1");
-    check(Numbers(ALL), "", "a!1 a!2 a1#1 b2#1", "violation: numbers: 1 is message 1 at n0, but 2 at n1");
-    check(Numbers(ALL), "", "a!1 a1#1 b1#2", "violation: numbers: message 1 is number 1 at n0, but 2 at n1");
-    check(Numbers(ALL), "", "a!1 a!2 a1#1 a3#3", "violation: numbers: n0 delivered number 3, after a gap: expected 2");
-    check(Numbers(ALL), "", "a1#1 a2#2 b2#2", "violation: numbers: n1 delivered number 2, after a gap: expected 1");
-    check(Numbers(ALL), "", "a1#1 a1#1", "violation: numbers: n0 delivered number 1, repeated or out of order: expected 2");
+    let expected = "violation: prefix: n1 delivered message 2 at position 1, but n0 delivered message 1 there";
+    check(Prefix(ALL), "", "a!1 a!2 a1 a2 b2", expected);
+    for (text, expected) in [
+        ("a!1 a!2 a1#1 b2#1", "n0 gave sequence number 1 to message 1, but n1 gave it to message 2"),
+        ("a!1 a1#1 b1#2", "message 1 has sequence number 1 at n0, but 2 at n1"),
+        ("a!1 a!2 a1#1 a3#3", "n0 delivered sequence number 3 after a gap; expected 2"),
+        ("a1#1 a2#2 b2#2", "n1 delivered sequence number 2 after a gap; expected 1"),
+        ("a1#1 a1#1", "n0 delivered sequence number 1 again or out of order; expected 2"),
+    ] {
+        check(Numbers(ALL), "", text, &format!("violation: numbers: {expected}"));
+    }
 }
 
 /// Applies the definition of a property to all pairs of events.
 fn satisfies_definition(run: &Run<'_>, property: Property) -> bool {
     let events = run.events;
     let is_correct = |process: u32| run.processes.iter().any(|other| other.process == process && other.correct);
-    let is_in = |scope: Scope, process: u32| scope == ALL || is_correct(process);
+    let is_in_scope = |scope: Scope, process: u32| scope == ALL || is_correct(process);
     let all_processes: Vec<u32> = run.processes.iter().map(|process| process.process).collect();
-    let processes_in = |scope: Scope| all_processes.iter().copied().filter(move |process| is_in(scope, *process));
+    let processes_in = |scope: Scope| all_processes.iter().copied().filter(move |process| is_in_scope(scope, *process));
     let is_delivery = |index: usize| events[index].action != Action::Broadcast;
     let (deliveries, broadcasts): (Vec<usize>, Vec<usize>) = (0..events.len()).partition(|index| is_delivery(*index));
     let delivery_of = |process: u32, message: u64| {
@@ -125,7 +132,7 @@ fn satisfies_definition(run: &Run<'_>, property: Property) -> bool {
             !is_correct(events[*index].process) || delivery_of(events[*index].process, events[*index].message).is_some()
         }),
         Agreement(scope) => deliveries.iter().map(|index| events[*index]).all(|delivery| {
-            !is_in(scope, delivery.process)
+            !is_in_scope(scope, delivery.process)
                 || processes_in(CORRECT).all(|process| delivery_of(process, delivery.message).is_some())
         }),
         NoCreation => deliveries.iter().all(|index| broadcast_of(events[*index].message).is_some_and(|sent| sent < *index)),
@@ -178,13 +185,13 @@ fn satisfies_definition(run: &Run<'_>, property: Property) -> bool {
             let numbered_deliveries: Vec<usize> = deliveries
                 .iter()
                 .copied()
-                .filter(|index| number_of(*index).is_some() && is_in(scope, events[*index].process))
+                .filter(|index| number_of(*index).is_some() && is_in_scope(scope, events[*index].process))
                 .collect();
             let lowest = numbered_deliveries.iter().filter_map(|index| number_of(*index)).min().unwrap_or(0);
-            let matches = numbered_deliveries.iter().all(|a| {
+            let is_one_to_one = numbered_deliveries.iter().all(|a| {
                 numbered_deliveries.iter().all(|b| (number_of(*a) == number_of(*b)) == (events[*a].message == events[*b].message))
             });
-            matches
+            is_one_to_one
                 && all_processes.iter().all(|process| {
                     let process_deliveries: Vec<u64> = numbered_deliveries
                         .iter()
@@ -250,7 +257,7 @@ fn random_run(seed: u64) -> (Vec<Event>, [Process; 3]) {
     (events, processes)
 }
 
-/// Returns the numbers of violations and of correct runs, for each property.
+/// Returns two counts for each property: the runs that violate it, and the runs that satisfy it.
 fn compare_with_definitions(seeds: std::ops::Range<u64>) -> Vec<u64> {
     let mut counts = [[0; 2]; ALL_PROPERTIES.len()];
     for seed in seeds {

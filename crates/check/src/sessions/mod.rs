@@ -1,6 +1,6 @@
 //! Checks the session guarantees of Terry, Demers, Petersen, Spreitzer, Theimer and Welch ("Session guarantees for weakly
-//! consistent replicated data", PDIS 1994). The result is exact if each value is written only once to its key. A process is a
-//! session; a transaction counts as a sequence of accesses.
+//! consistent replicated data", PDIS 1994). The result is exact if each value is written only once to its key. Each process is a
+//! session. An *event* is a single read or write, so a transaction counts as a sequence of events.
 //!
 //! The definition follows Viotti and Vukolić ("Consistency in non-transactional distributed storage systems", 2016). A history
 //! satisfies a guarantee if there is a visibility relation (*sees*) from reads to writes, and a total order of all writes, such
@@ -19,8 +19,8 @@
 //!
 //! The checker computes the smallest *sees* relation that the guarantees require, by graph reachability. If a read of `w` must
 //! also see a write `w'` to the same key, then `w'` precedes `w`. The history satisfies the guarantees if and only if this order
-//! of the writes has no cycle, and no read misses a write that it must see by returning the initial value or a list without that
-//! write. A budget step is about one 64-bit word of a bit matrix.
+//! of the writes has no cycle and no read misses a write that it must see. A read misses a write if it returns the initial value,
+//! or a list without that write. One step of the budget corresponds to about one 64-bit word of a bit matrix.
 
 #[cfg(test)]
 mod tests;
@@ -38,9 +38,9 @@ pub enum Guarantee {
     ReadYourWrites,
     /// A read sees everything that earlier reads of its session saw.
     MonotonicReads,
-    /// A read that sees a write also sees the earlier writes of its session, in order.
+    /// A read that sees a write also sees the earlier writes of the writer's session, in order.
     MonotonicWrites,
-    /// A read that sees a write also sees what its session had seen before it.
+    /// A read that sees a write also sees everything that the writer's session had seen before that write.
     WritesFollowReads,
 }
 
@@ -71,7 +71,8 @@ pub fn all_for_linearizable_history(history: &History, budget: &mut Budget<'_>) 
     AccessTrace::new(history).judgement_without_violation()
 }
 
-/// Checks that the history satisfies all of `guarantees` together. A violation reports the fact `operations` (the ids involved).
+/// Checks that the history satisfies all of `guarantees` together. For a violation, the judgement's facts hold `operations`, the
+/// ids of the operations involved.
 pub fn judge(history: &History, guarantees: &[Guarantee], budget: &mut Budget<'_>) -> Judgement {
     if !MODELS.contains(&history.model) {
         return Judgement::unsupported_model("session guarantees", history.model);
@@ -107,8 +108,7 @@ struct Visibility<'a> {
     writes: Vec<usize>,
     /// The write number of each event.
     write_numbers: Vec<Option<usize>>,
-    /// The write numbers of each key.
-    by_key: BTreeMap<Value, Vec<usize>>,
+    write_numbers_by_key: BTreeMap<Value, Vec<usize>>,
 }
 
 impl<'a> Visibility<'a> {
@@ -116,14 +116,14 @@ impl<'a> Visibility<'a> {
         let requirements = build_requirements(trace, guarantees);
         let writes: Vec<usize> = (0..trace.events.len()).filter(|event| trace.is_write(*event)).collect();
         let mut write_numbers = vec![None; trace.events.len()];
-        let mut by_key: BTreeMap<Value, Vec<usize>> = BTreeMap::new();
+        let mut write_numbers_by_key: BTreeMap<Value, Vec<usize>> = BTreeMap::new();
         for (number, event) in writes.iter().enumerate() {
             write_numbers[*event] = Some(number);
-            by_key.entry(trace.events[*event].key).or_default().push(number);
+            write_numbers_by_key.entry(trace.events[*event].key).or_default().push(number);
         }
         let column = |node: usize| write_numbers.get(node).copied().flatten();
         let sees = reachable(&requirements, column, writes.len(), budget)?;
-        Ok(Visibility { trace, requirements, sees, writes, write_numbers, by_key })
+        Ok(Visibility { trace, requirements, sees, writes, write_numbers, write_numbers_by_key })
     }
 
     /// Finds a read that missed a write, or else a cycle in the order of the writes.
@@ -151,7 +151,7 @@ impl<'a> Visibility<'a> {
 
     /// Returns the write events on the read's key that the read must see.
     fn must_see(&self, read: usize, budget: &mut Budget<'_>) -> Result<impl Iterator<Item = usize> + '_, Exhausted> {
-        let numbers = self.by_key.get(&self.trace.events[read].key).map_or(&[][..], Vec::as_slice);
+        let numbers = self.write_numbers_by_key.get(&self.trace.events[read].key).map_or(&[][..], Vec::as_slice);
         budget.spend(1 + numbers.len() as u64)?;
         Ok(numbers.iter().filter(move |number| self.sees.contains(read, **number)).map(|number| self.writes[*number]))
     }
@@ -161,9 +161,9 @@ impl<'a> Visibility<'a> {
         let mut order = BitMatrix::new(self.writes.len(), self.writes.len(), budget)?;
         for (number, event) in self.writes.iter().enumerate() {
             budget.spend(1 + order.words_per_row())?;
-            order.add_row(number, self.sees.row(*event));
+            order.merge_bits(number, self.sees.row(*event));
         }
-        let number_of = |event: usize| self.write_numbers[event].expect("a write");
+        let number_of = |event: usize| self.write_numbers[event].expect("the event is a write");
         for read in 0..self.trace.events.len() {
             match self.trace.source(read) {
                 Some(Source::Write(write)) => {
@@ -178,11 +178,11 @@ impl<'a> Visibility<'a> {
         Ok(order)
     }
 
-    /// Explains why the writes on a cycle have no order.
+    /// Explains why the writes on a cycle cannot be ordered.
     fn describe_cycle(&self, cycle: &[usize], budget: &mut Budget<'_>) -> Result<SessionViolation, Exhausted> {
         if let [write] = cycle {
             let reasons = self.describe_reasons(*write, *write, budget)?;
-            let text = format!("{} must come before itself: {reasons}", self.trace.describe(*write));
+            let text = format!("{} would have to precede itself: {reasons}", self.trace.describe(*write));
             return Ok(SessionViolation { events: vec![*write], text });
         }
         let (mut events, mut sentences) = (Vec::new(), Vec::new());
@@ -203,7 +203,7 @@ impl<'a> Visibility<'a> {
         later: usize,
         budget: &mut Budget<'_>,
     ) -> Result<(Option<usize>, String), Exhausted> {
-        let earlier_number = self.write_numbers[earlier].expect("a write");
+        let earlier_number = self.write_numbers[earlier].expect("the event is a write");
         let (first, second) = (self.trace.describe(earlier), self.trace.describe(later));
         for read in 0..self.trace.events.len() {
             let id = self.trace.id(read);
@@ -211,16 +211,18 @@ impl<'a> Visibility<'a> {
             let sentence = match self.trace.source(read) {
                 Some(Source::Write(write)) if *write == later && has_same_key && self.sees.contains(read, earlier_number) => {
                     let reasons = self.describe_reasons(read, earlier, budget)?;
-                    format!("{second} comes after {first}, because operation {id} saw the former and must see both ({reasons})")
+                    format!(
+                        "{first} comes before {second}, because operation {id} must see both and returned the second: {reasons}"
+                    )
                 }
                 Some(Source::List(list)) if list.windows(2).any(|pair| pair == [earlier, later]) => {
-                    format!("{first} comes before {second} in the list of operation {id}")
+                    format!("{first} comes before {second} in the list that operation {id} read")
                 }
                 _ => continue,
             };
             return Ok((Some(read), sentence));
         }
-        Ok((None, format!("{first} comes before {second} ({})", self.describe_reasons(later, earlier, budget)?)))
+        Ok((None, format!("{first} comes before {second}: {}", self.describe_reasons(later, earlier, budget)?)))
     }
 
     /// Explains why the event `from` must see `write`, with a reason for each edge of the shortest path.
@@ -231,12 +233,12 @@ impl<'a> Visibility<'a> {
             let (event, required_event) = (pair[0], pair[1]);
             let (id, required_id) = (self.trace.id(event), self.trace.id(required_event));
             match (self.trace.is_write(event), self.trace.is_write(required_event)) {
-                (false, true) if self.has_seen(event, required_event) => format!("{id} saw {required_id}"),
-                (false, true) => format!("{id} must see {required_id}, an earlier write of its session"),
-                (false, false) => format!("{id} must see what {required_id}, an earlier read of its session, saw"),
-                (true, true) => format!("a read that sees {id} must see {required_id}, an earlier write of the same session"),
+                (false, true) if self.has_seen(event, required_event) => format!("operation {id} saw operation {required_id}"),
+                (false, true) => format!("operation {id} must see its session's operation {required_id} (read your writes)"),
+                (false, false) => format!("operation {id} must see all that operation {required_id} saw (monotonic reads)"),
+                (true, true) => format!("a read that sees operation {id} must see operation {required_id} (monotonic writes)"),
                 (true, false) => {
-                    format!("a read that sees {id} must see what {required_id}, an earlier read of the same session, saw")
+                    format!("a read that sees operation {id} must see all that operation {required_id} saw (writes follow reads)")
                 }
             }
         };

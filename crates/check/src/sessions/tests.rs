@@ -1,3 +1,6 @@
+//! Tests the session guarantees on fixed histories and against a brute-force oracle. In a test history, `wx1` writes 1 to x,
+//! `rx1` reads it, `rx` reads the initial value, and `/` separates sessions. [`parse_sessions`] defines the full notation.
+
 use super::*;
 use crate::Verdict;
 use crate::testing::{Random, Step, assert_verdict, format_steps, parse_sessions, random_steps, unlimited_budget};
@@ -48,7 +51,8 @@ fn violations_are_found() {
     check(Model::MultiRegister, &[WFR], "rx1 wy1 / ry1 wx1", "violation: operation");
     check(Model::CasRegister, &[MR], "cx01 / rx1 / rx1 rx", "violation");
     check(Model::Register, &[], "wx1 / rx2", "violation: operation 1 (process 1 read 2 from x) saw 2, which was never written");
-    check(Model::Register, &[], "wx1! / rx1", "violation: operation 1 (process 1 read 1 from x) saw 1, which only operation 0");
+    let expected = "violation: operation 1 (process 1 read 1 from x) saw 1, which was written only by operation 0";
+    check(Model::Register, &[], "wx1! / rx1", expected);
     check(Model::ListAppend, &[RYW], "(wx1) (rx)", "violation");
     check(Model::ListAppend, &[MR], "(wx1) (wx2) / (rx12) (rx1)", "violation");
     check(Model::ListAppend, &[], "(wx1) (wx2) / (rx12) / (rx21)", "violation: no order");
@@ -61,16 +65,17 @@ fn the_evidence_gives_reasons() {
         Model::Register,
         &Guarantee::ALL,
         "wx1 / wx2 / rx1 rx2 / rx2 rx1",
-        "violation: no order of the writes explains the reads: operation 1 (process 1 wrote 2 to x) comes after operation 0 (process 0 \
-         wrote 1 to x), because operation 3 saw the former and must see both (3 must see what 2, an earlier read of its session, saw; 2 saw 0). \
-         operation 0",
+        "violation: no order of the writes explains the reads: operation 0 (process 0 wrote 1 to x) comes before operation 1 \
+         (process 1 wrote 2 to x), because operation 3 must see both and returned the second: operation 3 must see all that \
+         operation 2 saw (monotonic reads); operation 2 saw operation 0. operation 1",
     );
     let history = parse_sessions(Model::MultiRegister, "wx1 / rx1 wy1 / ry1 rx");
     let judgement = judge_all_guarantees(&history, &mut unlimited_budget());
     assert_verdict(
         &judgement.verdict,
-        "violation: operation 4 (process 2 read nothing from x) did not see operation 0 (process 0 wrote 1 to x): 4 must see what 3, an earlier \
-         read of its session, saw; 3 saw 2; a read that sees 2 must see what 1, an earlier read of the same session, saw; 1 saw 0",
+        "violation: operation 4 (process 2 read nothing from x) did not see operation 0 (process 0 wrote 1 to x): operation 4 \
+         must see all that operation 3 saw (monotonic reads); operation 3 saw operation 2; a read that sees operation 2 must see \
+         all that operation 1 saw (writes follow reads); operation 1 saw operation 0",
     );
     assert_eq!(judgement.facts["operations"], serde_json::json!([4, 0]));
 }
@@ -140,6 +145,7 @@ fn satisfies(steps: &[Step], order: &[usize], seen: &[u32], guarantees: &[Guaran
     let is_earlier_in_session = |a: usize, b: usize| steps[a].session == steps[b].session && a < b;
     let position_of = |write: usize| order.iter().position(|other| *other == write);
     let sees = |read: usize, write: usize| seen[read] >> write & 1 == 1;
+    // Whether every read that sees the write `c` also sees the write `a`.
     let is_always_seen_with =
         |a: usize, c: usize| indices.clone().filter(|d| !steps[*d].is_write).all(|d| !sees(d, c) || sees(d, a));
     guarantees.iter().all(|guarantee| {
@@ -163,7 +169,7 @@ fn satisfies(steps: &[Step], order: &[usize], seen: &[u32], guarantees: &[Guaran
 const GUARANTEE_SETS: [&[Guarantee]; 9] =
     [&[RYW], &[MR], &[MW], &[WFR], &Guarantee::ALL, &[RYW, MR], &[MR, MW], &[MR, WFR], &[MW, WFR]];
 
-/// Turns reads of registers into reads of lists from a single store, and changes some of the lists.
+/// Turns each read of a register into a read of a list, as a single store would return it, and corrupts some of the lists.
 fn convert_to_lists(random: &mut Random, steps: &mut [Step]) {
     let written: Vec<Step> = steps.iter().copied().filter(|step| step.is_write).collect();
     let is_consistent = random.one_in(2);

@@ -1,5 +1,5 @@
 //! Bit matrices and graph algorithms for the causal and session checkers. When a matrix represents a graph, row `n` holds the
-//! direct predecessors of node `n`.
+//! set of direct predecessors of node `n`.
 
 use crate::budget::{Budget, Exhausted};
 use std::collections::VecDeque;
@@ -19,7 +19,7 @@ impl BitMatrix {
         Ok(BitMatrix { words_per_row, rows: vec![0; rows * words_per_row] })
     }
 
-    /// The number of words per row, which is the cost of an operation on a row.
+    /// The number of words per row. Callers charge this many budget steps for an operation on a row.
     pub(crate) fn words_per_row(&self) -> u64 {
         self.words_per_row as u64
     }
@@ -54,7 +54,7 @@ impl BitMatrix {
     }
 
     /// ORs `bits`, a row of a matrix with the same number of columns, into `row`.
-    pub(crate) fn add_row(&mut self, row: usize, bits: &[u64]) {
+    pub(crate) fn merge_bits(&mut self, row: usize, bits: &[u64]) {
         let row = &mut self.rows[row * self.words_per_row..(row + 1) * self.words_per_row];
         row.iter_mut().zip(bits).for_each(|(into, from)| *into |= from);
     }
@@ -65,8 +65,8 @@ impl BitMatrix {
         words.flat_map(|(index, word)| set_bits(*word).map(move |bit| 64 * index + bit))
     }
 
-    /// Finds a node on a cycle and returns the shortest cycle through it, with each node before its successor. The matrix must be
-    /// square.
+    /// Finds a node on a cycle and returns the shortest cycle through that node, in the direction of the edges. The matrix must
+    /// be square.
     pub(crate) fn find_cycle(&self, budget: &mut Budget<'_>) -> Result<Option<Vec<usize>>, Exhausted> {
         let Some(start) = self.find_node_on_cycle(budget)? else { return Ok(None) };
         // Search breadth-first along predecessor edges from `start`, and record each node's next hop on the shortest path back.
@@ -290,9 +290,9 @@ mod tests {
             let mut random = Random::new(seed);
             let nodes = 1 + random.below(90) as usize;
             let edges = random.below(2 * nodes as u64);
-            let random_node = |chance: &mut Random| chance.below(nodes as u64) as usize;
+            let random_node = |random: &mut Random| random.below(nodes as u64) as usize;
             let mut edges_from = vec![Vec::new(); nodes];
-            let mut matrix = BitMatrix::new(nodes, nodes, &unlimited_budget()).expect("room");
+            let mut matrix = BitMatrix::new(nodes, nodes, &unlimited_budget()).expect("the budget is unlimited");
             for _ in 0..edges {
                 let (from, to) = (random_node(&mut random), random_node(&mut random));
                 edges_from[from].push(to);
@@ -308,11 +308,11 @@ mod tests {
                     row.iter_mut().zip(&reachable_from_middle).for_each(|(to, beyond)| *to |= *beyond);
                 }
             }
-            let reached = reachable(&graph, Some, nodes, &mut unlimited_budget()).expect("budget");
+            let reached = reachable(&graph, Some, nodes, &mut unlimited_budget()).expect("the budget is unlimited");
             for (from, row) in closure.iter().enumerate() {
                 assert!(row.iter().enumerate().all(|(to, is_reachable)| reached.contains(from, to) == *is_reachable));
             }
-            let cycle = matrix.find_cycle(&mut unlimited_budget()).expect("budget");
+            let cycle = matrix.find_cycle(&mut unlimited_budget()).expect("the budget is unlimited");
             assert_eq!(cycle.is_some(), (0..nodes).any(|node| closure[node][node]));
             if let Some(cycle) = cycle {
                 for (index, node) in cycle.iter().enumerate() {
@@ -320,7 +320,7 @@ mod tests {
                 }
             }
             let (from, to) = (random_node(&mut random), random_node(&mut random));
-            let path = shortest_path(&graph, from, to, &mut unlimited_budget()).expect("budget");
+            let path = shortest_path(&graph, from, to, &mut unlimited_budget()).expect("the budget is unlimited");
             assert_eq!(path.is_some(), closure[from][to]);
             for pair in path.unwrap_or_default().windows(2) {
                 assert!(matrix.contains(pair[0], pair[1]));

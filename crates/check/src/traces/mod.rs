@@ -1,10 +1,10 @@
 //! Flattens a history into the reads and writes of each session, and finds the write that each read saw (the reads-from
 //! relation). This is exact if each value is written only once to its key.
 //!
-//! A session is a process. A transaction becomes a sequence of accesses. A successful compare-and-set becomes a read and a write;
-//! a failed one is ignored. An operation with an unknown outcome counts as successful if its value was read, and is ignored
-//! otherwise. If several writes could be the source of a read, the read is [`Source::Ambiguous`]. A checker that ignores such reads
-//! finds only real violations, but cannot conclude that there are none.
+//! Each process is a session, and an *event* is a single read or write. A transaction becomes a sequence of events. A successful
+//! compare-and-set becomes a read and a write; a failed one is ignored. An operation with an unknown outcome counts as successful
+//! if its value was read, and is ignored otherwise. If several writes could be the source of a read, the read is
+//! [`Source::Ambiguous`]. A checker that ignores such reads finds only real violations, but cannot conclude that there are none.
 
 pub(crate) mod bits;
 #[cfg(test)]
@@ -28,6 +28,7 @@ pub(crate) struct AccessTrace<'a> {
 
 /// A read or write.
 pub(crate) struct Event {
+    /// The index in the history's operations.
     pub(crate) operation: usize,
     /// The 0-based number of the session.
     pub(crate) session: usize,
@@ -36,7 +37,7 @@ pub(crate) struct Event {
 }
 
 pub(crate) enum EventKind {
-    /// Wrote a value, or appended it to a list.
+    /// A write of a value, or an append to a list.
     Write(Value),
     Read(Source),
 }
@@ -62,7 +63,7 @@ enum UntracedAccess {
     Read(ReadResult),
 }
 
-/// The events that wrote one value to one key. `Several` holds the first two.
+/// The events that wrote a given value to a given key. `Several` holds the first two.
 #[derive(Clone, Copy)]
 enum Writer {
     One(usize),
@@ -112,8 +113,8 @@ impl<'a> AccessTrace<'a> {
         trace
     }
 
-    /// Returns the sorted keys of a key-value store that have appends. These keys are skipped, because a read combines several
-    /// writes.
+    /// Returns the sorted keys of a key-value store that were appended to, and records them as an ambiguity. The checkers skip
+    /// these keys, because one read of such a key combines several writes.
     fn keys_with_appends(&mut self) -> Vec<Value> {
         let is_append = |operation: &&Operation| matches!(operation.call, Call::Append(_)) && operation.is_possible();
         let mut keys: Vec<Value> = self.history.operations.iter().filter(is_append).map(|operation| operation.key).collect();
@@ -121,7 +122,7 @@ impl<'a> AccessTrace<'a> {
         keys.dedup();
         if let Some(operation) = self.history.operations.iter().find(is_append) {
             self.ambiguity = Some(format!(
-                "operation {} appends to {}: reads of this key return the values of several writes and are not checked",
+                "operation {} appends to {}, so reads of this key combine several writes and are not checked",
                 operation.id,
                 self.history.names.describe(operation.key)
             ));
@@ -129,7 +130,7 @@ impl<'a> AccessTrace<'a> {
         keys
     }
 
-    /// Adds the accesses of an operation. Each event gets an entry in `read_results`: what it read, or `None` for a write.
+    /// Adds the events of an operation. Each event gets an entry in `read_results`: the result of a read, or `None` for a write.
     fn add_operation(&mut self, session: usize, index: usize, read_results: &mut Vec<Option<ReadResult>>) {
         let operation = &self.history.operations[index];
         for (key, access) in untraced_accesses(operation) {
@@ -204,7 +205,7 @@ impl<'a> AccessTrace<'a> {
         match sorted.windows(2).find(|pair| pair[0] == pair[1]) {
             Some(pair) => match self.events[pair[0]].kind {
                 EventKind::Write(value) => Source::Duplicate(value),
-                EventKind::Read(_) => unreachable!("lists are of what was written"),
+                EventKind::Read(_) => unreachable!("the source of a list element is a write"),
             },
             None => Source::List(sources),
         }
@@ -283,7 +284,7 @@ impl<'a> AccessTrace<'a> {
         let names = &self.history.names;
         let describe_written = |event: &usize| match self.events[*event].kind {
             EventKind::Write(value) => names.describe(value),
-            EventKind::Read(_) => unreachable!("only writes are read"),
+            EventKind::Read(_) => unreachable!("the source of a read is a write"),
         };
         match source {
             Source::Initial if initial_value(self.history, key) == ABSENT => "nothing".to_string(),
@@ -291,7 +292,7 @@ impl<'a> AccessTrace<'a> {
             Source::Write(event) => describe_written(event),
             Source::List(events) => format!("[{}]", events.iter().map(describe_written).collect::<Vec<_>>().join(", ")),
             Source::NeverWritten(value) | Source::Duplicate(value) => names.describe(*value),
-            Source::Ambiguous => "something".to_string(),
+            Source::Ambiguous => "a value".to_string(),
         }
     }
 
@@ -300,14 +301,14 @@ impl<'a> AccessTrace<'a> {
         if key == Value::NULL { String::new() } else { format!(" {preposition} {}", self.history.names.describe(key)) }
     }
 
-    /// Finds a read of a value that was never written, which violates every guarantee.
+    /// Finds and describes a read of a value that no successful write explains. Such a read violates every guarantee.
     pub(crate) fn find_thin_air_read(&self) -> Option<(usize, String)> {
         (0..self.events.len()).find_map(|event| {
             let (value, problem) = match self.source(event)? {
                 Source::NeverWritten(value) => match self.failed_writes.get(&(self.events[event].key, *value)) {
                     Some(failed) => {
                         let id = self.history.operations[*failed].id;
-                        (value, format!(", which only operation {id} tried to write, and it failed"))
+                        (value, format!(", which was written only by operation {id}, and that operation failed"))
                     }
                     None => (value, ", which was never written".to_string()),
                 },
@@ -318,7 +319,7 @@ impl<'a> AccessTrace<'a> {
         })
     }
 
-    /// The judgement if no violation was found: *unknown* if some reads are ambiguous.
+    /// The judgement for a history in which no violation was found: *unknown* if some reads are ambiguous, otherwise *ok*.
     pub(crate) fn judgement_without_violation(&self) -> Judgement {
         match &self.ambiguity {
             Some(ambiguity) => Verdict::Unknown(ambiguity.clone()).into(),

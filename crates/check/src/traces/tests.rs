@@ -1,8 +1,10 @@
+//! Tests that each read of a history is traced to the write that it saw.
+
 use super::*;
 use crate::testing::parse_sessions;
 
-/// Checks the source of each event: `0:w` is a write, `1<0` a read of event 0, `3<[0, 2]` a read of a list that events 0 and 2
-/// wrote. `text` is in the notation of [`parse_sessions`].
+/// Asserts the source of each event: `0:w` is a write, `1<0` is a read of event 0, and `3<[0, 2]` is a read of a list that events
+/// 0 and 2 wrote. `text` is in the notation of [`parse_sessions`].
 fn check(model: Model, text: &str, expected: &str) {
     let history = parse_sessions(model, text);
     let trace = AccessTrace::new(&history);

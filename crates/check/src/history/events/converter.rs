@@ -1,24 +1,25 @@
-//! Converts paired events to operations of a model.
+//! Converts the paired invocation and completion events of a Jepsen log to the operations of a [`History`]. The *model* is the
+//! type of the object under test, such as a register or a queue.
 
 use super::key_spaces::KeySpaces;
-use super::pairing::{End, PairedOperation};
+use super::pairing::{Completion, PairedOperation};
 use super::shape::{Parts, parse_pattern};
 use super::texts::TextArena;
-use super::workloads::{IGNORED, Part, find_notation};
+use super::workloads::{Encoding, IGNORED_OPERATIONS, find_notation};
 use crate::history::read::{LineError, ValueKind, ValueReader, ValueSource, list_alternatives, shorten};
 use crate::history::{Answer, Call, History, Model, Operation, Outcome, Value};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use std::borrow::Cow;
 
-/// Converts the operations of a history one by one. An error message describes the current operation, without its position.
+/// Converts operations one by one. Its error messages carry no position; the caller adds the line number.
 pub(super) struct Converter {
     pub(super) history: History,
     /// Whether each event value is a `[key, value]` pair, as in Jepsen's tests of independent keys.
     pub(super) has_keys: bool,
     pub(super) value_kind: ValueKind,
-    /// The number of operations synthesized by [`Converter::add_each`], which have no events of their own.
-    pub(super) added_count: i64,
+    /// The number of operations synthesized by [`Converter::add_drain`], which have no events of their own.
+    pub(super) synthesized_count: i64,
     pub(super) key_spaces: KeySpaces,
 }
 
@@ -32,38 +33,36 @@ impl Converter {
 
     /// Converts and appends an operation. `name` is its `f` field in the events.
     pub(super) fn add(&mut self, paired: &PairedOperation, name: &str, texts: &TextArena) -> Result<(), String> {
-        if IGNORED.contains(&name) {
+        if IGNORED_OPERATIONS.contains(&name) {
             return Ok(());
         }
         let model = self.history.model;
         let notation = find_notation(name, model);
-        let (name, argument_part, answer_part) = match notation {
+        let (name, argument_encoding, answer_encoding) = match notation {
             Some(notation) => (notation.operation, notation.argument, notation.answer),
-            None => (name, Part::Value, Part::Value),
+            None => (name, Encoding::Value, Encoding::Value),
         };
         let model_operations = model.info().operations;
         if !model_operations.contains(&name) {
             let alternatives = list_alternatives(model_operations);
-            return Err(format!("\"f\" is \"{name}\"; for model {} it may be {alternatives}", model.name()));
+            return Err(format!("\"f\" is \"{name}\"; for model {} it must be {alternatives}", model.name()));
         }
         let (key, argument) = self.split(texts.get(paired.argument))?;
-        let (stated_key, argument) = translate(argument_part, argument, |parts| (parts.key, parts.argument))?;
-        let mut key = self.read_key(stated_key.as_deref().or(key), name, paired.line)?;
+        let (embedded_key, argument) = decode(argument_encoding, argument, |parts| (parts.key, parts.argument))?;
+        let mut key = self.read_key(embedded_key.as_deref().or(key), name, paired.line)?;
         let mut call = self.read(&argument, paired.line, |reader| reader.read_call(model, name, &argument))?;
-        let (outcome, response) = match &paired.end {
-            End::Open | End::Unknown if matches!(answer_part, Part::Each) => {
-                return Err(
-                    "the outcome of the operation is unknown, so it may have taken any elements; no model has this".to_string()
-                );
+        let (outcome, response) = match &paired.completion {
+            Completion::Pending | Completion::Unknown if matches!(answer_encoding, Encoding::ListOfAnswers) => {
+                return Err("cannot check a drain with an unknown outcome: it may have removed any elements".to_string());
             }
-            End::Open | End::Unknown => (Outcome::Unknown, None),
-            End::Fail { response } => (Outcome::Fail, Some(*response)),
-            End::Ok { response, answer } => {
+            Completion::Pending | Completion::Unknown => (Outcome::Unknown, None),
+            Completion::Fail { response } => (Outcome::Fail, Some(*response)),
+            Completion::Ok { response, answer } => {
                 let (_, json) = self.split(texts.get(*answer))?;
-                if matches!(answer_part, Part::Each) {
-                    return self.add_each(paired, key, &call, *response, json);
+                if matches!(answer_encoding, Encoding::ListOfAnswers) {
+                    return self.add_drain(paired, key, &call, *response, json);
                 }
-                let (_, json) = translate(answer_part, json, |parts| (parts.key, parts.answer))?;
+                let (_, json) = decode(answer_encoding, json, |parts| (parts.key, parts.answer))?;
                 (Outcome::Ok(self.read_answer(&call, &json, paired.line)?), Some(*response))
             }
         };
@@ -78,24 +77,16 @@ impl Converter {
         Ok(())
     }
 
-    /// Adds one operation for each answer in a list, such as the elements of a drained queue. Their order is unknown, so each
+    /// Adds one dequeue for each element that a `drain` of a queue returned, as listed in `json`. Their order is unknown, so each
     /// gets its own process. Negative ids and process numbers avoid collisions with the real ones.
-    fn add_each(&mut self, paired: &PairedOperation, key: Value, call: &Call, response: i64, json: &str) -> Result<(), String> {
+    fn add_drain(&mut self, paired: &PairedOperation, key: Value, call: &Call, response: i64, json: &str) -> Result<(), String> {
         let answers: Vec<&RawValue> =
             serde_json::from_str(json).map_err(|_| format!("\"value\" is {}; it must be a list", shorten(json)))?;
         for answer in answers {
-            self.added_count += 1;
+            self.synthesized_count += 1;
             let outcome = Outcome::Ok(self.read_answer(call, answer.get(), paired.line)?);
-            let (id, process, invoke) = (-self.added_count, -self.added_count, paired.invoke);
-            self.history.operations.push(Operation {
-                id,
-                process,
-                key,
-                call: call.clone(),
-                outcome,
-                invoke,
-                response: Some(response),
-            });
+            let (id, invoke, response) = (-self.synthesized_count, paired.invoke, Some(response));
+            self.history.operations.push(Operation { id, process: id, key, call: call.clone(), outcome, invoke, response });
         }
         Ok(())
     }
@@ -115,7 +106,7 @@ impl Converter {
     fn read_answer(&mut self, call: &Call, json: &str, line_number: u64) -> Result<Answer, String> {
         let model = self.history.model;
         let answer = self.read(json, line_number, |reader| reader.read_answer(model, call, json));
-        answer.map_err(|message| message.replace("\"result\"", "the \"value\" of the answer"))
+        answer.map_err(|message| message.replace("\"result\"", "the \"value\" of the completion"))
     }
 
     /// Runs `read` with a [`ValueReader`] over `json`, a value of the event on line `line_number`.
@@ -140,21 +131,21 @@ impl Converter {
     }
 }
 
-/// Translates an event value to (key, JSON of the argument or answer). The key is `None` unless the value contains one. For a
-/// pattern, `select` picks the key and the wanted part.
-fn translate(
-    part: Part,
+/// Decodes an event value to (key, JSON of the argument or answer). The key is `None` unless the value contains one. If the
+/// encoding is a pattern, `select` picks the key and either the argument or the answer from the match.
+fn decode(
+    encoding: Encoding,
     value: &str,
     select: impl FnOnce(Parts) -> (Json, Json),
 ) -> Result<(Option<String>, Cow<'_, str>), String> {
-    match part {
-        Part::Value | Part::Each => Ok((None, value.into())),
-        Part::Implied(json) => Ok((None, json.into())),
-        Part::Token => Ok((None, fencing_token(value).to_string().into())),
-        Part::Shape(pattern) => {
+    match encoding {
+        Encoding::Value | Encoding::ListOfAnswers => Ok((None, value.into())),
+        Encoding::Constant(json) => Ok((None, json.into())),
+        Encoding::FencingToken => Ok((None, fencing_token(value).to_string().into())),
+        Encoding::Pattern(pattern) => {
             let mut parts = Parts::default();
-            let fits = serde_json::from_str(value).is_ok_and(|value| parts.extract(&parse_pattern(pattern), value));
-            if !fits {
+            let is_match = serde_json::from_str(value).is_ok_and(|value| parts.extract(&parse_pattern(pattern), value));
+            if !is_match {
                 return Err(format!("\"value\" is {}; it must look like {pattern}", shorten(value)));
             }
             let (key, selected) = select(parts);

@@ -1,6 +1,6 @@
-//! Parses a single event: a line of `history.txt`, or a map in EDN or JSON.
+//! Parses a single event of a Jepsen history: a line of `history.txt`, or a map in EDN or JSON.
 
-use super::notation::{Cursor, Stop};
+use super::notation::{Cursor, ParseError};
 use std::ops::Range;
 
 /// The event fields that the parser uses. A line of `history.txt` holds the first four, in this order.
@@ -19,7 +19,7 @@ pub(super) enum Field {
 /// The names of the fields in maps, in the order of [`Field`].
 const FIELD_NAMES: [&[u8]; 6] = [b"\"process\"", b"\"type\"", b"\"f\"", b"\"value\"", b"\"index\"", b"\"key\""];
 
-/// The number of fields in a line of `history.txt`. An error may follow, in any notation.
+/// The number of fields in a line of `history.txt`. A free-form error message may follow them.
 const FIELDS_PER_LINE: usize = 4;
 
 /// An event with its fields as JSON. One instance is reused for all events to avoid allocations.
@@ -44,7 +44,7 @@ impl Event {
     }
 
     /// Reads a map such as `{:type :invoke, :process 0, :f :read, :value nil}`, up to its closing bracket.
-    pub(super) fn read_map(&mut self, cursor: &mut Cursor<'_>) -> Result<(), Stop> {
+    pub(super) fn read_map(&mut self, cursor: &mut Cursor<'_>) -> Result<(), ParseError> {
         cursor.skip();
         self.read(cursor, |cursor, json, fields| {
             while cursor.peek()? != b'}' {
@@ -64,7 +64,7 @@ impl Event {
     }
 
     /// Reads a line such as `0  :invoke  :read  nil`.
-    pub(super) fn read_line(&mut self, cursor: &mut Cursor<'_>) -> Result<(), Stop> {
+    pub(super) fn read_line(&mut self, cursor: &mut Cursor<'_>) -> Result<(), ParseError> {
         self.read(cursor, |cursor, json, fields| {
             for field in &mut fields[..FIELDS_PER_LINE] {
                 let start = json.len();
@@ -79,13 +79,13 @@ impl Event {
     fn read(
         &mut self,
         cursor: &mut Cursor<'_>,
-        read_fields: impl FnOnce(&mut Cursor<'_>, &mut Vec<u8>, &mut [Range<usize>; FIELD_NAMES.len()]) -> Result<(), Stop>,
-    ) -> Result<(), Stop> {
+        read_fields: impl FnOnce(&mut Cursor<'_>, &mut Vec<u8>, &mut [Range<usize>; FIELD_NAMES.len()]) -> Result<(), ParseError>,
+    ) -> Result<(), ParseError> {
         let mut json = std::mem::take(&mut self.json).into_bytes();
         json.clear();
         self.fields = Default::default();
         read_fields(cursor, &mut json, &mut self.fields)?;
-        self.json = String::from_utf8(json).map_err(|_| cursor.invalid("the text before this is not UTF-8"))?;
+        self.json = String::from_utf8(json).map_err(|_| cursor.invalid("the event that ends here is not valid UTF-8"))?;
         Ok(())
     }
 }

@@ -1,13 +1,14 @@
-//! Turns paired events into a history, after guessing its model.
+//! Turns the paired events of a Jepsen log into a history. If the caller gives no model (the type of the object under test), it
+//! is guessed from the operations.
 
 use super::converter::Converter;
 use super::key_spaces::KeySpaces;
 use super::pairing::Pairing;
-use super::workloads::{self, IGNORED};
+use super::workloads::{self, IGNORED_OPERATIONS};
 use crate::history::read::{Malformed, ReadError, ValueKind, shorten};
 use crate::history::{History, Init, Model, Operation, TimeUnit, Value, ValueTable};
 
-/// The properties inferred from the operations of a history that does not name its model.
+/// The properties that were inferred from the operations of a history that does not declare its model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Guess {
     /// The names of the operations.
@@ -19,18 +20,17 @@ pub struct Guess {
 }
 
 impl Pairing {
-    /// Guesses the model from the operations.
     fn guess(&self) -> Result<(Model, Guess), String> {
         let names = (1..self.names.count() as u32).map(|name| self.name(Value(name)));
-        let names: Vec<&str> = names.filter(|name| !IGNORED.contains(name)).collect();
+        let names: Vec<&str> = names.filter(|name| !IGNORED_OPERATIONS.contains(name)).collect();
         let operations = [&names, &*self.accesses].concat();
         let read_answer = self.read_answer();
         let (model, check) = workloads::guess(&operations, read_answer, self.written_value()).ok_or_else(|| {
             let read_note = read_answer.map_or(String::new(), |answer| format!(", where a read returns {}", shorten(answer)));
-            format!("no model has the operations {}{read_note}; name the model", names.join(", "))
+            format!("no model matches the operations {}{read_note}; specify the model", names.join(", "))
         })?;
-        // Linearizability of transactions equals strict serializability, but its checker searches each independent key
-        // separately.
+        // For transactions, linearizability is the same as strict serializability. Prefer the linearizability checker, because it
+        // searches each independent key separately.
         let check = if model == Model::RwRegister && self.has_keys() { Some("linearizable") } else { check };
         let operations = names.into_iter().map(str::to_string).collect();
         Ok((model, Guess { operations, has_keys: self.has_keys(), check: check.unwrap_or(model.info().check) }))
@@ -47,7 +47,7 @@ impl Pairing {
         const OPERATIONS_PER_LIMIT_CHECK: usize = 1 << 10;
         let malformed = |line, message| ReadError::Malformed(Malformed { line, column: 1, message });
         if self.operations.is_empty() {
-            return Err(malformed(1, "the file has no operations of clients, whose \"process\" is a number".to_string()));
+            return Err(malformed(1, "the file has no client operations (events with a numeric \"process\")".to_string()));
         }
         let (model, guess) = match model {
             Some(model) => (model, None),
@@ -66,7 +66,7 @@ impl Pairing {
             history,
             has_keys: self.has_keys(),
             value_kind: ValueKind::default(),
-            added_count: 0,
+            synthesized_count: 0,
             key_spaces: KeySpaces::default(),
         };
         if let Some(init) = init {
@@ -82,7 +82,7 @@ impl Pairing {
                     return Err(ReadError::Memory { operations: count, bytes: bytes_max });
                 }
             }
-            // Texts are stored in event order, so no remaining operation needs a text before this argument.
+            // The arena stores JSON in event order, so no remaining operation needs anything before this argument.
             self.texts.free_before(paired.argument);
             let first_new = converter.history.operations.len();
             let result = converter.add(&paired, self.name(paired.name), &self.texts);

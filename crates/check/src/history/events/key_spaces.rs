@@ -1,10 +1,10 @@
-//! Supports transactions on independent keys, written `[key [accesses]]`, where each key has its own registers or lists. These
-//! are renamed to `key/name`, so that checkers see a single store in which transactions of different keys never conflict.
+//! Supports Jepsen's transactions on independent keys, written `[key [accesses]]`. Each independent key is a *key space* with its
+//! own registers or lists. Renaming these to `key/name` gives checkers a single store in which key spaces never conflict.
 
 use crate::history::{Access, Init, Scalar, Value, ValueTable};
 use std::collections::BTreeMap;
 
-/// The new names of registers and lists, by independent key and old name.
+/// Maps (independent key, original name) to the new name of a register or list.
 #[derive(Default)]
 pub(super) struct KeySpaces(BTreeMap<(Value, Value), Value>);
 
@@ -26,8 +26,8 @@ impl KeySpaces {
         if self.0.is_empty() {
             return;
         }
-        let stated: BTreeMap<Value, Value> = pairs.iter().copied().collect();
-        *pairs = self.0.iter().filter_map(|((_, old), new)| Some((*new, *stated.get(new).or(stated.get(old))?))).collect();
+        let given: BTreeMap<Value, Value> = pairs.iter().copied().collect();
+        *pairs = self.0.iter().filter_map(|((_, old), new)| Some((*new, *given.get(new).or(given.get(old))?))).collect();
         pairs.sort_unstable();
     }
 }
@@ -35,7 +35,7 @@ impl KeySpaces {
 fn text(names: &ValueTable, key: Value) -> &str {
     match names.scalar(key) {
         Scalar::Text(text) => text,
-        _ => unreachable!("keys are texts"),
+        _ => unreachable!("keys are strings"),
     }
 }
 

@@ -1,34 +1,35 @@
-//! Detects the syntax of an event log from the beginning of a file.
+//! Detects the syntax (*layout*) of a Jepsen event log from the beginning of the file.
 
 use super::event::{Event, Field};
-use super::notation::{Cursor, Stop};
+use super::notation::{Cursor, ParseError};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::history) enum Layout {
     /// Maps in EDN or JSON, optionally enclosed in a list.
     Maps { is_json: bool },
-    /// Lines of `history.txt`.
+    /// One tab-separated event per line, as in Jepsen's `history.txt`.
     Lines,
-    /// A log file in which each line of `history.txt` follows the logger's name.
+    /// A log file in which each such line is prefixed with the logger's name.
     Log,
 }
 
 /// The reason why no layout was detected.
-pub(in crate::history) enum NoEvents {
+pub(in crate::history) enum NoLayout {
     /// The file is not an event log, but may be in the native format `quorate/1`.
-    Quorate,
+    NotAnEventLog,
+    /// More input is needed to tell.
     TooShort,
 }
 
 /// The name of the logger that prints events.
 const LOGGER: &[u8] = b"jepsen.util";
 
-/// A file counts as a log only if the logger's name occurs within this many bytes.
+/// A file is recognized as [`Layout::Log`] only if the logger's name occurs within this many bytes.
 const LOG_HEAD_BYTES: usize = 1 << 20;
 
 impl Layout {
     /// Detects the layout from the first bytes of a file. `is_eof` is true if no more input follows.
-    pub(in crate::history) fn recognize(bytes: &[u8], is_eof: bool) -> Result<Layout, NoEvents> {
+    pub(in crate::history) fn recognize(bytes: &[u8], is_eof: bool) -> Result<Layout, NoLayout> {
         // Up to the first quotation mark, EDN and JSON look the same.
         let mut cursor = Cursor::new(bytes, 1, false, is_eof);
         loop {
@@ -38,31 +39,31 @@ impl Layout {
                 // An EDN tag or an empty list.
                 Ok(b'#' | b']' | b')') => return Ok(Layout::Maps { is_json: false }),
                 Ok(_) => return Layout::recognize_lines(bytes, is_eof),
-                Err(_) if is_eof => return Err(NoEvents::Quorate),
-                Err(_) => return Err(NoEvents::TooShort),
+                Err(_) if is_eof => return Err(NoLayout::NotAnEventLog),
+                Err(_) => return Err(NoLayout::TooShort),
             }
         }
         let map = &bytes[cursor.offset()..];
         match map[1..].trim_ascii_start().first() {
             Some(b'"') => {}
             Some(_) => return Ok(Layout::Maps { is_json: false }),
-            None if is_eof => return Err(NoEvents::Quorate),
-            None => return Err(NoEvents::TooShort),
+            None if is_eof => return Err(NoLayout::NotAnEventLog),
+            None => return Err(NoLayout::TooShort),
         }
         let mut event = Event::default();
         match event.read_map(&mut Cursor::new(map, 1, true, is_eof)) {
             Ok(()) if event.field(Field::Type) != "null" => Ok(Layout::Maps { is_json: true }),
-            Err(Stop::Incomplete) if !is_eof => Err(NoEvents::TooShort),
-            _ => Err(NoEvents::Quorate),
+            Err(ParseError::Incomplete) if !is_eof => Err(NoLayout::TooShort),
+            _ => Err(NoLayout::NotAnEventLog),
         }
     }
 
-    fn recognize_lines(bytes: &[u8], is_eof: bool) -> Result<Layout, NoEvents> {
+    fn recognize_lines(bytes: &[u8], is_eof: bool) -> Result<Layout, NoLayout> {
         let text = bytes.trim_ascii_start();
         let first_line = match text.iter().position(|byte| *byte == b'\n') {
             Some(length) => &text[..length],
             None if is_eof => text,
-            None => return Err(NoEvents::TooShort),
+            None => return Err(NoLayout::TooShort),
         };
         let mut event = Event::default();
         if event.read_line(&mut Cursor::new(first_line, 1, false, true)).is_ok() && event.has_type() {
@@ -70,13 +71,13 @@ impl Layout {
         }
         match text_after_logger(&bytes[..bytes.len().min(LOG_HEAD_BYTES)]) {
             Some(_) => Ok(Layout::Log),
-            None if is_eof || bytes.len() >= LOG_HEAD_BYTES => Err(NoEvents::Quorate),
-            None => Err(NoEvents::TooShort),
+            None if is_eof || bytes.len() >= LOG_HEAD_BYTES => Err(NoLayout::NotAnEventLog),
+            None => Err(NoLayout::TooShort),
         }
     }
 }
 
-/// The text that follows the name of the logger and its separators: `INFO  jepsen.util - 0  :invoke  :read  nil`.
+/// Returns the text after the logger's name and its separators in a line such as `INFO  jepsen.util - 0  :invoke  :read  nil`.
 pub(super) fn text_after_logger(line: &[u8]) -> Option<&[u8]> {
     let start = line.windows(LOGGER.len()).position(|word| word == LOGGER)? + LOGGER.len();
     let text = &line[start..];

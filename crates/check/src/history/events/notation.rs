@@ -1,4 +1,5 @@
-//! Translates EDN to JSON one value at a time, without building a tree. JSON input passes through, so one reader serves both.
+//! Translates EDN, Clojure's data notation, to JSON one value at a time, without building a tree. JSON input passes through
+//! unchanged, so one reader serves both formats.
 //!
 //! Keywords, symbols and characters become strings; vectors, lists and sets become arrays; tags are dropped. A map key that is
 //! not a string becomes a string that holds its JSON.
@@ -8,11 +9,11 @@ use crate::history::read::Malformed;
 /// A position in EDN or JSON text.
 pub(super) struct Cursor<'a> {
     bytes: &'a [u8],
-    at: usize,
+    offset: usize,
     /// The line number at `line_offset`. Lines are counted lazily, in [`Cursor::line`].
     line: u64,
     line_offset: usize,
-    /// Whether a colon separates a key from its value. In EDN it begins a keyword.
+    /// In JSON, a colon separates a key from its value. In EDN, it begins a keyword.
     is_json: bool,
     /// Whether no input follows `bytes`. If more may follow, a number or word at the end may be incomplete.
     is_eof: bool,
@@ -20,9 +21,9 @@ pub(super) struct Cursor<'a> {
     depth: usize,
 }
 
-/// Why no value could be read.
+/// The reason why a value could not be read.
 #[derive(Debug)]
-pub(super) enum Stop {
+pub(super) enum ParseError {
     /// The text ends before the value does.
     Incomplete,
     /// The text is invalid at the byte offset `at`.
@@ -38,18 +39,17 @@ const DIGITS_MAX: usize = 18;
 impl<'a> Cursor<'a> {
     /// Creates a cursor at the start of `bytes`, which begin on line `line` of the file.
     pub(super) fn new(bytes: &'a [u8], line: u64, is_json: bool, is_eof: bool) -> Cursor<'a> {
-        Cursor { bytes, at: 0, line, line_offset: 0, is_json, is_eof, depth: 0 }
+        Cursor { bytes, offset: 0, line, line_offset: 0, is_json, is_eof, depth: 0 }
     }
 
-    /// The offset of the next byte.
     pub(super) fn offset(&self) -> usize {
-        self.at
+        self.offset
     }
 
     /// The line of the next byte.
     pub(super) fn line(&mut self) -> u64 {
-        self.line += count_lines(&self.bytes[self.line_offset..self.at]);
-        self.line_offset = self.at;
+        self.line += count_lines(&self.bytes[self.line_offset..self.offset]);
+        self.line_offset = self.offset;
         self.line
     }
 
@@ -60,35 +60,35 @@ impl<'a> Cursor<'a> {
         Malformed { line, column: at - line_start + 1, message }
     }
 
-    /// Skips blanks, commas and comments, and returns the byte that follows.
-    pub(super) fn peek(&mut self) -> Result<u8, Stop> {
+    /// Skips whitespace, commas, comments and values discarded with `#_`, and returns the next byte without consuming it.
+    pub(super) fn peek(&mut self) -> Result<u8, ParseError> {
         loop {
-            match self.bytes.get(self.at) {
-                Some(b' ' | b'\n' | b'\t' | b'\r' | b',' | b'\x0c') => self.at += 1,
-                Some(b':') if self.is_json => self.at += 1,
-                Some(b';') => self.at += self.length_until(|byte| byte == b'\n'),
-                Some(b'#') if self.bytes.get(self.at + 1) == Some(&b'_') => {
-                    self.at += 2;
+            match self.bytes.get(self.offset) {
+                Some(b' ' | b'\n' | b'\t' | b'\r' | b',' | b'\x0c') => self.offset += 1,
+                Some(b':') if self.is_json => self.offset += 1,
+                Some(b';') => self.offset += self.length_until(|byte| byte == b'\n'),
+                Some(b'#') if self.bytes.get(self.offset + 1) == Some(&b'_') => {
+                    self.offset += 2;
                     self.write_value(&mut Vec::new())?;
                 }
                 Some(byte) => return Ok(*byte),
-                None => return Err(Stop::Incomplete),
+                None => return Err(ParseError::Incomplete),
             }
         }
     }
 
-    /// Skips one byte, which [`Cursor::peek`] returned.
+    /// Consumes the byte that [`Cursor::peek`] returned.
     pub(super) fn skip(&mut self) {
-        self.at += 1;
+        self.offset += 1;
     }
 
     /// Skips a tag, such as the `#jepsen.history.Op` in `#jepsen.history.Op{…}`.
-    pub(super) fn skip_tag(&mut self) -> Result<(), Stop> {
+    pub(super) fn skip_tag(&mut self) -> Result<(), ParseError> {
         self.take_word().map(|_| ())
     }
 
     /// Appends the next value as JSON.
-    pub(super) fn write_value(&mut self, json: &mut Vec<u8>) -> Result<(), Stop> {
+    pub(super) fn write_value(&mut self, json: &mut Vec<u8>) -> Result<(), ParseError> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
             return Err(self.invalid("the values are nested too deeply"));
@@ -101,8 +101,8 @@ impl<'a> Cursor<'a> {
             b']' | b')' | b'}' => Err(self.invalid("a value is missing before this bracket")),
             b'#' => {
                 self.skip();
-                match self.bytes.get(self.at) {
-                    None => Err(Stop::Incomplete),
+                match self.bytes.get(self.offset) {
+                    None => Err(ParseError::Incomplete),
                     Some(b'{') => self.write_array(json, b'}'),
                     Some(b'"') => self.write_quoted(json),
                     // ##NaN and ##Inf
@@ -114,6 +114,7 @@ impl<'a> Cursor<'a> {
                 }
             }
             b'^' => {
+                // Discard Clojure metadata, and keep the value that it annotates.
                 self.skip();
                 self.write_value(&mut Vec::new())?;
                 self.write_value(json)
@@ -124,7 +125,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    fn write_array(&mut self, json: &mut Vec<u8>, end: u8) -> Result<(), Stop> {
+    fn write_array(&mut self, json: &mut Vec<u8>, end: u8) -> Result<(), ParseError> {
         self.skip();
         json.push(b'[');
         let start = json.len();
@@ -139,7 +140,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    fn write_object(&mut self, json: &mut Vec<u8>) -> Result<(), Stop> {
+    fn write_object(&mut self, json: &mut Vec<u8>) -> Result<(), ParseError> {
         self.skip();
         json.push(b'{');
         let start = json.len();
@@ -162,23 +163,23 @@ impl<'a> Cursor<'a> {
     }
 
     /// Appends a quoted string. EDN and JSON share their escapes, but JSON also requires control characters to be escaped.
-    fn write_quoted(&mut self, json: &mut Vec<u8>) -> Result<(), Stop> {
+    fn write_quoted(&mut self, json: &mut Vec<u8>) -> Result<(), ParseError> {
         self.skip();
         json.push(b'"');
         loop {
             let length = self.length_until(|byte| byte == b'"' || byte == b'\\' || byte < b' ');
-            json.extend_from_slice(&self.bytes[self.at..self.at + length]);
-            self.at += length;
-            match (self.bytes.get(self.at), self.bytes.get(self.at + 1)) {
+            json.extend_from_slice(&self.bytes[self.offset..self.offset + length]);
+            self.offset += length;
+            match (self.bytes.get(self.offset), self.bytes.get(self.offset + 1)) {
                 (Some(b'"'), _) => break,
                 (Some(b'\\'), Some(escaped)) => {
                     json.extend([b'\\', *escaped]);
-                    self.at += 2;
+                    self.offset += 2;
                 }
-                (Some(b'\\') | None, _) => return Err(Stop::Incomplete),
+                (Some(b'\\') | None, _) => return Err(ParseError::Incomplete),
                 (Some(control), _) => {
                     json.extend(format!("\\u{control:04x}").bytes());
-                    self.at += 1;
+                    self.offset += 1;
                 }
             }
         }
@@ -188,7 +189,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Appends an unquoted token: a number, `nil` or a boolean keeps its type, and any other token becomes a string.
-    fn write_word(&mut self, json: &mut Vec<u8>) -> Result<(), Stop> {
+    fn write_word(&mut self, json: &mut Vec<u8>) -> Result<(), ParseError> {
         let word = self.take_word()?;
         let digits = word.strip_prefix(b"-").unwrap_or(word);
         let is_short_number = digits.iter().all(u8::is_ascii_digit) && (1..=DIGITS_MAX).contains(&digits.len());
@@ -211,33 +212,33 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Skips a word and returns it: a number, a keyword, a symbol, a tag or a character.
-    fn take_word(&mut self) -> Result<&'a [u8], Stop> {
-        let start = self.at;
-        if self.bytes.get(self.at) == Some(&b'\\') {
+    /// Consumes and returns an unquoted token: a number, a keyword, a symbol, a tag or a character.
+    fn take_word(&mut self) -> Result<&'a [u8], ParseError> {
+        let start = self.offset;
+        if self.bytes.get(self.offset) == Some(&b'\\') {
             // Skip the character literal unconditionally, because it may be a delimiter such as `\]`.
-            self.at = (self.at + 2).min(self.bytes.len());
+            self.offset = (self.offset + 2).min(self.bytes.len());
         }
         let is_json = self.is_json;
-        self.at += self.length_until(|byte| match byte {
+        self.offset += self.length_until(|byte| match byte {
             b' ' | b'\n' | b'\t' | b'\r' | b',' | b'\x0c' | b'"' | b'(' | b')' | b'[' | b']' | b'{' | b'}' | b';' => true,
             b':' => is_json,
             _ => false,
         });
-        match self.at == self.bytes.len() && !self.is_eof {
-            true => Err(Stop::Incomplete),
-            false => Ok(&self.bytes[start..self.at]),
+        match self.offset == self.bytes.len() && !self.is_eof {
+            true => Err(ParseError::Incomplete),
+            false => Ok(&self.bytes[start..self.offset]),
         }
     }
 
     /// Returns the number of bytes before the first byte that satisfies `is_end`, or before the end of the input.
     fn length_until(&self, is_end: impl Fn(u8) -> bool) -> usize {
-        let rest = &self.bytes[self.at..];
+        let rest = &self.bytes[self.offset..];
         rest.iter().position(|byte| is_end(*byte)).unwrap_or(rest.len())
     }
 
-    pub(super) fn invalid(&self, message: impl Into<String>) -> Stop {
-        Stop::Invalid { at: self.at, message: message.into() }
+    pub(super) fn invalid(&self, message: impl Into<String>) -> ParseError {
+        ParseError::Invalid { at: self.offset, message: message.into() }
     }
 }
 

@@ -1,61 +1,61 @@
-//! Orders the events of a history so that positions express the same precedence as times: one operation precedes another if and
-//! only if its completion comes before the other's invocation.
+//! Sorts the invocations and completions of a history into a list of events, for tools that use positions instead of times. One
+//! operation precedes another in the history if and only if its completion is listed before the other's invocation.
 
 use crate::history::History;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The invocation or completion of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Moment {
+pub(super) struct TimedEvent {
     pub(super) time: i64,
     /// The index of the operation.
     pub(super) operation: usize,
-    pub(super) is_end: bool,
+    pub(super) is_completion: bool,
 }
 
 /// Returns the events of a history in order. Operations with an unknown outcome complete after all others. Fails if no order of
 /// events can express the times.
-pub(super) fn order(history: &History) -> Result<Vec<Moment>, String> {
-    let mut moments = Vec::with_capacity(2 * history.operations.len());
+pub(super) fn order_events(history: &History) -> Result<Vec<TimedEvent>, String> {
+    let mut events = Vec::with_capacity(2 * history.operations.len());
     let mut unknown = Vec::new();
     for (operation, index) in history.operations.iter().zip(0..) {
-        moments.push(Moment { time: operation.invoke, operation: index, is_end: false });
+        events.push(TimedEvent { time: operation.invoke, operation: index, is_completion: false });
         match operation.response {
-            Some(time) => moments.push(Moment { time, operation: index, is_end: true }),
-            None => unknown.push(Moment { time: i64::MAX, operation: index, is_end: true }),
+            Some(time) => events.push(TimedEvent { time, operation: index, is_completion: true }),
+            None => unknown.push(TimedEvent { time: i64::MAX, operation: index, is_completion: true }),
         }
     }
-    moments.sort_by_key(|moment| moment.time);
-    for group in moments.chunk_by_mut(|a, b| a.time == b.time).filter(|group| group.len() > 1) {
+    events.sort_by_key(|event| event.time);
+    for group in events.chunk_by_mut(|a, b| a.time == b.time).filter(|group| group.len() > 1) {
         order_simultaneous(history, group)?;
     }
-    moments.extend(unknown);
-    Ok(moments)
+    events.extend(unknown);
+    Ok(events)
 }
 
 /// Orders events with equal times. Operations that share an instant are concurrent, so all invocations precede all completions,
 /// except that the operations of one process stay in sequence.
-fn order_simultaneous(history: &History, moments: &mut [Moment]) -> Result<(), String> {
-    let process = |moment: &Moment| history.operations[moment.operation].process;
+fn order_simultaneous(history: &History, events: &mut [TimedEvent]) -> Result<(), String> {
+    let process = |event: &TimedEvent| history.operations[event.operation].process;
     // Find the processes that complete one operation and invoke the next at this instant.
     let (mut first_operations, mut back_to_back_processes) = (BTreeMap::new(), BTreeSet::new());
-    for moment in moments.iter() {
-        if *first_operations.entry(process(moment)).or_insert(moment.operation) != moment.operation {
-            back_to_back_processes.insert(process(moment));
+    for event in events.iter() {
+        if *first_operations.entry(process(event)).or_insert(event.operation) != event.operation {
+            back_to_back_processes.insert(process(event));
         }
     }
     if let (Some(first), Some(second)) = (back_to_back_processes.first(), back_to_back_processes.iter().nth(1)) {
         return Err(format!(
-            "processes {first} and {second} both end an operation and begin another one at {}, and in a list of events one of them would be \
-             first; record times fine enough to differ",
-            moments[0].time
+            "processes {first} and {second} each complete one operation and invoke the next at time {}, which no order of \
+             events can express; record times with a finer resolution",
+            events[0].time
         ));
     }
     // The sort is stable, so the operations of a process keep their order.
-    moments.sort_by_key(|moment| match back_to_back_processes.contains(&process(moment)) {
-        false if moment.is_end => (2, 0),
+    events.sort_by_key(|event| match back_to_back_processes.contains(&process(event)) {
+        false if event.is_completion => (2, 0),
         false => (0, 0),
-        true => (1, moment.operation),
+        true => (1, event.operation),
     });
     Ok(())
 }
@@ -90,11 +90,11 @@ mod tests {
         let mut counts = [0; 2];
         for seed in 0..5_000 {
             let history = random_history(&mut Random::new(seed));
-            let order = order(&history);
+            let order = order_events(&history);
             counts[usize::from(order.is_ok())] += 1;
-            let Ok(moments) = order else { continue };
-            let position = |operation, is_end| {
-                moments.iter().position(|moment| (moment.operation, moment.is_end) == (operation, is_end)).expect("an event")
+            let Ok(events) = order else { continue };
+            let position = |index, is_end| {
+                events.iter().position(|event| (event.operation, event.is_completion) == (index, is_end)).expect("an event")
             };
             for (a, first) in history.operations.iter().enumerate() {
                 for (b, second) in history.operations.iter().enumerate().filter(|(b, _)| a != *b) {

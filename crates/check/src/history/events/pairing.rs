@@ -1,25 +1,25 @@
-//! Matches each invocation event with the completion event of the same process to form operations.
+//! Pairs each invocation event of a Jepsen log with the next completion event of the same process, to form operations.
 
 use super::converter::split_pair;
 use super::event::{Event, Field};
 use super::texts::{TextArena, TextId};
 use super::workloads::{self, ACCESSES, TRANSACTION};
-use crate::history::read::{continues_after_unknown, shorten, whole_number_in};
+use crate::history::read::{parse_whole_number_json, process_reuse_message, shorten};
 use crate::history::{Scalar, ScalarRef, Value, ValueTable};
 use std::collections::BTreeMap;
 
-/// The operations of a history, whose values are still JSON.
+/// The operations paired so far. Their arguments and answers are still JSON.
 pub(super) struct Pairing {
     pub(super) operations: Vec<PairedOperation>,
     /// The index in `operations` of each process's latest operation.
     latest: BTreeMap<i64, usize>,
-    /// The position of the latest event.
+    /// The position of the latest event in the history. Positions serve as times.
     position: i64,
     /// The interned names of the operations.
     pub(super) names: ValueTable,
     /// The JSON of the arguments and answers.
     pub(super) texts: TextArena,
-    /// The access types from [`ACCESSES`] that have occurred in a transaction.
+    /// The access types from [`ACCESSES`] that have occurred in a transaction, for guessing the model.
     pub(super) accesses: Vec<&'static str>,
     keys: KeyLocation,
     /// A sample answer of a `read`, for guessing the model.
@@ -38,7 +38,7 @@ enum KeyLocation {
     Absent,
 }
 
-/// An operation whose values are JSON.
+/// An invocation with its completion.
 pub(super) struct PairedOperation {
     /// The line number of the invocation event.
     pub(super) line: u64,
@@ -46,12 +46,12 @@ pub(super) struct PairedOperation {
     pub(super) invoke: i64,
     pub(super) name: Value,
     pub(super) argument: TextId,
-    pub(super) end: End,
+    pub(super) completion: Completion,
 }
 
-/// How an operation ended.
-pub(super) enum End {
-    Open,
+/// `Pending` means that no completion event has been seen yet.
+pub(super) enum Completion {
+    Pending,
     Ok { response: i64, answer: TextId },
     Fail { response: i64 },
     Unknown,
@@ -108,36 +108,36 @@ impl Pairing {
 
     /// Adds an event, which is on line `line` of the file.
     pub(super) fn add(&mut self, event: &Event, line: u64) -> Result<(), String> {
-        let index = whole_number_in(event.field(Field::Index)).filter(|index| *index > self.position);
+        let index = parse_whole_number_json(event.field(Field::Index)).filter(|index| *index > self.position);
         self.position = index.unwrap_or(self.position.saturating_add(1));
         let process = match event.field(Field::Process) {
             // The history of a single client may omit the process.
             "null" => 0,
-            process => match whole_number_in(process) {
+            process => match parse_whole_number_json(process) {
                 Some(process) => process,
                 // Ignore the events of a nemesis, whose process is not a number.
                 None => return Ok(()),
             },
         };
         match event.field(Field::Type) {
-            "\"invoke\"" => self.begin(event, process, line),
-            "\"ok\"" | "\"fail\"" | "\"info\"" => self.end(event, process),
-            other => Err(format!("\"type\" is {}; it may be \"invoke\", \"ok\", \"fail\" or \"info\"", shorten(other))),
+            "\"invoke\"" => self.handle_invocation(event, process, line),
+            "\"ok\"" | "\"fail\"" | "\"info\"" => self.handle_completion(event, process),
+            other => Err(format!("\"type\" is {}; it must be \"invoke\", \"ok\", \"fail\" or \"info\"", shorten(other))),
         }
     }
 
-    fn begin(&mut self, event: &Event, process: i64, line: u64) -> Result<(), String> {
+    fn handle_invocation(&mut self, event: &Event, process: i64, line: u64) -> Result<(), String> {
         if let Some(previous) = self.latest.get(&process).map(|index| &self.operations[*index]) {
             let previous_line = previous.line;
-            match previous.end {
-                End::Open => {
+            match previous.completion {
+                Completion::Pending => {
                     return Err(format!(
-                        "process {process} begins an operation, but its last one (line {previous_line}) has not ended; concurrent operations \
-                         need different process numbers"
+                        "process {process} invokes an operation before its previous one (line {previous_line}) has completed; \
+                         concurrent operations need different process numbers"
                     ));
                 }
-                End::Unknown => return Err(continues_after_unknown(process, previous_line)),
-                End::Ok { .. } | End::Fail { .. } => {}
+                Completion::Unknown => return Err(process_reuse_message(process, previous_line)),
+                Completion::Ok { .. } | Completion::Fail { .. } => {}
             }
         }
         let value = event.field(Field::Value);
@@ -145,7 +145,7 @@ impl Pairing {
             _ if workloads::is_transaction(value) || self.keys == KeyLocation::MaybeInValue && is_keyed_transaction(value) => {
                 TRANSACTION
             }
-            "null" => return Err("the event does not name its operation; add its \"f\", such as :f :read".to_string()),
+            "null" => return Err("the event has no operation name; add an \"f\" field, such as :f :read".to_string()),
             name => name.trim_matches('"'),
         };
         if name == TRANSACTION {
@@ -158,19 +158,19 @@ impl Pairing {
             self.written_value.get_or_insert(argument);
         }
         self.latest.insert(process, self.operations.len());
-        let name = self.names.text(name);
-        self.operations.push(PairedOperation { line, process, invoke: self.position, name, argument, end: End::Open });
+        let (name, invoke) = (self.names.text(name), self.position);
+        self.operations.push(PairedOperation { line, process, invoke, name, argument, completion: Completion::Pending });
         Ok(())
     }
 
     /// Stores the argument of an operation, as a pair with its key if there is one.
     fn add_argument(&mut self, name: &str, key: &str, value: &str) -> Result<TextId, String> {
         match (key, self.keys) {
-            ("null", KeyLocation::InKeyField) => return Err("the event has no \"key\", but earlier ones have".to_string()),
+            ("null", KeyLocation::InKeyField) => return Err("the event has no \"key\", but earlier events have one".to_string()),
             ("null", KeyLocation::MaybeInValue) if !has_key(name, value) => self.keys = KeyLocation::Absent,
             ("null", _) | (_, KeyLocation::InKeyField) => {}
             _ if self.operations.is_empty() => self.keys = KeyLocation::InKeyField,
-            _ => return Err("the event has a \"key\", but earlier ones have none".to_string()),
+            _ => return Err("the event has a \"key\", but earlier events have none".to_string()),
         }
         Ok(match self.keys {
             KeyLocation::InKeyField => self.texts.add(&format!("[{key},{value}]")),
@@ -178,22 +178,22 @@ impl Pairing {
         })
     }
 
-    fn end(&mut self, event: &Event, process: i64) -> Result<(), String> {
+    fn handle_completion(&mut self, event: &Event, process: i64) -> Result<(), String> {
         let latest = self.latest.get(&process).map(|index| &mut self.operations[*index]);
         let kind = event.field(Field::Type);
-        let Some(operation) = latest.filter(|operation| matches!(operation.end, End::Open)) else {
+        let Some(operation) = latest.filter(|operation| matches!(operation.completion, Completion::Pending)) else {
             return match kind {
                 // An `info` event without an invocation is only a log message.
                 "\"info\"" => Ok(()),
                 _ => Err(format!(
-                    "process {process} ends an operation that it did not begin; an event of type \"invoke\" must precede"
+                    "process {process} completes an operation that it did not invoke; add an \"invoke\" event before this one"
                 )),
             };
         };
         let response = self.position;
-        operation.end = match (kind, event.field(Field::Value)) {
-            ("\"info\"", _) => End::Unknown,
-            ("\"fail\"", _) => End::Fail { response },
+        operation.completion = match (kind, event.field(Field::Value)) {
+            ("\"info\"", _) => Completion::Unknown,
+            ("\"fail\"", _) => Completion::Fail { response },
             (_, value) => {
                 let answer = match self.keys {
                     KeyLocation::InKeyField => self.texts.add(&format!("[null,{value}]")),
@@ -203,7 +203,7 @@ impl Pairing {
                 if is_read && self.read_answer.is_none() && !value.ends_with("null") && !value.ends_with("null]") {
                     self.read_answer = Some(answer);
                 }
-                End::Ok { response, answer }
+                Completion::Ok { response, answer }
             }
         };
         Ok(())

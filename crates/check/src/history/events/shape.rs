@@ -1,4 +1,4 @@
-//! Matches event values against patterns, and builds values from them. A pattern is JSON with placeholder strings:
+//! Matches the values of Jepsen events against patterns, and builds such values. A pattern is JSON with placeholder strings:
 //!
 //! | placeholder | part |
 //! |---|---|
@@ -9,7 +9,7 @@
 
 use serde_json::{Map, Value as Json};
 
-/// The parts of an operation.
+/// The parts of an operation that placeholders stand for.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Parts {
     pub(super) key: Json,
@@ -40,7 +40,7 @@ impl Parts {
     pub(super) fn extract(&mut self, pattern: &Json, value: Json) -> bool {
         match (pattern, value) {
             (Json::String(name), value) if self.part(name).is_some() => {
-                *self.part(name).expect("a part") = value;
+                *self.part(name).expect("the guard found the placeholder") = value;
                 true
             }
             (Json::Array(patterns), Json::Array(values)) => {
@@ -68,7 +68,7 @@ impl Parts {
 
 /// Parses a pattern from the table of operations in `workloads.rs`.
 pub(super) fn parse_pattern(pattern: &str) -> Json {
-    serde_json::from_str(pattern).expect("a pattern is JSON")
+    serde_json::from_str(pattern).expect("the built-in patterns are valid JSON")
 }
 
 #[cfg(test)]

@@ -1,3 +1,5 @@
+//! Tests the reading and writing of Jepsen event logs, and the guessing of their models.
+
 use super::*;
 use crate::checks::find_check;
 use crate::history::input::HistoryReader;
@@ -11,8 +13,8 @@ fn read_in_chunks(text: &[u8], model: Option<Model>, size: usize) -> Result<(His
         other => format!("{other:?}"),
     };
     let mut reader = HistoryReader::new(model, 1 << 24);
-    for piece in text.chunks(size) {
-        reader.read(piece).map_err(describe)?;
+    for chunk in text.chunks(size) {
+        reader.read(chunk).map_err(describe)?;
     }
     reader.finish(&|| false).map_err(describe)
 }
@@ -38,7 +40,7 @@ fn edn(events: &[&str]) -> String {
 /// Asserts the model that is guessed for these events, and the verdict of its default check.
 fn check(events: &[&str], model: &str, verdict: &str) {
     let (history, guess) = read(&edn(events)).unwrap_or_else(|error| panic!("{error} in {events:?}"));
-    let guess = guess.expect("events name no model");
+    let guess = guess.expect("an event log declares no model, so it is guessed");
     let keys = if guess.has_keys { " by key" } else { "" };
     assert_eq!(format!("{}{keys}, {}", history.model.name(), guess.check), model, "{events:?}");
     let check = find_check(guess.check).expect("a check");
@@ -53,7 +55,7 @@ fn check_error(text: &str, expected: &str) {
 }
 
 #[test]
-fn the_model_is_guessed_for_every_workload_of_maelstrom() {
+fn the_model_is_guessed_for_every_maelstrom_workload() {
     let echo = ["invoke echo \"Please echo 7\"", "ok echo {:type \"echo_ok\", :echo \"Please echo 7\", :in_reply_to 1}"];
     check(&echo, "echo, echo", "ok");
     check(&["invoke echo \"a\"", "ok echo {:type \"echo_ok\", :echo \"b\"}"], "echo, echo", "violation: operation 0");
@@ -99,14 +101,14 @@ fn the_model_is_guessed_for_every_workload_of_maelstrom() {
 }
 
 #[test]
-fn the_model_is_guessed_for_other_tests_of_jepsen() {
+fn the_model_is_guessed_for_other_jepsen_tests() {
     check(&["invoke write 1", "ok write 1", "invoke read nil", "ok read 1"], "register, linearizable", "ok");
     check(&["invoke write 1", "fail cas :timeout", "invoke read nil", "ok read 1"], "register, linearizable", "violation");
     check(&["invoke enqueue 1", "ok enqueue 1", "1 invoke dequeue nil", "1 ok dequeue 2"], "queue, linearizable", "violation");
     let queue = ["invoke enqueue 1", "ok enqueue 1", "invoke enqueue 2", "ok enqueue 2", "invoke drain nil"];
     check(&[&queue[..], &["ok drain [2 1]"]].concat(), "queue, total-queue", "ok");
     check(&[&queue[..], &["ok drain [2 2]"]].concat(), "queue, total-queue", "violation");
-    check_error(&edn(&queue), "line 5, column 1: the outcome of the operation is unknown, so it may have taken any elements");
+    check_error(&edn(&queue), "line 5, column 1: cannot check a drain with an unknown outcome");
     check(&["invoke acquire nil", "ok acquire nil", "invoke release nil", "ok release nil"], "mutex, linearizable", "ok");
     let bank = [
         "invoke transfer {:from 0, :to 1, :amount 5}",
@@ -126,7 +128,7 @@ fn the_model_is_guessed_for_other_tests_of_jepsen() {
     check(&["invoke txn [[:write :x 1]]", "ok txn [[:write :x 1]]"], "rw-register, strict-serializable", "ok");
     let kv = "{:process 0, :type :invoke, :f :put, :key \"7\", :value \"x 0 y\"}\n{:process 0, :type :ok, :f :put, :key \"7\", :value \"x 0 y\"}\n\
               {:process 0, :type :invoke, :f :get, :key \"7\", :value nil}\n{:process 0, :type :ok, :f :get, :key \"7\", :value \"x 0 y\"}\n";
-    let (history, _) = read(kv).expect("a log of Porcupine");
+    let (history, _) = read(kv).expect("a valid Porcupine log");
     assert_eq!((history.model, history.operations.len()), (Model::Kv, 2));
     assert_eq!(history.names.describe(history.operations[0].key), "7");
 }
@@ -182,7 +184,7 @@ fn transactions_of_independent_keys_never_conflict() {
 }
 
 #[test]
-fn initial_values_hold_for_each_independent_key() {
+fn initial_values_apply_to_each_independent_key() {
     let text = edn(&["invoke txn [7 [[:r :x nil] [:r :y nil]]]", "invoke txn [8 [[:r :x nil]]]"]).replacen(
         ":process 0",
         ":process 1",
@@ -272,7 +274,7 @@ fn all_layouts_give_the_same_history() {
 }
 
 #[test]
-fn values_may_be_anything() {
+fn values_may_have_any_type() {
     let ids = [
         "7",
         "7.5",
@@ -287,8 +289,8 @@ fn values_may_be_anything() {
         ids.iter().flat_map(|id| ["invoke generate nil".to_string(), format!("ok generate {id}")]).collect();
     let events: Vec<&str> = events.iter().map(String::as_str).collect();
     check(&events, "unique-ids, unique", "ok");
-    let again = [&events[..], &["invoke generate nil", "ok generate {:a 2, :b 1}"]].concat();
-    check(&again, "unique-ids, unique", "violation");
+    let with_duplicate = [&events[..], &["invoke generate nil", "ok generate {:a 2, :b 1}"]].concat();
+    check(&with_duplicate, "unique-ids, unique", "violation");
     // Numbers may be written as strings or floats.
     check(&["invoke write 5", "ok write 5", "invoke read nil", "ok read \"5\""], "register, linearizable", "ok");
     check(&["invoke write \"5\"", "ok write \"5\"", "invoke read nil", "ok read 5.0"], "register, linearizable", "ok");
@@ -301,7 +303,7 @@ fn a_chosen_model_overrides_the_guess() {
     assert_eq!((history.model, guess), (Model::Counter, None));
     let error = read_in_chunks(text.as_bytes(), Some(Model::Queue), 9).expect_err("no queue");
     assert!(
-        error.contains("line 1, column 1: \"f\" is \"add\"; for model queue it may be \"enqueue\" or \"dequeue\""),
+        error.contains("line 1, column 1: \"f\" is \"add\"; for model queue it must be \"enqueue\" or \"dequeue\""),
         "{error}"
     );
 }
@@ -309,28 +311,28 @@ fn a_chosen_model_overrides_the_guess() {
 #[test]
 fn errors_name_the_line_and_the_remedy() {
     let event = edn(&["invoke read nil"]);
-    check_error("[]", "line 1, column 1: the file has no operations of clients");
-    check_error(&format!("[{event}"), "line 2, column 1: the file ends before the closing ]; it is incomplete");
-    check_error(&format!("{event}{}", &event[..20]), "line 2, column 1: the file ends within this event; it is incomplete");
-    check_error(&format!("{event} 5"), "line 2, column 2: this is not an event; each must be a map such as {:type :invoke");
+    check_error("[]", "line 1, column 1: the file has no client operations");
+    check_error(&format!("[{event}"), "line 2, column 1: the file is truncated: the closing ] is missing");
+    check_error(&format!("{event}{}", &event[..20]), "line 2, column 1: the file is truncated in the middle of this event");
+    check_error(&format!("{event} 5"), "line 2, column 2: expected an event, which is a map such as {:type :invoke");
     check_error(
         &format!("{event}{event}"),
-        "line 2, column 1: process 0 begins an operation, but its last one (line 1) has not ended",
+        "line 2, column 1: process 0 invokes an operation before its previous one (line 1) has completed",
     );
-    check_error(&edn(&["ok read 5"]), "line 1, column 1: process 0 ends an operation that it did not begin");
+    check_error(&edn(&["ok read 5"]), "line 1, column 1: process 0 completes an operation that it did not invoke");
     check_error(
         &edn(&["invoke read nil", "info read nil", "invoke read nil"]),
         "line 3, column 1: process 0 has an earlier operation with",
     );
     check_error(
         &edn(&["begin read nil"]),
-        "line 1, column 1: \"type\" is \"begin\"; it may be \"invoke\", \"ok\", \"fail\" or \"info\"",
+        "line 1, column 1: \"type\" is \"begin\"; it must be \"invoke\", \"ok\", \"fail\" or \"info\"",
     );
-    check_error("{:type :invoke, :process 0, :value 5}", "does not name its operation; add its \"f\"");
-    check_error(&edn(&["invoke paint 5"]), "line 1, column 1: no model has the operations paint; name the model");
+    check_error("{:type :invoke, :process 0, :value 5}", "has no operation name; add an \"f\" field");
+    check_error(&edn(&["invoke paint 5"]), "line 1, column 1: no model matches the operations paint; specify the model");
     check_error(
         &edn(&["invoke cas [1 2]", "ok cas [1 2]", "invoke read nil", "ok read [1]"]),
-        "no model has the operations cas, read, where a read returns [1]; name the model",
+        "no model matches the operations cas, read, where a read returns [1]; specify the model",
     );
     check_error(
         &edn(&["invoke read nil", "ok read 1", "1 invoke cas 5"]),
@@ -338,18 +340,15 @@ fn errors_name_the_line_and_the_remedy() {
     );
     check_error(
         &edn(&["invoke add 1", "ok add 1", "invoke read nil", "ok read 1", "invoke read nil", "ok read \"a\""]),
-        "line 5, column 1: the \"value\" of the answer is \"a\"; it must be a whole number",
+        "line 5, column 1: the \"value\" of the completion is \"a\"; it must be a whole number",
     );
-    check_error(
-        "0\t:invoke\t:read\tnil\n0 ok\n",
-        "line 2, column 1: this is not an event; each line must be process, type, operation and value",
-    );
+    check_error("0\t:invoke\t:read\tnil\n0 ok\n", "line 2, column 1: expected an event: process, type, operation and value");
     check_error(
         "{:type :invoke, :process 0, :f :read, :value [1 }}",
         "line 1, column 49: a value is missing before this bracket",
     );
     check_error(&"[".repeat(1 << 12), "line 1, column");
-    check_error("hello\n", "line 1, column 1: the line begins with 'h'; a history begins with a header such as");
+    check_error("hello\n", "line 1, column 1: the line begins with 'h'; a history must begin with a header such as");
 }
 
 /// A randomly mutated file must yield an error or a history, and the same result for every chunk size.
@@ -433,10 +432,10 @@ fn histories_round_trip_through_events() {
         for format in [EventFormat::Edn, EventFormat::Json, EventFormat::Text, EventFormat::Log] {
             let converted = events(&history, format).expect("an order");
             assert_eq!(converted.losses, [""; 0]);
-            let (back, guess) = read(&converted.text).unwrap_or_else(|error| panic!("{error}\n{}", converted.text));
-            assert_eq!((back.model, guess.is_some()), (history.model, true), "{}", converted.text);
+            let (read_back, guess) = read(&converted.text).unwrap_or_else(|error| panic!("{error}\n{}", converted.text));
+            assert_eq!((read_back.model, guess.is_some()), (history.model, true), "{}", converted.text);
             let lines = |history: &History| write::text(history).lines().skip(1).map(str::to_string).collect::<Vec<_>>();
-            assert_eq!(lines(&back), lines(&history), "{}", converted.text);
+            assert_eq!(lines(&read_back), lines(&history), "{}", converted.text);
         }
     }
 }
@@ -456,8 +455,8 @@ fn information_lost_in_conversion_is_reported() {
     assert_eq!(
         converted.losses,
         [
-            "the initial value 5; pass it to the checker",
-            "that 1 compare-and-sets found another value; they become failed operations"
+            "the initial value 5; pass it to the checker separately",
+            "a compare-and-set that returned false (1 in total); it becomes a failed operation"
         ]
     );
 }

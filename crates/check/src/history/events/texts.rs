@@ -16,7 +16,7 @@ pub(super) struct TextId {
     length: u32,
 }
 
-/// The size of a block, unless a single text is longer.
+/// The size of a block. A longer string gets a block of its own.
 const BLOCK_BYTES: usize = 1 << 20;
 
 impl TextArena {

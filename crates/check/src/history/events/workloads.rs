@@ -1,6 +1,6 @@
-//! Lists the supported workloads of other test tools: what their operations mean, and which model describes them. To add a
-//! workload, add a row to [`WORKLOADS`]. Also add a row to [`OPERATIONS`] for each operation whose events encode the argument or
-//! answer differently from `quorate/1`.
+//! Lists the supported workloads of Jepsen, Maelstrom and similar tools: what their operations mean, and which model (object
+//! type) describes them. To add a workload, add a row to [`WORKLOADS`]. Also add a row to [`OPERATIONS`] for each operation whose
+//! events encode the argument or answer differently from the native history format, `quorate/1`.
 
 use crate::history::Model;
 
@@ -11,36 +11,36 @@ pub(super) struct Notation {
     /// The name in `quorate/1`.
     pub(super) operation: &'static str,
     /// How the invocation's value encodes the argument.
-    pub(super) argument: Part,
+    pub(super) argument: Encoding,
     /// How the value of a successful completion encodes the answer.
-    pub(super) answer: Part,
+    pub(super) answer: Encoding,
 }
 
 /// How an event's value encodes an argument or answer of `quorate/1`.
 #[derive(Clone, Copy)]
-pub(super) enum Part {
+pub(super) enum Encoding {
     /// The value needs no translation.
     Value,
     /// The value is ignored; the argument or answer is always this JSON.
-    Implied(&'static str),
+    Constant(&'static str),
     /// The value is a list, and each element is the answer of a separate operation.
-    Each,
+    ListOfAnswers,
     /// The value is a fencing token or a map that contains one. Any other value means "no token".
-    Token,
+    FencingToken,
     /// The value matches this pattern (see [`shape`](super::shape)).
-    Shape(&'static str),
+    Pattern(&'static str),
 }
 
 const fn answer_only(name: &'static str) -> Notation {
-    Notation { name, operation: name, argument: Part::Implied("null"), answer: Part::Value }
+    Notation { name, operation: name, argument: Encoding::Constant("null"), answer: Encoding::Value }
 }
 
 const fn argument_only(name: &'static str) -> Notation {
-    Notation { name, operation: name, argument: Part::Value, answer: Part::Implied("null") }
+    Notation { name, operation: name, argument: Encoding::Value, answer: Encoding::Constant("null") }
 }
 
 const fn without_values(name: &'static str, operation: &'static str) -> Notation {
-    Notation { name, operation, argument: Part::Implied("null"), answer: Part::Implied("null") }
+    Notation { name, operation, argument: Encoding::Constant("null"), answer: Encoding::Constant("null") }
 }
 
 /// The operations whose values need translation. For all others, such as `txn`, the values are the argument and the answer.
@@ -64,26 +64,30 @@ const OPERATIONS: &[Notation] = &[
     without_values("release", "release"),
     without_values("lock", "acquire"),
     without_values("unlock", "release"),
-    Notation { name: "drain", answer: Part::Each, ..answer_only("dequeue") },
+    Notation { name: "drain", answer: Encoding::ListOfAnswers, ..answer_only("dequeue") },
     // A compare-and-set whose comparison fails is logged as a failed operation, so a successful one always returned true.
-    Notation { answer: Part::Implied("true"), ..argument_only("cas") },
-    Notation { argument: Part::Shape(r#"{"from":"$0","to":"$1","amount":"$2"}"#), ..argument_only("transfer") },
+    Notation { answer: Encoding::Constant("true"), ..argument_only("cas") },
+    Notation { argument: Encoding::Pattern(r#"{"from":"$0","to":"$1","amount":"$2"}"#), ..argument_only("transfer") },
     Notation {
-        argument: Part::Shape(r#"[["send","$key","$argument"]]"#),
-        answer: Part::Shape(r#"[["send","$key",["$answer","$argument"]]]"#),
+        argument: Encoding::Pattern(r#"[["send","$key","$argument"]]"#),
+        answer: Encoding::Pattern(r#"[["send","$key",["$answer","$argument"]]]"#),
         ..argument_only("send")
     },
-    Notation { argument: Part::Shape(r#"[["poll"]]"#), answer: Part::Shape(r#"[["poll","$answer"]]"#), ..argument_only("poll") },
+    Notation {
+        argument: Encoding::Pattern(r#"[["poll"]]"#),
+        answer: Encoding::Pattern(r#"[["poll","$answer"]]"#),
+        ..argument_only("poll")
+    },
     // Maelstrom records the whole message.
-    Notation { answer: Part::Shape(r#"{"echo":"$answer"}"#), ..argument_only("echo") },
+    Notation { answer: Encoding::Pattern(r#"{"echo":"$answer"}"#), ..argument_only("echo") },
 ];
 
 /// Notations that override [`OPERATIONS`] for one model.
 const MODEL_OPERATIONS: &[(Model, Notation)] = &[
     // Jepsen's causal-reverse test inserts rows.
     (Model::Set, Notation { name: "write", ..argument_only("add") }),
-    (Model::FencedMutex, Notation { answer: Part::Token, ..without_values("acquire", "acquire") }),
-    (Model::FencedMutex, Notation { answer: Part::Token, ..without_values("lock", "acquire") }),
+    (Model::FencedMutex, Notation { answer: Encoding::FencingToken, ..without_values("acquire", "acquire") }),
+    (Model::FencedMutex, Notation { answer: Encoding::FencingToken, ..without_values("lock", "acquire") }),
 ];
 
 fn notations(model: Model) -> impl Iterator<Item = &'static Notation> {
@@ -96,12 +100,12 @@ pub(super) fn find_notation(name: &str, model: Model) -> Option<&'static Notatio
 }
 
 /// Looks up an operation by its name in `quorate/1`. Returns `None` if it needs no translation.
-pub(super) fn find_notation_of(operation: &str, model: Model) -> Option<&'static Notation> {
+pub(super) fn find_notation_by_native_name(operation: &str, model: Model) -> Option<&'static Notation> {
     find_notation(operation, model).filter(|notation| notation.operation == operation)
 }
 
-/// Operations that act on the client or on the test, not on the object.
-pub(super) const IGNORED: &[&str] = &["crash", "debug-topic-partitions"];
+/// Operations that are skipped, because they act on the client or on the test rather than on the object.
+pub(super) const IGNORED_OPERATIONS: &[&str] = &["crash", "debug-topic-partitions"];
 
 /// The operation name of a transaction. Some tools omit it.
 pub(super) const TRANSACTION: &str = "txn";
@@ -137,7 +141,7 @@ impl ReadKind {
 
 /// A workload of another test tool, recognised by its operations.
 struct Workload {
-    /// All operations of its clients, and the accesses of its transactions from [`ACCESSES`].
+    /// The names of all its operations, plus the access types from [`ACCESSES`] that its transactions use.
     operations: &'static [&'static str],
     /// What its reads return. `None` if it has no reads outside transactions, or if their results do not affect the model.
     reads: Option<ReadKind>,

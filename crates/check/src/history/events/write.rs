@@ -1,8 +1,8 @@
 //! Writes histories as events, for Jepsen, Elle, Knossos and Porcupine.
 
-use super::order::order;
+use super::order::order_events;
 use super::shape::{Parts, parse_pattern};
-use super::workloads::{Part, find_notation_of};
+use super::workloads::{Encoding, find_notation_by_native_name};
 use crate::history::write::{answer_json, call_json, header, name};
 use crate::history::{Answer, Call, History, Init, Operation, Outcome, TimeUnit, Value};
 use serde_json::{Value as Json, json};
@@ -32,17 +32,18 @@ pub struct Events {
 /// Converts a history to events. Fails if no order of events can express the times of the operations.
 pub fn events(history: &History, format: EventFormat) -> Result<Events, String> {
     let mut text = String::new();
-    for (moment, position) in order(history)?.iter().zip(0..) {
-        let operation = &history.operations[moment.operation];
-        let (kind, name, value) = describe(history, operation, moment.is_end);
+    for (timed_event, position) in order_events(history)?.iter().zip(0..) {
+        let operation = &history.operations[timed_event.operation];
+        let (kind, name, value) = event_fields(history, operation, timed_event.is_completion);
         let has_accesses = matches!(operation.call, Call::Transaction(_) | Call::Send(_) | Call::Poll);
+        // Starting below `ACCESS_DEPTH` keeps the strings of all other values from being written as keywords.
         let depth = if has_accesses { 0 } else { ACCESS_DEPTH + 1 };
         let process = operation.process;
         let nanoseconds = match history.time {
-            _ if moment.time == i64::MAX => None,
+            _ if timed_event.time == i64::MAX => None,
             TimeUnit::Unspecified => None,
-            TimeUnit::Nanoseconds => Some(moment.time),
-            TimeUnit::Picoseconds => Some(moment.time / 1000),
+            TimeUnit::Nanoseconds => Some(timed_event.time),
+            TimeUnit::Picoseconds => Some(timed_event.time / 1000),
         };
         match format {
             EventFormat::Json => {
@@ -69,48 +70,50 @@ pub fn events(history: &History, format: EventFormat) -> Result<Events, String> 
     Ok(Events { text, losses: losses(history) })
 }
 
-/// Returns the (type, operation name, value) of an operation's invocation, or of its completion if `is_end`.
-fn describe(history: &History, operation: &Operation, is_end: bool) -> (&'static str, &'static str, Json) {
+/// Returns the (type, operation name, value) of an operation's invocation, or of its completion if `is_completion`.
+fn event_fields(history: &History, operation: &Operation, is_completion: bool) -> (&'static str, &'static str, Json) {
     let (names, model, call) = (&history.names, history.model, &operation.call);
     let name = name(model, call);
-    let notation = find_notation_of(name, model);
-    let (event_name, argument_part, answer_part) =
-        notation.map_or((name, Part::Value, Part::Value), |notation| (notation.name, notation.argument, notation.answer));
+    let notation = find_notation_by_native_name(name, model);
+    let (event_name, argument_encoding, answer_encoding) =
+        notation.map_or((name, Encoding::Value, Encoding::Value), |notation| (notation.name, notation.argument, notation.answer));
     let mut parts =
-        Parts { key: number_key(names.json(operation.key)), argument: call_json(names, model, call), answer: Json::Null };
-    let argument = match argument_part {
-        Part::Value | Part::Each | Part::Token => parts.argument.clone(),
-        Part::Implied(_) => Json::Null,
-        Part::Shape(pattern) => parts.fill(&parse_pattern(pattern)),
+        Parts { key: to_numeric_key(names.json(operation.key)), argument: call_json(names, model, call), answer: Json::Null };
+    let argument = match argument_encoding {
+        Encoding::Value | Encoding::ListOfAnswers | Encoding::FencingToken => parts.argument.clone(),
+        Encoding::Constant(_) => Json::Null,
+        Encoding::Pattern(pattern) => parts.fill(&parse_pattern(pattern)),
     };
-    let (kind, value) = match (&operation.outcome, answer_part) {
-        _ if !is_end => ("invoke", argument),
+    let (kind, value) = match (&operation.outcome, answer_encoding) {
+        _ if !is_completion => ("invoke", argument),
         (Outcome::Unknown, _) => ("info", argument),
         (Outcome::Fail, _) => ("fail", argument),
         (Outcome::Ok(Answer::Flag(false)), _) if matches!(call, Call::Cas { .. }) => ("fail", argument),
-        (Outcome::Ok(_), Part::Implied(_)) => ("ok", argument),
-        (Outcome::Ok(answer), Part::Value | Part::Each | Part::Token) => ("ok", answer_json(names, model, call, answer)),
-        (Outcome::Ok(answer), Part::Shape(pattern)) => {
+        (Outcome::Ok(_), Encoding::Constant(_)) => ("ok", argument),
+        (Outcome::Ok(answer), Encoding::Value | Encoding::ListOfAnswers | Encoding::FencingToken) => {
+            ("ok", answer_json(names, model, call, answer))
+        }
+        (Outcome::Ok(answer), Encoding::Pattern(pattern)) => {
             parts.answer = answer_json(names, model, call, answer);
             ("ok", parts.fill(&parse_pattern(pattern)))
         }
     };
-    let value = if matches!(call, Call::Transaction(_)) { with_number_keys(value) } else { value };
-    let has_stated_key = matches!(argument_part, Part::Shape(pattern) if pattern.contains("$key"));
-    let value = if operation.key == Value::NULL || has_stated_key { value } else { json!([parts.key, value]) };
+    let value = if matches!(call, Call::Transaction(_)) { with_numeric_keys(value) } else { value };
+    let has_embedded_key = matches!(argument_encoding, Encoding::Pattern(pattern) if pattern.contains("$key"));
+    let value = if operation.key == Value::NULL || has_embedded_key { value } else { json!([parts.key, value]) };
     (kind, event_name, value)
 }
 
 /// Converts a numeric string to a number, because Jepsen's keys are usually numbers.
-fn number_key(key: Json) -> Json {
+fn to_numeric_key(key: Json) -> Json {
     let number = key.as_str().and_then(|text| text.parse::<i64>().ok().filter(|number| number.to_string() == text));
     number.map_or(key, Json::from)
 }
 
-/// Applies [`number_key`] to the key of each access of a transaction.
-fn with_number_keys(mut accesses: Json) -> Json {
+/// Applies [`to_numeric_key`] to the key of each access of a transaction.
+fn with_numeric_keys(mut accesses: Json) -> Json {
     for access in accesses.as_array_mut().into_iter().flatten() {
-        access[1] = number_key(access[1].take());
+        access[1] = to_numeric_key(access[1].take());
     }
     accesses
 }
@@ -139,7 +142,7 @@ fn write_edn(text: &mut String, json: &Json, depth: usize) {
             text.push('{');
             for (index, (name, value)) in fields.iter().enumerate() {
                 text.push_str(if index > 0 { ", " } else { "" });
-                match number_key(name.as_str().into()) {
+                match to_numeric_key(name.as_str().into()) {
                     Json::String(name) if is_valid_keyword(&name) => text.extend([":", &name]),
                     key => write_edn(text, &key, depth + 1),
                 }
@@ -157,12 +160,12 @@ fn is_valid_keyword(text: &str) -> bool {
         && text.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-')
 }
 
-/// Lists the information in a history that events cannot represent.
+/// Lists the information in a history that events cannot represent. Each entry completes the sentence "events cannot express …".
 fn losses(history: &History) -> Vec<String> {
     let mut losses = Vec::new();
     if history.init != Init::Default {
         let header: Json = serde_json::from_str(&header(history)).expect("the header is JSON");
-        losses.push(format!("the initial value {}; pass it to the checker", header["init"]));
+        losses.push(format!("the initial value {}; pass it to the checker separately", header["init"]));
     }
     let count = |is_lost: fn(&Call, &Answer) -> bool| {
         let answers = history.operations.iter().filter_map(|operation| Some((&operation.call, operation.answer()?)));
@@ -170,11 +173,12 @@ fn losses(history: &History) -> Vec<String> {
     };
     let failed_cas_count = count(|call, answer| matches!((call, answer), (Call::Cas { .. }, Answer::Flag(false))));
     if failed_cas_count > 0 {
-        losses.push(format!("that {failed_cas_count} compare-and-sets found another value; they become failed operations"));
+        losses
+            .push(format!("a compare-and-set that returned false ({failed_cas_count} in total); it becomes a failed operation"));
     }
     let change_count = count(|call, answer| matches!((call, answer), (Call::Add(_) | Call::Remove(_), Answer::Flag(_))));
     if change_count > 0 {
-        losses.push(format!("whether {change_count} operations changed the set"));
+        losses.push(format!("whether an add or remove changed the set ({change_count} in total)"));
     }
     losses
 }

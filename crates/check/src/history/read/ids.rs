@@ -1,4 +1,4 @@
-//! Detects duplicate ids in little memory.
+//! A compact set of operation ids, for detecting duplicates.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ pub(super) struct IdSet {
 }
 
 impl IdSet {
-    /// Adds an id. Returns `false` if it was there already.
+    /// Adds an id. Returns `false` if the set already contained it.
     pub(super) fn insert(&mut self, id: i64) -> bool {
         let previous = self.ranges.range(..=id).next_back().map(|(first, last)| (*first, *last));
         match previous {

@@ -12,8 +12,8 @@ use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error, MapAccess, Se
 use serde_json::Value as Json;
 use std::fmt;
 
-/// Every type-mismatch message contains this string, by which `read_list_or` recognises such errors.
-const WRONG_TYPE: &str = "is of the wrong type";
+/// Every type-mismatch message contains this string, so that `read_list_or` can recognize such errors.
+const WRONG_TYPE: &str = "has the wrong type";
 
 impl ValueReader<'_> {
     /// Reads a value and coerces it to the type of the history's previous values.
@@ -41,7 +41,7 @@ impl ValueReader<'_> {
             Scalar::Text(text) => Ok(self.names.text(&text)),
             Scalar::Int(number) => Ok(self.names.text(&number.to_string())),
             Scalar::Null if self.source == ValueSource::Events => Ok(self.names.text("")),
-            _ => Err(error_at(self.line, json, format!("{} is not a text", shorten(json)))),
+            _ => Err(error_at(self.line, json, format!("{} is not a string", shorten(json)))),
         }
     }
 
@@ -50,7 +50,7 @@ impl ValueReader<'_> {
         match self.parse_scalar(json)? {
             Scalar::Text(key) => Ok(self.names.text(&key)),
             Scalar::Int(key) => Ok(self.names.text(&key.to_string())),
-            _ => Err(error_at(self.line, json, format!("a key must be a text, not {}", shorten(json)))),
+            _ => Err(error_at(self.line, json, format!("a key must be a string, not {}", shorten(json)))),
         }
     }
 
@@ -135,7 +135,7 @@ impl<'de> Visitor<'de> for ScalarVisitor {
     type Value = Scalar;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a whole number, a text, true, false or null")
+        f.write_str("a whole number, a string, true, false or null")
     }
 
     fn visit_unit<E>(self) -> std::result::Result<Scalar, E> {

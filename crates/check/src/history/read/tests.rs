@@ -1,3 +1,5 @@
+//! Tests the reader of the native history format, `quorate/1`: round trips through the writer, and error messages.
+
 use super::super::write;
 use super::*;
 
@@ -33,7 +35,7 @@ fn check(model: &str, init: &str, operation: (&str, &str, &str, &str), expected:
     let actual = match read_history(&text) {
         Ok(history) => {
             let written = write::text(&history);
-            let rewritten = write::text(&read_history(&written).expect("what was written can be read"));
+            let rewritten = write::text(&read_history(&written).expect("the writer's output is a valid history"));
             assert_eq!(written, rewritten, "{text}");
             written.lines().nth(1).expect("an operation").to_string()
         }
@@ -95,25 +97,25 @@ fn every_initial_state_can_be_read() {
 
 #[test]
 fn errors_name_the_position_and_the_remedy() {
-    check("registre", "null", ("read", "null", "5", "ok"), "line 1, column 32: \"model\" is \"registre\"; it may be");
+    check("registre", "null", ("read", "null", "5", "ok"), "line 1, column 32: \"model\" is \"registre\"; it must be");
     check("mutex", "5", ("acquire", "null", "null", "ok"), "line 1, column 47: \"init\" is 5; it must be true if");
-    check("register", "null", ("cas", "[1,2]", "true", "ok"), "\"op\" is \"cas\"; for model register it may be");
+    check("register", "null", ("cas", "[1,2]", "true", "ok"), "\"op\" is \"cas\"; for model register it must be");
     check("register", "null", ("read", "1", "5", "ok"), "\"value\" of read is 1; it must be null");
     check("cas-register", "null", ("cas", "[1]", "true", "ok"), "\"value\" of cas is [1]; it must be [from, to]");
-    check("cas-register", "null", ("cas", "[1,2]", "5", "ok"), "\"result\" is 5; it must be true if it wrote its value");
-    check("cas-register", "null", ("cas", "[1,\"b\"]", "true", "ok"), "is of the wrong type: the values of this history");
-    check("register", "3", ("read", "null", "\"five\"", "ok"), "\"five\" is of the wrong type: the values of this history are");
-    check("register", "3", ("read", "null", "[3]", "ok"), "invalid type: sequence, expected a whole number, a text");
+    check("cas-register", "null", ("cas", "[1,2]", "5", "ok"), "\"result\" is 5; it must be true if the value was swapped");
+    check("cas-register", "null", ("cas", "[1,\"b\"]", "true", "ok"), "has the wrong type: the values of this history");
+    check("register", "3", ("read", "null", "\"five\"", "ok"), "\"five\" has the wrong type: the values of this history are");
+    check("register", "3", ("read", "null", "[3]", "ok"), "invalid type: sequence, expected a whole number, a string");
     check("register", "3", ("read", "null", "1.5", "ok"), "invalid type: floating point `1.5`, expected a whole number");
     check("register", "3", ("write", "4", "4", "ok"), "\"result\" is 4; it must be null");
-    let expected = "\"result\" is 3, but only operations with status \"ok\" have one; write null";
+    let expected = "\"result\" is 3, but only operations with status \"ok\" have a result; write null";
     check("register", "3", ("read", "null", "3", "fail"), expected);
-    check("register", "3", ("read", "null", "3", "maybe"), "\"status\" is \"maybe\"; it may be \"ok\", \"fail\" or \"unknown\"");
-    check("kv", "\"\"", ("get", "null", "\"\"", "ok"), "a kv operation needs its \"key\"");
-    check("list-append", "null", ("txn", r#"[["w","x",1]]"#, "null", "ok"), "\"w\" is not an access; each access of a");
+    check("register", "3", ("read", "null", "3", "maybe"), "\"status\" is \"maybe\"; it must be \"ok\", \"fail\" or \"unknown\"");
+    check("kv", "\"\"", ("get", "null", "\"\"", "ok"), "a kv operation needs a \"key\"");
+    check("list-append", "null", ("txn", r#"[["w","x",1]]"#, "null", "ok"), "\"w\" is not a valid access; each access of a");
     let expected = "the result of the read is 1; it must be a list";
     check("list-append", "null", ("txn", r#"[["r","x",null]]"#, r#"[["r","x",1]]"#, "ok"), expected);
-    check("list-append", "null", ("txn", r#"[["r","x",null]]"#, "[]", "ok"), "\"result\" has 0 accesses, \"value\" 1");
+    check("list-append", "null", ("txn", r#"[["r","x",null]]"#, "[]", "ok"), "is 0 in \"result\" but 1 in \"value\"");
     check("list-append", "null", ("txn", r#"[["append","x",1]]"#, r#"[["append","x",2]]"#, "ok"), "this access differs");
     check("counter", "null", ("add", "1.5", "null", "ok"), "\"value\" of add is 1.5; it must be a whole number");
     check("register", "null", ("write", "99999999999999999999", "null", "ok"), "invalid type: floating point");
@@ -131,9 +133,9 @@ fn inconsistent_files_are_rejected() {
     };
     let as_process_0 = |text: String| text.replace("\"process\":1", "\"process\":0");
     check_error(&[write(0, 5, "4")], "line 2, column 83: \"return\" 4 is before \"invoke\" 5");
-    check_error(&[write(0, 5, "6"), write(1, 4, "6")], "line 3, column 72: \"invoke\" 4 is before 5 in the line above");
+    check_error(&[write(0, 5, "6"), write(1, 4, "6")], "line 3, column 72: \"invoke\" 4 is earlier than 5 on the previous line");
     check_error(&[write(0, 5, "6"), write(0, 7, "8")], "line 3, column 2: \"id\" 0 is already used");
-    check_error(&[write(0, 5, "9"), as_process_0(write(1, 7, "8"))], "line 3, column 9: process 0 has two operations open at 7");
+    check_error(&[write(0, 5, "9"), as_process_0(write(1, 7, "8"))], "line 3, column 9: process 0 has two operations in flight");
     let after_unknown = [write(0, 5, "null"), as_process_0(write(1, 7, "8"))];
     check_error(&after_unknown, "line 3, column 9: process 0 has an earlier operation with an unknown outcome");
     check_error(&["\n".to_string(), " \r\n".to_string(), write(0, 5, "6")], "line 2, column 1: the line is empty");
@@ -141,11 +143,11 @@ fn inconsistent_files_are_rejected() {
     check_error(&[write(0, 5, "6").replace("\"return\"", "\"retrun\"")], "unknown field `retrun`");
     check_error(&[write(0, 5, "6").replace(",\"return\":6", "")], "missing field `return`");
     assert!(read_history("").expect_err("empty").contains("line 1, column 1: the file is empty"));
-    let announced = header_line("register", "null").replace("}", ",\"ops\":2}") + &write(0, 5, "6");
-    assert!(read_history(&announced).expect_err("too few").contains("announces 2 operations in \"ops\", but 1 follow"));
+    let too_short = header_line("register", "null").replace("}", ",\"ops\":2}") + &write(0, 5, "6");
+    assert!(read_history(&too_short).expect_err("too few").contains("is 2, but the number of operations is 1"));
     let mut reader = Reader::new(None, 1 << 20);
-    let Err(ReadError::Malformed(malformed)) = reader.line(b"{\"history\":\"\xff\"}") else { panic!("no UTF-8") };
-    assert_eq!(malformed.to_string(), "line 1, column 13: this is not UTF-8");
+    let Err(ReadError::Malformed(malformed)) = reader.line(b"{\"history\":\"\xff\"}") else { panic!("accepted") };
+    assert_eq!(malformed.to_string(), "line 1, column 13: invalid UTF-8");
 }
 
 #[test]
@@ -169,7 +171,7 @@ fn floats_without_a_fraction_are_whole_numbers() {
 
 /// pandas gives all lines the same fields, and turns numbers into floats or strings.
 #[test]
-fn files_that_pandas_wrote_again_can_be_read() {
+fn files_rewritten_by_pandas_can_be_read() {
     let header = r#"{"history":"quorate\/1","model":"register","init":null,"source":null,"ops":2.0,"id":null,"process":null,"op":null,"value":null,"result":null,"status":null,"invoke":null,"return":null}"#;
     let write = r#"{"history":null,"model":null,"init":null,"source":null,"ops":null,"id":0.0,"process":"0","op":"write","value":7,"result":null,"status":"ok","invoke":0.0,"return":1.0}"#;
     let read = r#"{"history":null,"model":null,"init":null,"source":null,"ops":null,"id":"1","process":"0.0","op":"read","value":null,"result":"7","status":"ok","invoke":"2","return":3.0}"#;
@@ -185,7 +187,7 @@ fn files_that_pandas_wrote_again_can_be_read() {
 }
 
 #[test]
-fn numbers_and_their_texts_are_the_same_value() {
+fn numbers_and_numeric_strings_are_the_same_value() {
     check("register", "7", ("read", "null", "\"7\"", "ok"), "\"result\":7,");
     check("register", "\"a\"", ("read", "null", "7.0", "ok"), "\"result\":\"7\",");
     check("set", "[1]", ("read", "null", r#"["1","2.0"]"#, "ok"), "\"result\":[1,2],");
@@ -193,7 +195,7 @@ fn numbers_and_their_texts_are_the_same_value() {
         "set",
         "[1]",
         ("read", "null", r#"["1","x"]"#, "ok"),
-        "\"x\" is of the wrong type: the values of this history are whole numbers",
+        "\"x\" has the wrong type: the values of this history are whole numbers",
     );
 }
 

@@ -1,7 +1,7 @@
-//! Enforces that all values of a history have the same type, to catch a string written in place of a number. Many tools write
-//! numbers as strings or numeric strings as numbers, so such values are converted instead of rejected.
+//! Enforces that all values of a history have the same type, to catch a string written in place of a number. Many tools turn
+//! numbers into strings or the reverse, so an integer and its numeric string are converted into each other instead of rejected.
 
-use super::whole_number::whole_number_in_text;
+use super::whole_number::parse_whole_number;
 use crate::history::Scalar;
 
 /// The type of a history's values, as determined by the first non-null value.
@@ -19,7 +19,7 @@ enum Kind {
 }
 
 impl ValueKind {
-    /// Converts a value to the type of the earlier values, or returns it unchanged as the error. `null` matches every type.
+    /// Converts a value to the type of the earlier values. If that is impossible, returns it as `Err`. `null` matches every type.
     pub(super) fn convert(&mut self, value: Scalar, line_number: u64) -> Result<Scalar, Scalar> {
         let kind = match &value {
             Scalar::Null => return Ok(value),
@@ -30,19 +30,19 @@ impl ValueKind {
         let (expected, _) = *self.first.get_or_insert((kind, line_number));
         match (expected, value) {
             (expected, value) if expected == kind => Ok(value),
-            (Kind::Int, Scalar::Text(text)) => whole_number_in_text(&text).map(Scalar::Int).ok_or(Scalar::Text(text)),
+            (Kind::Int, Scalar::Text(text)) => parse_whole_number(&text).map(Scalar::Int).ok_or(Scalar::Text(text)),
             (Kind::Text, Scalar::Int(number)) => Ok(Scalar::Text(number.to_string().into())),
             (_, value) => Err(value),
         }
     }
 
-    /// Describes the expected kind: `whole numbers (line 2)`.
+    /// Describes the expected type and the line that determined it: `whole numbers (as on line 2)`.
     pub(super) fn describe(&self) -> String {
         match self.first {
-            Some((Kind::Bool, line)) => format!("truth values (line {line})"),
-            Some((Kind::Int, line)) => format!("whole numbers (line {line})"),
-            Some((Kind::Text, line)) => format!("texts (line {line})"),
-            None => "of any kind".to_string(),
+            Some((Kind::Bool, line)) => format!("booleans (as on line {line})"),
+            Some((Kind::Int, line)) => format!("whole numbers (as on line {line})"),
+            Some((Kind::Text, line)) => format!("strings (as on line {line})"),
+            None => "of any type".to_string(),
         }
     }
 }

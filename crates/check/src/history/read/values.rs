@@ -1,14 +1,15 @@
-//! Converts the JSON of `init`, `value` and `result` to initial states, calls and answers of the model.
+//! Converts the JSON fields `init`, `value` and `result` of a history file to an [`Init`], a [`Call`] and an [`Answer`]. Their
+//! meaning depends on the model, the type of the object under test.
 
 use super::value_kind::ValueKind;
 use super::whole_number::WholeNumber;
 use super::{LineError, Result, error_at, json_error, shorten};
-use crate::history::write::write_name;
+use crate::history::write::write_access_name;
 use crate::history::{Access, Act, Answer, Call, Init, Message, Model, ReadResult, Value, ValueTable};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
-/// Converts the JSON values of one line. Its methods take slices of the line, so that errors can name their position.
+/// Converts the JSON values of one line. Its methods take slices of the line, so that an error can point at the right column.
 pub(in crate::history) struct ValueReader<'a> {
     pub(in crate::history) line: &'a str,
     pub(in crate::history) line_number: u64,
@@ -17,10 +18,10 @@ pub(in crate::history) struct ValueReader<'a> {
     pub(in crate::history) source: ValueSource,
 }
 
-/// Where values come from.
+/// The format of the file that the values come from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::history) enum ValueSource {
-    /// The format `quorate/1`, which is strict so that errors are found.
+    /// The native format `quorate/1`, which is read strictly in order to catch mistakes.
     Quorate,
     /// Event logs of other tools. Values may have any type, `null` counts as an empty list, and a read's request may carry a
     /// result.
@@ -40,16 +41,16 @@ impl ValueReader<'_> {
         let error = |expected: &str| error_at(line, json, format!("\"init\" is {}; it must be {expected}", shorten(json)));
         match model {
             Model::Register | Model::CasRegister => self.read_value(json).map(Init::Value),
-            Model::Kv => self.read_text(json).map(Init::Value).map_err(|_| error("a text, or null")),
+            Model::Kv => self.read_text(json).map(Init::Value).map_err(|_| error("a string, or null")),
             Model::Bank => {
-                self.read_balances(json).map_err(|_| error("an object of accounts and balances, or null")).map(|balances| {
+                self.read_balances(json).map_err(|_| error("an object that maps accounts to balances, or null")).map(|balances| {
                     let pair = |(account, balance): (Value, i64)| (account, self.names.int(balance));
                     Init::Keyed(balances.into_iter().map(pair).collect())
                 })
             }
             Model::MultiRegister | Model::RwRegister => {
                 let json_pairs: BTreeMap<String, &RawValue> =
-                    serde_json::from_str(json).map_err(|_| error("an object of keys and values, or null"))?;
+                    serde_json::from_str(json).map_err(|_| error("an object that maps keys to values, or null"))?;
                 let mut pairs = Vec::with_capacity(json_pairs.len());
                 for (key, value) in json_pairs {
                     let value = self.read_value(value.get())?;
@@ -65,7 +66,7 @@ impl ValueReader<'_> {
             Model::Semaphore | Model::ReentrantMutex | Model::FencedMutex => match parse_number(json) {
                 Ok(number @ 1..) => Ok(Init::Number(number)),
                 _ if model == Model::Semaphore => Err(error("the number of permits, or null for one")),
-                _ => Err(error("how often its holder can acquire the lock, or null")),
+                _ => Err(error("the lock's maximum hold count, or null")),
             },
             Model::Mutex => serde_json::from_str(json)
                 .map(Init::Held)
@@ -82,7 +83,7 @@ impl ValueReader<'_> {
         let error =
             |expected: &str| error_at(line, json, format!("\"value\" of {op} is {}; it must be {expected}", shorten(json)));
         let without_value = |call: Call| if json == "null" { Ok(call) } else { Err(error("null")) };
-        let not_null = |value: Value| if value == Value::NULL { Err(error("a value")) } else { Ok(value) };
+        let not_null = |value: Value| if value == Value::NULL { Err(error("a non-null value")) } else { Ok(value) };
         match op {
             "read" | "get" => without_value(Call::Read),
             "dequeue" | "pop" => without_value(Call::Take),
@@ -104,8 +105,8 @@ impl ValueReader<'_> {
             }
             "echo" => self.read_value(json).map(Call::Echo),
             "write" => self.read_value(json).map(Call::Write),
-            "put" => self.read_text(json).map(Call::Write).map_err(|_| error("a text")),
-            "append" => self.read_text(json).map(Call::Append).map_err(|_| error("a text")),
+            "put" => self.read_text(json).map(Call::Write).map_err(|_| error("a string")),
+            "append" => self.read_text(json).map(Call::Append).map_err(|_| error("a string")),
             "cas" => match self.read_list_or(json, || error("[from, to]"))?[..] {
                 [expected, new] => Ok(Call::Cas { expected, new }),
                 _ => Err(error("[from, to]")),
@@ -116,7 +117,7 @@ impl ValueReader<'_> {
             "remove" => not_null(self.read_value(json)?).map(Call::Remove),
             "contains" => not_null(self.read_value(json)?).map(Call::Contains),
             "txn" => self.read_accesses(model, json).map(|accesses| Call::Transaction(accesses.into())),
-            other => unreachable!("operation {other} of the table of models is not implemented"),
+            other => unreachable!("MODELS lists the operation {other}, but it has no parser"),
         }
     }
 
@@ -130,6 +131,7 @@ impl ValueReader<'_> {
             _ => None,
         };
         let done_if_null = || (json == "null").then_some(Answer::Done);
+        let number_or_null = || parse_number(json).map(Answer::Number).ok().or_else(done_if_null);
         match (call, model) {
             (Call::Read, Model::Counter) => {
                 parse_number(json).map(Answer::Number).map_err(|_| error("a whole number, the value of the counter"))
@@ -138,30 +140,22 @@ impl ValueReader<'_> {
                 let balances = self.read_balances(json).map_err(|_| error("an object with the balance of each account"))?;
                 Ok(Answer::Balances(balances.into()))
             }
-            (Call::Send(_), _) => parse_number(json)
-                .map(Answer::Number)
-                .ok()
-                .or_else(done_if_null)
-                .ok_or_else(|| error("the offset of the message, or null if it is not known")),
+            (Call::Send(_), _) => number_or_null().ok_or_else(|| error("the offset of the message, or null if unknown")),
             (Call::Poll, _) => self.read_messages(json, || error("{key: [[offset, value], …]}")),
-            (Call::Acquire, Model::FencedMutex) => parse_number(json)
-                .map(Answer::Number)
-                .ok()
-                .or_else(done_if_null)
-                .ok_or_else(|| error("the fencing token, or null if it is not known")),
+            (Call::Acquire, Model::FencedMutex) => number_or_null().ok_or_else(|| error("the fencing token, or null if unknown")),
             (Call::Read, Model::Set | Model::Broadcast) => {
                 self.read_list_or(json, || error("a list of values")).map(|values| Answer::Values(values.into()))
             }
-            (Call::Read, Model::Kv) => self.read_text(json).map(Answer::Value).map_err(|_| error("a text")),
+            (Call::Read, Model::Kv) => self.read_text(json).map(Answer::Value).map_err(|_| error("a string")),
             (Call::Read | Call::Take | Call::Echo(_), _) => self.read_value(json).map(Answer::Value),
             (Call::Generate, _) => match self.read_value(json)? {
-                Value::NULL => Err(error("the id")),
+                Value::NULL => Err(error("the generated id")),
                 value => Ok(Answer::Value(value)),
             },
-            (Call::Cas { .. }, _) => flag().ok_or_else(|| error("true if it wrote its value, otherwise false")),
+            (Call::Cas { .. }, _) => flag().ok_or_else(|| error("true if the value was swapped, otherwise false")),
             (Call::Contains(_), _) => flag().ok_or_else(|| error("true or false")),
             (Call::Add(_) | Call::Remove(_), Model::Set) => {
-                done_if_null().or_else(flag).ok_or_else(|| error("null, or whether the set changed: true or false"))
+                done_if_null().or_else(flag).ok_or_else(|| error("true or false (whether the set changed), or null"))
             }
             (Call::Transaction(accesses), _) => self.read_results(model, accesses, json),
             _ => done_if_null().ok_or_else(|| error("null")),
@@ -204,8 +198,8 @@ impl ValueReader<'_> {
 
     /// Reads the requested accesses of a transaction.
     fn read_accesses(&mut self, model: Model, json: &str) -> Result<Vec<Access>> {
-        let (line, write) = (self.line, write_name(model));
-        let usage = || format!("each access of a transaction is [\"r\", key, null] or [\"{write}\", key, value]");
+        let (line, write) = (self.line, write_access_name(model));
+        let usage = || format!("each access of a transaction must be [\"r\", key, null] or [\"{write}\", key, value]");
         let json_accesses: Vec<JsonAccess<'_>> = serde_json::from_str(json).map_err(|error| {
             let error = json_error(line, json, &error);
             LineError { message: format!("{}; {}", error.message, usage()), ..error }
@@ -215,7 +209,7 @@ impl ValueReader<'_> {
             let (function, value) = (self.access_name(function.get()), value.get());
             let key = self.read_key(key.get())?;
             let act = if function == "\"r\"" {
-                // Some tools repeat the request with its results.
+                // Other tools may fill in the result of a read in the request too, so only the native format requires null.
                 if value != "null" && self.source == ValueSource::Quorate {
                     let message = format!("the value of a read must be null, not {}", shorten(value));
                     return Err(error_at(line, value, message));
@@ -227,7 +221,7 @@ impl ValueReader<'_> {
                     value => Act::Write(value),
                 }
             } else {
-                return Err(error_at(line, function, format!("{} is not an access; {}", shorten(function), usage())));
+                return Err(error_at(line, function, format!("{} is not a valid access; {}", shorten(function), usage())));
             };
             accesses.push(Access { key, act });
         }
@@ -236,16 +230,16 @@ impl ValueReader<'_> {
 
     /// Reads the result of a transaction, which repeats its accesses with the values that were read filled in.
     fn read_results(&mut self, model: Model, accesses: &[Access], json: &str) -> Result<Answer> {
-        const EXPECTED: &str = "the accesses of \"value\" again, with the values that were read";
-        let line = self.line;
+        const EXPECTED: &str = "a copy of \"value\" with the results of the reads filled in";
+        let (line, write) = (self.line, write_access_name(model));
         let json_accesses: Vec<JsonAccess<'_>> = serde_json::from_str(json).map_err(|error| {
             let error = json_error(line, json, &error);
             LineError { message: format!("{}; \"result\" must be {EXPECTED}", error.message), ..error }
         })?;
         if json_accesses.len() != accesses.len() {
             let (actual, requested) = (json_accesses.len(), accesses.len());
-            let message = format!("\"result\" has {actual} accesses, \"value\" {requested}; it must be {EXPECTED}");
-            return Err(error_at(line, json, message));
+            let counts = format!("the number of accesses is {actual} in \"result\" but {requested} in \"value\"");
+            return Err(error_at(line, json, format!("{counts}; \"result\" must be {EXPECTED}")));
         }
         let mut results = Vec::new();
         for ((function, key, value), requested) in json_accesses.into_iter().zip(accesses) {
@@ -253,7 +247,7 @@ impl ValueReader<'_> {
             let is_same_key = self.read_key(key.get())? == requested.key;
             let is_same_access = match requested.act {
                 Act::Read => function == "\"r\"",
-                Act::Write(written) => function.trim_matches('"') == write_name(model) && self.read_value(value)? == written,
+                Act::Write(written) => function.trim_matches('"') == write && self.read_value(value)? == written,
             };
             if !is_same_access || !is_same_key {
                 let message = "this access differs from the one at the same position in \"value\"";

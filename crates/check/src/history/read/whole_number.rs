@@ -1,5 +1,5 @@
-//! Reads integers, including those written as floats (`5.0`) or strings. pandas converts a whole column to floats if one value is
-//! missing, and to strings if one value is a string.
+//! Reads integers, including those written as floats (`5.0`) or strings (`"5"`). These occur because pandas converts a whole
+//! column to floats if one value is missing, and to strings if one value is a string.
 
 use serde::de::{Deserialize, Deserializer, Error, Unexpected, Visitor};
 use std::fmt;
@@ -11,7 +11,7 @@ pub(super) struct WholeNumber(pub(super) i64);
 const FIRST_INEXACT_FLOAT: f64 = (1u64 << 53) as f64;
 
 impl WholeNumber {
-    /// Converts a float that stands for exactly one whole number.
+    /// Converts a float to an integer. Fails if the float has a fraction, or is too large to be exact.
     pub(super) fn integer_from_float<E: Error>(value: f64, expected: &dyn serde::de::Expected) -> Result<i64, E> {
         let integer = value as i64;
         match integer as f64 == value {
@@ -37,12 +37,12 @@ pub(super) fn whole_number_or_null<'de, D: Deserializer<'de>>(deserializer: D) -
 }
 
 /// Parses a string such as `5` or `5.0`.
-pub(super) fn whole_number_in_text(text: &str) -> Option<i64> {
+pub(super) fn parse_whole_number(text: &str) -> Option<i64> {
     text.strip_suffix(".0").unwrap_or(text).parse().ok()
 }
 
 /// Parses JSON such as `5`, `5.0` or `"5"`.
-pub(in crate::history) fn whole_number_in(json: &str) -> Option<i64> {
+pub(in crate::history) fn parse_whole_number_json(json: &str) -> Option<i64> {
     json.parse().ok().or_else(|| serde_json::from_str(json).ok().map(|number: WholeNumber| number.0))
 }
 
@@ -52,7 +52,7 @@ impl Visitor<'_> for WholeNumberVisitor {
     type Value = WholeNumber;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a whole number of 64 bits")
+        f.write_str("a 64-bit whole number")
     }
 
     fn visit_i64<E>(self, value: i64) -> Result<WholeNumber, E> {
@@ -68,6 +68,6 @@ impl Visitor<'_> for WholeNumberVisitor {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<WholeNumber, E> {
-        whole_number_in_text(text).map(WholeNumber).ok_or_else(|| E::invalid_value(Unexpected::Str(text), &self))
+        parse_whole_number(text).map(WholeNumber).ok_or_else(|| E::invalid_value(Unexpected::Str(text), &self))
     }
 }

@@ -1,4 +1,5 @@
-//! Finds the shortest cycle of each anomaly class in a dependency graph, to show as evidence.
+//! Finds the shortest cycle of each [`CycleClass`] in a dependency graph, to show as evidence. The classes differ in their mix of
+//! write-write (ww), write-read (wr) and read-write (rw) edges. Auxiliary nodes only bundle edges and belong to no transaction.
 
 use super::CycleClass;
 use crate::budget::Budget;
@@ -26,11 +27,11 @@ pub(super) struct CyclicSubgraph {
     transaction_count: u32,
 }
 
-/// The maximum number of edges that one search visits. At the limit, it returns the shortest cycle found so far.
+/// The maximum number of edges that one search visits. At the limit, the search returns the shortest cycle found so far.
 const EDGES_VISITED_MAX: u64 = 4_000_000;
 
-/// A search state is `node * FLAG_COMBINATIONS + flags`. `LAST_IS_RW` is set if the last dependency was rw, and `HAS_RW_PATTERN`
-/// once the path has the pattern of rw edges that the class requires.
+/// A search state is `node * FLAG_COMBINATIONS + flags`. `LAST_IS_RW` is set if the last edge of the path is rw. `HAS_RW_PATTERN`
+/// is set once the path has what the class requires: a second rw edge for G-nonadjacent, two adjacent rw edges for G2.
 const FLAG_COMBINATIONS: usize = 4;
 const LAST_IS_RW: usize = 1;
 const HAS_RW_PATTERN: usize = 2;
@@ -64,7 +65,7 @@ impl CyclicSubgraph {
     pub(super) fn shortest_cycle(&self, class: CycleClass, budget: &mut Budget<'_>) -> Option<Vec<CycleEdge>> {
         [DEPENDENCIES_ONLY, WITH_PROCESS_ORDER, WITH_ALL_ORDERS]
             .iter()
-            .find_map(|allowed_orders| CycleSearch::new(self, class, allowed_orders).shortest(budget))
+            .find_map(|allowed_ordering_edges| CycleSearch::new(self, class, allowed_ordering_edges).shortest(budget))
     }
 }
 
@@ -72,23 +73,25 @@ impl CyclicSubgraph {
 struct CycleSearch<'c> {
     subgraph: &'c CyclicSubgraph,
     class: CycleClass,
-    allowed_orders: &'static [EdgeKind],
+    allowed_ordering_edges: &'static [EdgeKind],
+    /// For each state, the length of the shortest known path to it, or [`NONE`].
     distance: Vec<u32>,
     /// For each state, (previous state, index of the edge from that state).
     reached_by: Vec<(u32, u32)>,
+    /// The states whose `distance` must be reset before the next path search.
     visited: Vec<u32>,
     edges_visited: u64,
 }
 
 impl<'c> CycleSearch<'c> {
-    fn new(subgraph: &'c CyclicSubgraph, class: CycleClass, allowed_orders: &'static [EdgeKind]) -> CycleSearch<'c> {
+    fn new(subgraph: &'c CyclicSubgraph, class: CycleClass, allowed_ordering_edges: &'static [EdgeKind]) -> CycleSearch<'c> {
         let state_count = subgraph.original_nodes.len() * FLAG_COMBINATIONS;
         let (distance, reached_by) = (vec![NONE; state_count], vec![(NONE, NONE); state_count]);
-        CycleSearch { subgraph, class, allowed_orders, distance, reached_by, visited: Vec::new(), edges_visited: 0 }
+        CycleSearch { subgraph, class, allowed_ordering_edges, distance, reached_by, visited: Vec::new(), edges_visited: 0 }
     }
 
     fn shortest(mut self, budget: &mut Budget<'_>) -> Option<Vec<CycleEdge>> {
-        // Every cycle of the class has an edge of this kind. Each such edge is tried as the first.
+        // Every cycle of the class has an edge of this kind, so try each such edge as the first edge of the cycle.
         let first_kind = match self.class {
             CycleClass::G0 => EdgeKind::Ww,
             CycleClass::G1c => EdgeKind::Wr,
@@ -106,7 +109,7 @@ impl<'c> CycleSearch<'c> {
                 break;
             }
             if let Some(path) = self.find_path(first_edge, length_max)
-                && let cycle = self.merge_edges(index, &path)
+                && let cycle = self.contract_cycle(index, &path)
                 && is_simple(&cycle)
                 && cycle.len() < length_max as usize
             {
@@ -124,7 +127,7 @@ impl<'c> CycleSearch<'c> {
         for state in self.visited.drain(..) {
             self.distance[state as usize] = NONE;
         }
-        let last_is_rw = if self.tracks_rw() { LAST_IS_RW } else { 0 };
+        let last_is_rw = if self.depends_on_rw_adjacency() { LAST_IS_RW } else { 0 };
         let start = (first_edge.to as usize * FLAG_COMBINATIONS + last_is_rw) as u32;
         self.distance[start as usize] = 1;
         self.visited.push(start);
@@ -164,25 +167,24 @@ impl<'c> CycleSearch<'c> {
         None
     }
 
-    /// Whether the class depends on which rw edges are adjacent.
-    fn tracks_rw(&self) -> bool {
+    fn depends_on_rw_adjacency(&self) -> bool {
         matches!(self.class, CycleClass::GNonadjacent | CycleClass::G2)
     }
 
-    /// The flags after an edge. `None` if the class does not allow the edge.
+    /// Returns the flags after following an edge of this kind, or `None` if the class does not allow the edge.
     fn next_flags(&self, flags: usize, kind: EdgeKind) -> Option<usize> {
-        let satisfied = flags & HAS_RW_PATTERN;
+        let pattern_flag = flags & HAS_RW_PATTERN;
         match kind {
             EdgeKind::Link => Some(flags),
-            EdgeKind::Ww => Some(satisfied),
-            EdgeKind::Wr => (self.class != CycleClass::G0).then_some(satisfied),
+            EdgeKind::Ww => Some(pattern_flag),
+            EdgeKind::Wr => (self.class != CycleClass::G0).then_some(pattern_flag),
             EdgeKind::Rw => match self.class {
                 CycleClass::GNonadjacent if flags & LAST_IS_RW == 0 => Some(HAS_RW_PATTERN | LAST_IS_RW),
                 CycleClass::G2 if flags & LAST_IS_RW != 0 => Some(HAS_RW_PATTERN | LAST_IS_RW),
-                CycleClass::G2 => Some(satisfied | LAST_IS_RW),
+                CycleClass::G2 => Some(pattern_flag | LAST_IS_RW),
                 _ => None,
             },
-            order => self.allowed_orders.contains(&order).then_some(satisfied),
+            ordering => self.allowed_ordering_edges.contains(&ordering).then_some(pattern_flag),
         }
     }
 
@@ -208,8 +210,8 @@ impl<'c> CycleSearch<'c> {
         path
     }
 
-    /// Merges edges through auxiliary nodes into edges between transactions.
-    fn merge_edges(&self, first_edge: u32, path: &[u32]) -> Vec<CycleEdge> {
+    /// Builds the cycle from its edges, and contracts each path through auxiliary nodes into one edge between two transactions.
+    fn contract_cycle(&self, first_edge: u32, path: &[u32]) -> Vec<CycleEdge> {
         let mut cycle: Vec<CycleEdge> = Vec::new();
         for index in std::iter::once(&first_edge).chain(path) {
             let edge = &self.subgraph.edges[*index as usize];

@@ -1,4 +1,5 @@
-//! Renders cycles and invalid reads as sentences and JSON for the evidence of a violation.
+//! Renders the dependency cycles and invalid reads of an isolation violation as sentences and JSON. `T5` is the transaction with
+//! id 5; ww, wr and rw mark write-write, write-read and read-write dependencies.
 
 use super::cycles::CycleEdge;
 use super::{Anomaly, EdgeKind};
@@ -11,16 +12,12 @@ pub(super) struct Describer<'a> {
     pub(super) trace: &'a TracedHistory<'a>,
 }
 
-/// The maximum number of elements shown of a list. A longer list shows only its last elements.
+/// The maximum number of list elements to show. A longer list is cut to its last elements.
 const ELEMENTS_MAX: usize = 8;
 
 impl Describer<'_> {
     pub(super) fn id(&self, transaction: u32) -> i64 {
-        self.operation(transaction).id
-    }
-
-    fn operation(&self, transaction: u32) -> &Operation {
-        &self.trace.history.operations[self.trace.transactions[transaction as usize] as usize]
+        self.trace.operation(transaction).id
     }
 
     fn is_list(&self) -> bool {
@@ -48,35 +45,38 @@ impl Describer<'_> {
                 "text": sentence,
             }));
         }
-        text += "\n  a cycle: each transaction would have to precede itself";
-        Anomaly { name: name.to_string(), transactions, edges, text }
+        text += "\n  so each of these transactions would have to precede itself";
+        Anomaly { name: name.to_string(), transactions, edges, description: text }
     }
 
-    /// The key of a dependency; `null` for other edges.
+    /// The key of a ww, wr or rw edge; `null` for other edges.
     fn key_of(&self, cycle_edge: &CycleEdge) -> Value {
         if cycle_edge.key == NONE { Value::NULL } else { self.trace.keys[cycle_edge.key as usize].name }
     }
 
     /// Describes why one transaction precedes another.
     fn describe_edge(&self, cycle_edge: &CycleEdge) -> String {
-        let (from, to) = (self.operation(cycle_edge.from), self.operation(cycle_edge.to));
+        let (from, to) = (self.trace.operation(cycle_edge.from), self.trace.operation(cycle_edge.to));
         let (from_id, to_id) = (from.id, to.id);
         let justification = match cycle_edge.certainty {
             Certainty::Known => "",
             Certainty::Forced => ", because the opposite order leads to a cycle",
-            Certainty::Assumed => ", by assumption",
-            Certainty::KeyOrder => ", as is assumed of each key",
+            Certainty::Assumed => ", as assumed in this case",
+            Certainty::KeyOrder => ", by the assumed key order",
         };
         let key = self.key_of(cycle_edge);
         let key_name = self.describe_value(key);
         match cycle_edge.kind {
             EdgeKind::Ww => {
                 let (earlier, later) = (self.describe_last_write(from, key), self.describe_first_write(to, key));
-                let action = match self.is_list() {
-                    true => format!("appended {later} to {key_name}"),
-                    false => format!("wrote {key_name} = {later}"),
-                };
-                format!("T{to_id} {action} after T{from_id}'s {earlier} (ww){justification}")
+                match self.is_list() {
+                    true => format!(
+                        "T{to_id} appended {later} to {key_name} after T{from_id}'s append of {earlier} (ww){justification}"
+                    ),
+                    false => {
+                        format!("T{to_id} wrote {key_name} = {later} after T{from_id}'s write of {earlier} (ww){justification}")
+                    }
+                }
             }
             EdgeKind::Wr if self.is_list() => {
                 format!("T{to_id} saw T{from_id}'s append of {} to {key_name} (wr)", self.describe_last_seen(from, to, key))
@@ -92,7 +92,7 @@ impl Describer<'_> {
                 };
                 format!("{sentence} (rw){justification}")
             }
-            EdgeKind::Process => format!("T{to_id} came after T{from_id} in process {} (process)", to.process),
+            EdgeKind::Process => format!("T{to_id} ran after T{from_id} in process {} (process order)", to.process),
             _ => {
                 let response = from.response.unwrap_or(i64::MAX);
                 format!("T{from_id} returned at {response}, before T{to_id} was invoked at {} (real time)", to.invoke)
@@ -137,14 +137,14 @@ impl Describer<'_> {
         keys.zip(read_results(operation.answer())).filter(move |(read_key, _)| *read_key == key).map(|(_, result)| result)
     }
 
-    /// Describes the last value of `writer` that `reader` saw.
+    /// Describes the last value that `writer` wrote to the key and that `reader` saw.
     fn describe_last_seen(&self, writer: &Operation, reader: &Operation, key: Value) -> String {
         let is_seen = |value: &Value| self.reads(reader, key).any(|result| contains(result, *value));
         let last_value = self.writes(writer, key).rev().find(is_seen);
         last_value.map_or_else(|| self.describe_last_write(writer, key), |value| self.describe_value(value))
     }
 
-    /// Describes a result of `reader` that lacks `writer`'s write.
+    /// Describes a read by `reader` that does not contain `writer`'s write to the key.
     fn describe_read_missing_write(&self, reader: &Operation, writer: &Operation, key: Value) -> String {
         let lacks_write = |result: &&ReadResult| !self.writes(writer, key).any(|value| contains(result, value));
         let result = self.reads(reader, key).find(lacks_write).or_else(|| self.reads(reader, key).next());
@@ -163,16 +163,16 @@ impl Describer<'_> {
         }
     }
 
-    /// Describes a version by the result of `reader`'s first read of the key.
+    /// Describes the version of `key` that `reader` read, by quoting the result of its first read. Version 0 is the initial one.
     pub(super) fn describe_version(&self, reader: u32, key: Value, version: u32) -> String {
-        match self.reads(self.operation(reader), key).next() {
+        match self.reads(self.trace.operation(reader), key).next() {
             _ if version == 0 => "the initial value".to_string(),
-            Some(found) => self.describe_result(found),
+            Some(result) => self.describe_result(result),
             None => "the same version".to_string(),
         }
     }
 
-    /// Describes a read that is invalid regardless of any order of transactions.
+    /// Describes a read that no order of the transactions can explain.
     pub(super) fn describe_invalid_read(&self, invalid_read: &InvalidRead) -> Anomaly {
         let operations = &self.trace.history.operations;
         let reader = &operations[invalid_read.reader as usize];
@@ -187,11 +187,11 @@ impl Describer<'_> {
                 ("internal", format!("which does not end with its own append of {value}"))
             }
             InvalidReadKind::Internal => {
-                ("internal", format!("after it had written {}", self.describe_own_write_before(reader, invalid_read)))
+                ("internal", format!("although its own last write was {}", self.describe_own_write_before(reader, invalid_read)))
             }
-            InvalidReadKind::FutureRead => ("future-read", format!("but wrote {value} itself only later")),
+            InvalidReadKind::FutureRead => ("future-read", format!("but did not write {value} until after that read")),
             InvalidReadKind::AbortedRead => ("G1a", format!("but T{other_id}, which wrote {value}, aborted")),
-            InvalidReadKind::IntermediateRead => ("G1b", format!("but T{other_id} wrote {key} again after {value}")),
+            InvalidReadKind::IntermediateRead => ("G1b", format!("but {value} was not T{other_id}'s final write to {key}")),
         };
         let text = format!("{name}: T{id} read {key} = {result}, {problem}");
         let mut transactions = vec![id];
@@ -201,10 +201,10 @@ impl Describer<'_> {
         let edge = json!({
             "from": other_id, "to": id, "kind": "read", "key": self.trace.history.names.json(invalid_read.key), "text": text,
         });
-        Anomaly { name: name.to_string(), transactions, edges: vec![edge], text }
+        Anomaly { name: name.to_string(), transactions, edges: vec![edge], description: text }
     }
 
-    /// Describes how a list contradicts another list, or the order of a transaction's appends.
+    /// Describes how the list that was read contradicts either another read or the order of one transaction's appends.
     fn describe_incompatible_order(&self, invalid_read: &InvalidRead) -> String {
         let other_operation = &self.trace.history.operations[invalid_read.other as usize];
         let reader = &self.trace.history.operations[invalid_read.reader as usize];
@@ -220,7 +220,7 @@ impl Describer<'_> {
                 format!("but T{} read {}, and neither is a prefix of the other", other_operation.id, self.describe_result(result))
             }
             None => format!(
-                "which contains T{}'s {} but not what it appended before that",
+                "where T{}'s append of {} is not preceded by its earlier append",
                 other_operation.id,
                 self.describe_value(invalid_read.value)
             ),
@@ -242,6 +242,6 @@ fn kind_name(kind: EdgeKind) -> &'static str {
         EdgeKind::Rw => "rw",
         EdgeKind::Process => "process",
         EdgeKind::RealTime => "realtime",
-        EdgeKind::Within | EdgeKind::Link => "within",
+        EdgeKind::StartToCommit | EdgeKind::Link => "within",
     }
 }

@@ -9,7 +9,7 @@ use crate::isolation::{KeyOrder, Level};
 struct ListRead {
     location: ReadLocation,
     /// The number of elements that precede the reader's own appends.
-    length: u32,
+    prefix_length: u32,
     /// The reader's latest write to the key before the read, or [`NONE`].
     latest_own_write: u32,
 }
@@ -21,7 +21,7 @@ struct LongestList<'a> {
     location: ReadLocation,
 }
 
-/// Finds the writers of all reads, in three steps: collect the reads, find the writers of each longest list, number the versions.
+/// Traces reads in three steps: it collects the reads, finds the writers of each longest list, and numbers the versions.
 struct ListTracer<'w, 'a> {
     writes: &'w Writes<'a>,
     level: Level,
@@ -71,13 +71,13 @@ impl<'a> ListTracer<'_, 'a> {
 
     /// Compares a read with the reader's own earlier writes, and with the longest list of the key.
     fn add_read(&mut self, location: ReadLocation, list: &'a [Value], latest_own_write: u32) {
-        match self.length_without_own(list, latest_own_write) {
+        match self.length_before_own_appends(list, latest_own_write) {
             Err(missing_write) => {
                 let value = self.writes.value[missing_write as usize];
                 self.report(InvalidReadKind::Internal, location, location.operation, value);
             }
-            Ok(length) if self.merge_with_longest(list, location) => {
-                self.reads.push(ListRead { location, length, latest_own_write })
+            Ok(prefix_length) if self.merge_with_longest(list, location) => {
+                self.reads.push(ListRead { location, prefix_length, latest_own_write })
             }
             Ok(_) => {}
         }
@@ -85,19 +85,20 @@ impl<'a> ListTracer<'_, 'a> {
 
     /// Counts the elements that precede the reader's own appends, which must end the list. Returns `Err(write)` if one of those
     /// appends is missing.
-    fn length_without_own(&self, list: &[Value], latest_own_write: u32) -> Result<u32, u32> {
-        let (mut write, mut length) = (latest_own_write, list.len());
+    fn length_before_own_appends(&self, list: &[Value], latest_own_write: u32) -> Result<u32, u32> {
+        let (mut write, mut prefix_length) = (latest_own_write, list.len());
         while write != NONE {
-            match length.checked_sub(1) {
-                Some(last) if list[last] == self.writes.value[write as usize] => length = last,
+            match prefix_length.checked_sub(1) {
+                Some(last) if list[last] == self.writes.value[write as usize] => prefix_length = last,
                 _ => return Err(write),
             }
             write = self.writes.previous_write[write as usize];
         }
-        Ok(length as u32)
+        Ok(prefix_length as u32)
     }
 
-    /// Whether this list is a prefix or an extension of the longest list so far. Records an extension, and reports a mismatch.
+    /// Returns whether `list` is a prefix or an extension of the key's longest list so far. An extension becomes the new longest
+    /// list; a mismatch is reported as an invalid read.
     fn merge_with_longest(&mut self, list: &'a [Value], location: ReadLocation) -> bool {
         let longest = self.longest[location.key as usize];
         if let Some((value, _)) = list.iter().zip(longest.list).find(|(value, expected)| value != expected) {
@@ -130,7 +131,7 @@ impl<'a> ListTracer<'_, 'a> {
         self.append_orders.push(order);
     }
 
-    /// Picks the write that added `value` to the longest list; [`NONE`] if no write of the value is left without a position.
+    /// Picks the write that appended `value` to the longest list. Returns [`NONE`] if every write of the value is already used.
     fn pick_write(&mut self, key: u32, value: Value, choices: &mut WriterChoices) -> u32 {
         let writes = self.writes;
         let operation_of = |write: u32| writes.operation[write as usize];
@@ -147,7 +148,7 @@ impl<'a> ListTracer<'_, 'a> {
             return if self.position[*write as usize] == NONE { *write } else { NONE };
         }
         let mut candidates: Vec<u32> = value_writes.iter().copied().filter(is_available).collect();
-        // Assume that an aborted write was not read if another write is possible.
+        // Prefer writes that did not abort, because reading an aborted write is a violation.
         if self.level != Level::ReadUncommitted && candidates.iter().any(|write| !writes.is_failed(operation_of(*write))) {
             candidates.retain(|write| !writes.is_failed(operation_of(*write)));
         }
@@ -194,7 +195,7 @@ impl<'a> ListTracer<'_, 'a> {
                 }
                 versions.push(observed.len() as u32);
             }
-            // Writes that no read showed come after the others, in an unknown order.
+            // Writes that no read observed come after the others, in an unknown order.
             let unobserved_writes = self.writes.writes_to(key).iter().filter(|write| self.position[**write as usize] == NONE);
             let mut unobserved: Vec<u32> = unobserved_writes.map(|write| writer_number(*write)).collect();
             unobserved.retain(|writer| *writer != NONE && observed.last() != Some(writer));
@@ -209,7 +210,7 @@ impl<'a> ListTracer<'_, 'a> {
     fn collect_versions_read(&mut self, transaction_numbers: &[u32], versions: &[Vec<u32>]) -> Vec<Read> {
         let mut reads = Vec::with_capacity(self.reads.len());
         for read in std::mem::take(&mut self.reads) {
-            let ListRead { location, length, latest_own_write } = read;
+            let ListRead { location, prefix_length, latest_own_write } = read;
             let ReadLocation { operation, key, .. } = location;
             let is_update = match self.check_own_writes(&read) {
                 Err(write) => {
@@ -229,7 +230,7 @@ impl<'a> ListTracer<'_, 'a> {
                 self.report(InvalidReadKind::Internal, location, operation, self.writes.value[write as usize]);
                 continue;
             }
-            let version = length.checked_sub(1).map_or(0, |last| versions[key as usize][last as usize]);
+            let version = prefix_length.checked_sub(1).map_or(0, |last| versions[key as usize][last as usize]);
             reads.push(Read { reader: transaction_numbers[operation as usize], key, version, is_update });
             self.check_last_element(&read);
         }
@@ -242,26 +243,25 @@ impl<'a> ListTracer<'_, 'a> {
         let mut is_update = false;
         for write in self.writes.own_writes(read.location.operation, read.location.key) {
             is_update = true;
-            if self.position[write as usize] < read.length {
+            if self.position[write as usize] < read.prefix_length {
                 return Err(write);
             }
         }
         Ok(is_update)
     }
 
-    /// Finds an append of the reader whose expected position at the end of the list was assigned to another write of the same
-    /// value.
+    /// Finds an own append that should end the list, but whose position there was assigned to another write of the same value.
     fn find_displaced_write(&self, read: &ListRead) -> Option<u32> {
         let not_none = |write: u32| Some(write).filter(|write| *write != NONE);
         let previous_write = |write: &u32| not_none(self.writes.previous_write[*write as usize]);
         let own_writes: Vec<u32> = std::iter::successors(not_none(read.latest_own_write), previous_write).collect();
         let is_displaced = |(write, index): &(u32, u32)| self.position[*write as usize] != *index;
-        own_writes.into_iter().rev().zip(read.length..).find(is_displaced).map(|(write, _)| write)
+        own_writes.into_iter().rev().zip(read.prefix_length..).find(is_displaced).map(|(write, _)| write)
     }
 
-    /// Reports a read that ends with an intermediate write of a transaction.
+    /// Reports a read that ends with a write that is not its transaction's last write to the key (Adya's G1b).
     fn check_last_element(&mut self, read: &ListRead) {
-        let Some(last_index) = read.length.checked_sub(1) else { return };
+        let Some(last_index) = read.prefix_length.checked_sub(1) else { return };
         let write = self.append_orders[read.location.key as usize][last_index as usize];
         if self.level == Level::ReadUncommitted || write == NONE || self.writes.is_final[write as usize] {
             return;

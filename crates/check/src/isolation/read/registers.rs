@@ -1,10 +1,10 @@
-//! Traces reads of registers to the writers of their values.
+//! Traces each read of a register to the transaction that wrote its value, and reports reads that no valid write explains.
 
 use super::{InvalidRead, InvalidReadKind, Key, NONE, Read, ReadLocation, TracedHistory, WriterChoices, Writes, for_each_read};
 use crate::history::{History, Init, Outcome, ReadResult, Value};
 use crate::isolation::{KeyOrder, Level};
 
-/// A read of a register that the reader had not written before.
+/// An external read: a read of a register that the reading transaction has not yet written.
 struct RegisterRead {
     operation: u32,
     key: u32,
@@ -69,7 +69,6 @@ fn collect_versions(writes: &Writes<'_>, key: u32, transaction_numbers: &[u32]) 
     Key { name: writes.keys[key as usize], observed: Vec::new(), unobserved }
 }
 
-/// Finds the writer of each read.
 struct RegisterTracer<'w, 'a> {
     writes: &'w Writes<'a>,
     level: Level,
@@ -98,7 +97,7 @@ impl RegisterTracer<'_, '_> {
         }
     }
 
-    /// Finds the writer of a value that the reader had not written before.
+    /// Finds the writer of the value that an external read returned.
     fn trace_read(&mut self, location: ReadLocation, value: Value, choices: &mut WriterChoices) {
         let ReadLocation { operation, key, .. } = location;
         let (rank, mut candidates) = self.best_writers(operation, key, value);
@@ -128,7 +127,8 @@ impl RegisterTracer<'_, '_> {
         self.reads.push(RegisterRead { operation, key, writer });
     }
 
-    /// The possible writers of a value that have the best rank; [`NONE`] stands for the initial value.
+    /// Returns the best rank among the possible writers of a value, and the writers of that rank. [`NONE`] stands for the initial
+    /// value.
     fn best_writers(&self, reader: u32, key: u32, value: Value) -> (WriterRank, Vec<u32>) {
         let mut ranked: Vec<(WriterRank, u32)> = Vec::new();
         if value == self.initial_values[key as usize] {
@@ -149,8 +149,8 @@ impl RegisterTracer<'_, '_> {
     }
 }
 
-/// Ranks the writes that could explain a read, the most valid first. Read committed and stronger levels allow only `Valid`, and
-/// no level allows `OwnLater`.
+/// Ranks the writes that could explain a read, from best to worst. Read committed and stronger levels allow only `Valid`, and no
+/// level allows `OwnLater`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum WriterRank {
     /// The initial value, or the final write of another transaction that did not fail.

@@ -1,6 +1,7 @@
 //! An acyclic graph whose topological order is updated as edges are added (Pearce and Kelly, "A dynamic topological sort
-//! algorithm", JEA 2006).
+//! algorithm", JEA 2006). The SAT search labels each edge that it adds with a literal, so that a cycle yields a conflict clause.
 
+use super::guess::positions_of;
 use super::search::Literal;
 use crate::isolation::edges::Edges;
 use crate::isolation::graph::Graph;
@@ -16,7 +17,9 @@ pub(super) struct AcyclicGraph {
     added: Vec<(u32, u32)>,
     /// For each node that the forward search reached: (previous node, literal of the edge from that node).
     reached_by: Vec<(u32, Literal)>,
+    /// Marks nodes during a search. Invariant: all `false` between searches.
     is_reached: Vec<bool>,
+    /// The number of edges visited since the last [`AcyclicGraph::take_steps`].
     steps: u64,
 }
 
@@ -29,10 +32,7 @@ impl AcyclicGraph {
             successors[edge.from as usize].push((edge.to, NONE));
             predecessors[edge.to as usize].push(edge.from);
         }
-        let mut position = vec![0; node_count];
-        for (node, index) in order.into_iter().zip(0..) {
-            position[node as usize] = index;
-        }
+        let position = positions_of(order);
         let (reached_by, is_reached) = (vec![(NONE, NONE); node_count], vec![false; node_count]);
         AcyclicGraph { successors, predecessors, position, added: Vec::new(), reached_by, is_reached, steps: 0 }
     }
@@ -42,12 +42,11 @@ impl AcyclicGraph {
         self.added.len()
     }
 
-    /// The number of edges visited since the last call.
     pub(super) fn take_steps(&mut self) -> u64 {
         std::mem::take(&mut self.steps)
     }
 
-    /// Adds an edge. If it would close a cycle, returns the literals of the cycle instead.
+    /// Adds an edge, unless it would close a cycle. In that case, returns the literals of the cycle's edges.
     pub(super) fn add_edge(&mut self, from: u32, to: u32, literal: Literal) -> Option<Vec<Literal>> {
         self.steps += 1;
         if self.position[from as usize] >= self.position[to as usize] {

@@ -1,6 +1,6 @@
 //! Guesses a serial order greedily, as a starting point for the solver. Transactions run in order of *deadline*: the earliest
-//! response time of the transaction or of any successor in the dependency graph. No version is overwritten while reads of it are
-//! pending.
+//! response time of the transaction or of any successor in the dependency graph. A write waits until all reads of the previous
+//! version have run. A *chain* is a sequence of consecutive versions of one key, from its *head* to its *tail*.
 
 use crate::budget::{Budget, Exhausted};
 use crate::isolation::edges::Layout;
@@ -22,38 +22,36 @@ pub(super) fn initial_positions(
     let deadlines = find_deadlines(trace, graph, layout);
     let schedule = Scheduler::new(trace, versions, graph, layout).run(&deadlines, budget)?;
     let order = schedule.or_else(|| graph.topological_order_by(|node| deadlines[node as usize]));
-    let order = order.expect("a graph without cycles has an order");
-    let mut positions = vec![0; order.len()];
-    for (node, index) in order.into_iter().zip(0..) {
-        positions[node as usize] = index;
-    }
-    Ok(positions)
+    Ok(positions_of(order.expect("an acyclic graph has a topological order")))
 }
 
 /// Returns the position of each graph node in a topological order that prefers early deadlines; `None` if there is a cycle.
 pub(super) fn positions_by_time(trace: &TracedHistory<'_>, graph: &Graph, layout: Layout) -> Option<Vec<u32>> {
     graph.topological_order()?;
     let deadlines = find_deadlines(trace, graph, layout);
-    let order = graph.topological_order_by(|node| deadlines[node as usize])?;
+    graph.topological_order_by(|node| deadlines[node as usize]).map(positions_of)
+}
+
+/// Inverts an order: maps each node to its position.
+pub(super) fn positions_of(order: Vec<u32>) -> Vec<u32> {
     let mut positions = vec![0; order.len()];
     order.into_iter().zip(0..).for_each(|(node, index)| positions[node as usize] = index);
-    Some(positions)
+    positions
 }
 
 /// A node's deadline is the response time of its transaction (the invocation time for a start node), lowered to the earliest
 /// deadline of its successors.
 fn find_deadlines(trace: &TracedHistory<'_>, graph: &Graph, layout: Layout) -> Vec<i64> {
     let transaction_count = trace.transactions.len() as u32;
-    let operation_of = |transaction: u32| &trace.history.operations[trace.transactions[transaction as usize] as usize];
-    let response_of = |transaction: u32| operation_of(transaction).response.unwrap_or(i64::MAX);
+    let response_of = |transaction: u32| trace.operation(transaction).response.unwrap_or(i64::MAX);
     let own_deadline = |node: u32| match layout {
         Layout::PerTransaction if node < transaction_count => response_of(node),
-        Layout::StartAndCommit if node < 2 * transaction_count && node.is_multiple_of(2) => operation_of(node / 2).invoke,
+        Layout::StartAndCommit if node < 2 * transaction_count && node.is_multiple_of(2) => trace.operation(node / 2).invoke,
         Layout::StartAndCommit if node < 2 * transaction_count => response_of(node / 2),
         _ => i64::MAX,
     };
     let mut deadlines: Vec<i64> = (0..graph.node_count()).map(own_deadline).collect();
-    for node in graph.topological_order().expect("a graph without cycles has an order").into_iter().rev() {
+    for node in graph.topological_order().expect("an acyclic graph has a topological order").into_iter().rev() {
         let earliest_successor = graph.targets(node).iter().map(|target| deadlines[*target as usize]).min();
         deadlines[node as usize] = deadlines[node as usize].min(earliest_successor.unwrap_or(i64::MAX));
     }
@@ -65,7 +63,7 @@ struct Scheduler<'s> {
     graph: &'s Graph,
     layout: Layout,
     transaction_count: u32,
-    /// A chain is a run of successive versions of one key, from its head to its tail. The order between chains is undecided.
+    /// The chains whose relative order is undecided.
     chains: Vec<Chain>,
     /// The chains whose first version each transaction writes.
     heads_written_by: Groups,
@@ -75,9 +73,8 @@ struct Scheduler<'s> {
     tails_read_by: Groups,
     /// For each chain, the number of pending reads of its last version.
     pending_reads: Vec<u32>,
-    /// For each chain, whether its last version has been written.
-    is_written: Vec<bool>,
-    /// For each chain, the chain of the same key that was started before it, or [`NONE`].
+    is_tail_written: Vec<bool>,
+    /// For each chain, the chain of the same key that was started just before it, or [`NONE`].
     previous_chain: Vec<u32>,
     /// For each key, the chain that was started last, or [`NONE`].
     current_chain: Vec<u32>,
@@ -92,7 +89,7 @@ const VISITS_PER_NODE_MAX: u64 = 32;
 
 impl<'s> Scheduler<'s> {
     fn new(trace: &TracedHistory<'_>, versions: &Versions, graph: &'s Graph, layout: Layout) -> Scheduler<'s> {
-        let chains: Vec<Chain> = versions.undecided_chains().flatten().copied().collect();
+        let chains: Vec<Chain> = versions.chains_to_order().flatten().copied().collect();
         let (mut head_writers, mut tail_writers, mut tail_readers) = (Vec::new(), Vec::new(), Vec::new());
         for (chain, index) in chains.iter().zip(0..) {
             head_writers.push((versions.writer[chain.head as usize], index));
@@ -108,7 +105,7 @@ impl<'s> Scheduler<'s> {
             tails_written_by: Groups::new(transaction_count, tail_writers.into_iter()),
             tails_read_by: Groups::new(transaction_count, tail_readers.into_iter()),
             pending_reads: chains.iter().map(|chain| versions.readers(chain.tail).len() as u32).collect(),
-            is_written: vec![false; chains.len()],
+            is_tail_written: vec![false; chains.len()],
             previous_chain: vec![NONE; chains.len()],
             current_chain: vec![NONE; trace.keys.len()],
             waiting: vec![Vec::new(); trace.keys.len()],
@@ -156,8 +153,8 @@ impl<'s> Scheduler<'s> {
         Ok(Some(order))
     }
 
-    /// Breaks a deadlock, which means that an earlier guess was wrong. Releases only the node with the earliest deadline, so that
-    /// the other nodes still wait for their pending reads.
+    /// Breaks a deadlock, which arises when an earlier guess was wrong. Releases only the node with the earliest deadline, so
+    /// that the other nodes keep waiting.
     fn unblock_most_urgent(&mut self, deadlines: &[i64]) -> Option<u32> {
         let waiting_nodes = self.waiting.iter().zip(0..).flat_map(|(nodes, key)| nodes.iter().map(move |node| (*node, key)));
         let (node, key) = waiting_nodes.min_by_key(|(node, _)| (deadlines[*node as usize], *node))?;
@@ -184,13 +181,14 @@ impl<'s> Scheduler<'s> {
             // If this transaction has already started its chain, it waits for the chain before that one.
             let previous = if current == **chain { self.previous_chain[**chain as usize] } else { current };
             previous != NONE
-                && ((starts && !self.is_written[previous as usize]) || (commits && self.pending_reads[previous as usize] > 0))
+                && ((starts && !self.is_tail_written[previous as usize])
+                    || (commits && self.pending_reads[previous as usize] > 0))
         };
         let blocked_chain = self.heads_written_by.group(transaction).iter().find(is_blocked)?;
         Some(self.chains[*blocked_chain as usize].key)
     }
 
-    /// Updates the chains after a node: reads happen at the start of a transaction, writes at its commit.
+    /// Runs a node and updates the chains: a transaction reads at its start and writes at its commit.
     fn execute(&mut self, node: u32, deadlines: &[i64]) {
         let Some((transaction, starts, commits)) = self.transaction_at(node) else { return };
         if starts {
@@ -209,13 +207,13 @@ impl<'s> Scheduler<'s> {
         if commits {
             for index in self.tails_written_by.range(transaction) {
                 let chain = self.tails_written_by.items[index] as usize;
-                self.is_written[chain] = true;
+                self.is_tail_written[chain] = true;
                 self.wake(chain, deadlines);
             }
         }
     }
 
-    /// Lets the nodes that wait for the chain's key try again.
+    /// Requeues the nodes that wait for the chain's key.
     fn wake(&mut self, chain: usize, deadlines: &[i64]) {
         let waiting = std::mem::take(&mut self.waiting[self.chains[chain].key as usize]);
         self.ready_queue.extend(waiting.into_iter().map(|node| Reverse((deadlines[node as usize], node))));

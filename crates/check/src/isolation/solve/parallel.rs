@@ -1,11 +1,11 @@
 //! Decides parallel snapshot isolation, which forbids cycles with at most one anti-dependency (Cerone and Gotsman, "Analysing
-//! snapshot isolation", JACM 2018). So the ww and wr dependencies must have no cycle, and no transaction may depend on a
-//! transaction that overwrote a version that it read.
+//! snapshot isolation", JACM 2018). So the write and read dependencies (ww, wr) must have no cycle, and no transaction may depend
+//! on a transaction that overwrote a version that the first one read.
 //!
-//! If the order of some versions is unknown, a backtracking search tries both orders of each pair of chains. Most histories need
-//! no search, because they satisfy snapshot isolation or because ordering the versions by time works.
+//! A *chain* is a sequence of consecutive versions of one key. If the order of some chains is unknown, a backtracking search
+//! tries both orders of each pair. Most histories need no search: they satisfy snapshot isolation, or ordering by time works.
 
-use super::{Chains, Refutation, Solution, guess};
+use super::{ChainEncoder, Refutation, Solution, guess};
 use crate::budget::{Budget, Exhausted};
 use crate::history::Model;
 use crate::isolation::edges::{Edge, EdgeKind, Edges};
@@ -17,15 +17,15 @@ use crate::isolation::{Level, witness};
 /// Decides whether some order of all chains satisfies the level. The known dependencies must have no cycle.
 pub(super) fn solve(
     trace: &TracedHistory<'_>,
-    chains: Chains<'_>,
+    encoder: ChainEncoder<'_>,
     edges: &Edges,
     budget: &mut Budget<'_>,
 ) -> Result<Solution, Exhausted> {
-    let mut search = PairOrderSearch { trace, chains, node_count: edges.node_count, edges: edges.list.clone() };
+    let mut search = PairOrderSearch { trace, encoder, node_count: edges.node_count, edges: edges.list.clone() };
     if !search.has_no_forbidden_cycle(budget)? {
         return Ok(Solution::Refuted(Refutation::default()));
     }
-    if chains.versions.undecided_chains().next().is_none() {
+    if encoder.versions.chains_to_order().next().is_none() {
         return Ok(Solution::Satisfiable);
     }
     let is_register = trace.history.model == Model::RwRegister;
@@ -33,18 +33,18 @@ pub(super) fn solve(
         return Ok(Solution::Satisfiable);
     }
     let dependencies = Graph::new(edges.node_count, &without_anti_dependencies(&edges.list));
-    let positions = guess::initial_positions(trace, chains.versions, &dependencies, chains.layout, budget)?;
+    let positions = guess::initial_positions(trace, encoder.versions, &dependencies, encoder.layout, budget)?;
     let mut pairs: Vec<(Chain, Chain)> = Vec::new();
-    for open_chains in chains.versions.undecided_chains() {
-        let mut open_chains = open_chains.to_vec();
-        open_chains.sort_by_key(|chain| chains.position(&positions, chain));
-        search.edges.extend(open_chains.windows(2).flat_map(|pair| chains.edges(pair[0], pair[1])));
-        let count = open_chains.len();
+    for unordered_chains in encoder.versions.chains_to_order() {
+        let mut unordered_chains = unordered_chains.to_vec();
+        unordered_chains.sort_by_key(|chain| encoder.position(&positions, chain));
+        search.edges.extend(unordered_chains.windows(2).flat_map(|pair| encoder.edges(pair[0], pair[1])));
+        let count = unordered_chains.len();
         budget.spend((count * count) as u64)?;
         budget.check_memory(((pairs.len() + count * count) * size_of::<(Chain, Chain)>()) as u64)?;
         // List adjacent chains first, because their order constrains the most.
         for distance in 1..count {
-            pairs.extend((distance..count).map(|index| (open_chains[index - distance], open_chains[index])));
+            pairs.extend((distance..count).map(|index| (unordered_chains[index - distance], unordered_chains[index])));
         }
     }
     if search.has_no_forbidden_cycle(budget)? {
@@ -56,39 +56,39 @@ pub(super) fn solve(
     }
     // Minimize the refutation: drop each pair without which the rest is still unsatisfiable. If the budget runs out, the result
     // is correct but not minimal.
-    let mut reduction_budget = budget.sub_budget(super::REDUCTION_STEPS_MAX);
+    let mut minimization_budget = budget.sub_budget(super::MINIMIZATION_STEPS_MAX);
     let mut index = 0;
     while index < pairs.len() && pairs.len() > 1 {
         let mut reduced = pairs.clone();
         reduced.remove(index);
-        match search.can_order(&reduced, &mut reduction_budget) {
+        match search.can_order(&reduced, &mut minimization_budget) {
             Ok(false) => pairs = reduced,
             Ok(true) => index += 1,
             Err(_) => break,
         }
     }
-    Ok(Solution::Refuted(Refutation { forced: Vec::new(), open: pairs }))
+    Ok(Solution::Refuted(Refutation { forced: Vec::new(), undecided: pairs }))
 }
 
 pub(super) fn without_anti_dependencies(edges: &[Edge]) -> Vec<Edge> {
     edges.iter().copied().filter(|edge| edge.kind != EdgeKind::Rw).collect()
 }
 
-/// A search for an order of pairs of chains.
+/// A backtracking search that orders each pair of chains.
 struct PairOrderSearch<'v> {
     trace: &'v TracedHistory<'v>,
-    chains: Chains<'v>,
+    encoder: ChainEncoder<'v>,
     node_count: u32,
     edges: Vec<Edge>,
 }
 
 impl PairOrderSearch<'_> {
-    /// Whether all pairs can be ordered, given the edges so far.
+    /// Whether all pairs can be ordered without a forbidden cycle, given the edges so far.
     fn can_order(&mut self, pairs: &[(Chain, Chain)], budget: &mut Budget<'_>) -> Result<bool, Exhausted> {
         let Some(((first, second), others)) = pairs.split_first() else { return Ok(true) };
         let edge_count = self.edges.len();
         for (earlier, later) in [(*first, *second), (*second, *first)] {
-            self.edges.extend(self.chains.edges(earlier, later));
+            self.edges.extend(self.encoder.edges(earlier, later));
             let is_solved = self.has_no_forbidden_cycle(budget)? && self.can_order(others, budget)?;
             self.edges.truncate(edge_count);
             if is_solved {
@@ -98,31 +98,31 @@ impl PairOrderSearch<'_> {
         Ok(false)
     }
 
-    /// Whether the dependencies have no cycle, and no anti-dependency closes one.
+    /// Whether the ww and wr dependencies have no cycle, and no single anti-dependency closes one.
     fn has_no_forbidden_cycle(&self, budget: &mut Budget<'_>) -> Result<bool, Exhausted> {
         budget.spend(self.edges.len() as u64)?;
         let dependencies = Graph::new(self.node_count, &without_anti_dependencies(&self.edges));
-        let Some(position) = guess::positions_by_time(self.trace, &dependencies, self.chains.layout) else { return Ok(false) };
+        let Some(position) = guess::positions_by_time(self.trace, &dependencies, self.encoder.layout) else { return Ok(false) };
         // An anti-dependency closes a cycle if its target reaches its source, so only edges that point backwards in the
         // topological order need checking.
         let is_backward = |edge: &&Edge| edge.kind == EdgeKind::Rw && position[edge.to as usize] < position[edge.from as usize];
         let mut backward: Vec<&Edge> = self.edges.iter().filter(is_backward).collect();
         backward.sort_by_key(|edge| edge.to);
         // For each node, the number of the last traversal that reached it. This avoids clearing the marks between traversals.
-        let mut reached_by = vec![NONE; position.len()];
+        let mut last_traversal = vec![NONE; position.len()];
         for (edges_with_same_target, traversal) in backward.chunk_by(|edge, next| edge.to == next.to).zip(0..) {
             let last_position = edges_with_same_target.iter().map(|edge| position[edge.from as usize]).max().unwrap_or(0);
             let mut pending = vec![edges_with_same_target[0].to];
             while let Some(node) = pending.pop() {
                 budget.spend(1 + dependencies.targets(node).len() as u64)?;
                 for target in dependencies.targets(node) {
-                    if position[*target as usize] <= last_position && reached_by[*target as usize] != traversal {
-                        reached_by[*target as usize] = traversal;
+                    if position[*target as usize] <= last_position && last_traversal[*target as usize] != traversal {
+                        last_traversal[*target as usize] = traversal;
                         pending.push(*target);
                     }
                 }
             }
-            if edges_with_same_target.iter().any(|edge| reached_by[edge.from as usize] == traversal) {
+            if edges_with_same_target.iter().any(|edge| last_traversal[edge.from as usize] == traversal) {
                 return Ok(false);
             }
         }

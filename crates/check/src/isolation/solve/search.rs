@@ -9,18 +9,18 @@ use crate::isolation::read::NONE;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// One side of a choice: `2 * choice` for the first side and `2 * choice + 1` for the second, so `literal ^ 1` is the negation.
+/// One side of a choice: `2 * choice` for the first side and `2 * choice + 1` for the second. `literal ^ 1` is the negation.
 pub(super) type Literal = u32;
 
 /// The number of conflicts before the first restart. The threshold grows by half at each restart.
 const CONFLICTS_BEFORE_RESTART: u64 = 256;
 
 /// The solver's state. The field names follow the usual terminology of SAT solvers.
-pub(super) struct Search {
+pub(super) struct SatSearch {
     graph: AcyclicGraph,
     /// The edges that each literal adds.
     literal_edges: Vec<Vec<(u32, u32)>>,
-    /// The literal assigned to each choice; [`NONE`] while the choice is open.
+    /// The literal assigned to each choice; [`NONE`] while the choice is unassigned.
     assigned: Vec<Literal>,
     /// The decision level of each assignment.
     level: Vec<u32>,
@@ -30,7 +30,7 @@ pub(super) struct Search {
     trail: Vec<Literal>,
     /// The number of literals on the trail whose edges have been added to the graph.
     propagated_count: usize,
-    /// For each propagated literal, the number of added edges before it, for backtracking.
+    /// For each propagated literal, the graph's number of added edges just before it. Backtracking truncates to this count.
     edge_counts: Vec<usize>,
     /// The position in the trail at which each decision level starts.
     level_starts: Vec<usize>,
@@ -38,25 +38,25 @@ pub(super) struct Search {
     clauses: Vec<Vec<Literal>>,
     /// For each literal, the clauses that watch it.
     watches: Vec<Vec<u32>>,
-    /// A score for each choice's involvement in conflicts. Recent conflicts weigh more.
+    /// Scores how often each choice took part in conflicts. Recent conflicts weigh more.
     activity: Vec<u64>,
-    /// Open choices by activity. May contain outdated entries.
+    /// The unassigned choices by activity. May contain stale entries.
     queue: BinaryHeap<(u64, Reverse<u32>)>,
     /// The saved phase: the last literal assigned to each choice, which is tried first next time.
     phase: Vec<Literal>,
-    conflicts: u64,
-    /// The number of conflicts at the next restart.
+    conflict_count: u64,
+    /// The next restart happens when the conflict count reaches this value.
     restart_at: u64,
-    /// Marks choices during conflict analysis. Invariant: all `false` outside of it.
+    /// Marks choices during conflict analysis. Invariant: all `false` at other times.
     is_seen: Vec<bool>,
 }
 
-impl Search {
+impl SatSearch {
     /// Creates a search over the known `edges`. Each item of `sides` is a choice between two lists of (from, to) edges.
-    pub(super) fn new(edges: &Edges, sides: impl Iterator<Item = [Vec<(u32, u32)>; 2]>) -> Search {
+    pub(super) fn new(edges: &Edges, sides: impl Iterator<Item = [Vec<(u32, u32)>; 2]>) -> SatSearch {
         let literal_edges: Vec<Vec<(u32, u32)>> = sides.flatten().collect();
         let choice_count = literal_edges.len() / 2;
-        Search {
+        SatSearch {
             graph: AcyclicGraph::new(edges),
             literal_edges,
             assigned: vec![NONE; choice_count],
@@ -71,28 +71,28 @@ impl Search {
             activity: vec![0; choice_count],
             queue: (0..choice_count as u32).map(|choice| (0, Reverse(choice))).collect(),
             phase: (0..choice_count as u32).map(|choice| 2 * choice).collect(),
-            conflicts: 0,
+            conflict_count: 0,
             restart_at: CONFLICTS_BEFORE_RESTART,
             is_seen: vec![false; choice_count],
         }
     }
 
-    /// Whether all choices can be made without a cycle. A step is an edge or a clause visited.
+    /// Returns whether all choices can be made without a cycle. Each edge or clause visited costs one step of the budget.
     pub(super) fn run(mut self, budget: &mut Budget<'_>) -> Result<bool, Exhausted> {
         loop {
             if let Some(conflict) = self.propagate(budget)? {
                 if self.level_starts.is_empty() {
                     return Ok(false);
                 }
-                self.conflicts += 1;
+                self.conflict_count += 1;
                 self.learn(conflict);
-                if self.conflicts >= self.restart_at {
+                if self.conflict_count >= self.restart_at {
                     self.restart_at += self.restart_at / 2;
                     self.backtrack_to(0);
                 }
                 continue;
             }
-            let Some(choice) = self.pop_open_choice() else { return Ok(true) };
+            let Some(choice) = self.pop_unassigned_choice() else { return Ok(true) };
             self.level_starts.push(self.trail.len());
             self.assign(self.phase[choice as usize], NONE);
         }
@@ -106,7 +106,7 @@ impl Search {
         self.assigned[literal as usize / 2] == literal ^ 1
     }
 
-    fn pop_open_choice(&mut self) -> Option<u32> {
+    fn pop_unassigned_choice(&mut self) -> Option<u32> {
         while let Some((_, Reverse(choice))) = self.queue.pop() {
             if self.assigned[choice as usize] == NONE {
                 return Some(choice);
@@ -198,7 +198,7 @@ impl Search {
                     self.is_seen[choice] = true;
                     marked_choices.push(choice);
                     // Later conflicts weigh more.
-                    self.activity[choice] += self.conflicts;
+                    self.activity[choice] += self.conflict_count;
                     match self.level[choice] == current_level {
                         true => unresolved_count += 1,
                         false => learnt_clause.push(*literal),
@@ -267,7 +267,7 @@ mod tests {
         (from as u32, ((from + 1 + random.below(nodes - 1)) % nodes) as u32)
     }
 
-    /// Whether some combination of choices creates no cycle, by trying all.
+    /// Whether some combination of choices creates no cycle. Tries every combination.
     fn is_satisfiable(edges: &Edges, sides: &Sides) -> bool {
         (0..1u32 << sides.len()).any(|combination| {
             let chosen_edges = sides.iter().enumerate().flat_map(|(choice, side)| &side[(combination >> choice & 1) as usize]);
@@ -291,7 +291,7 @@ mod tests {
             let sides: Sides = (0..choice_count).map(|_| [random_side(), random_side()]).collect();
             let expected = is_satisfiable(&edges, &sides);
             satisfiable_count += u64::from(expected);
-            let actual = Search::new(&edges, sides.iter().cloned()).run(&mut Budget::new(1_000_000, 0));
+            let actual = SatSearch::new(&edges, sides.iter().cloned()).run(&mut Budget::new(1_000_000, 0));
             assert_eq!(actual, Ok(expected), "{seed}");
         }
         assert!((300..2_700).contains(&satisfiable_count), "{satisfiable_count}");

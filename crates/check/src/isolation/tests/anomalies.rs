@@ -1,8 +1,9 @@
-//! Tests that each isolation level forbids exactly its own anomalies, on small fixed histories.
+//! Tests on small fixed histories that each isolation level forbids exactly its own anomalies. [`parse`] defines the notation.
+//! PL1, PL2 and PL3 are read uncommitted, read committed and serializable; SI is snapshot isolation.
 
 use super::*;
 
-/// Checks the names of the anomalies at each level; an empty name means that the history satisfies the level.
+/// Asserts the names of the anomalies at each level. An empty string means that the history satisfies the level.
 fn check(model: Model, text: &str, expected: &[(Level, &str)]) {
     let history = parse(model, text);
     for (level, names) in expected {
@@ -62,9 +63,9 @@ fn anomalies_of_lists_are_classified() {
             "0 0 9 ok: r x _; a x 1\n 1 0 9 ok: r x _; a x 2\n 2 10 11 ok: r x 1,2",
             &[(PL2, ""), (SI, "lost-update G-single"), (PL3, "lost-update G-single G2")],
         ),
-        // Nobody read the two writes, but in either order the second writer missed the first.
+        // No read orders the two writes, but in either order the second writer missed the first write.
         ("0 0 9 ok: r x _; a x 1\n 1 0 9 ok: r x _; a x 2", &[(PL2, ""), (SI, "lost-update"), (PL3, "lost-update G2")]),
-        // Nobody read the writes to x. Each writer missed the other's write to another key.
+        // No read orders the writes to x. Each writer missed the other's write to a different key.
         ("0 0 9 ok: r y _; a x 1; a z 1\n 1 0 9 ok: r z _; a x 2; a y 1", &[(PL2, ""), (SI, "G-single"), (PL3, "G2")]),
         (
             "0 0 1 ok: a x 1\n 0 2 3 ok: r x _",
@@ -74,7 +75,7 @@ fn anomalies_of_lists_are_classified() {
             "0 0 1 ok: a x 1\n 1 2 3 ok: r x _",
             &[(SESSION_SI, ""), (STRONG_SI, "G-single-realtime"), (STRICT_PL3, "G-single-realtime")],
         ),
-        // A transaction that returns when another is invoked does not precede it.
+        // A transaction that returns at the very instant when another is invoked does not precede it.
         ("0 0 1 ok: a x 1\n 1 1 3 ok: r x _", &[(STRICT_PL3, "")]),
         ("0 0 1 ok: r x 1\n 1 2 3 ok: a x 1", &[(PL3, ""), (STRICT_PL3, "G1c-realtime"), (STRONG_SI, "G1c-realtime")]),
     ] {
@@ -109,7 +110,7 @@ fn anomalies_of_registers_are_classified() {
         ("0 0 9 ok: w x 1\n 1 0 9 ok: r x 1; r x _", &[(PL2, ""), (SI, "G-single"), (PL3, "G-single")]),
         ("0 0 9 ok: r x _; w y 1\n 1 0 9 ok: r y _; w x 1", &[(SI, ""), (PL3, "G2")]),
         ("0 0 9 ok: r x _; w x 1\n 1 0 9 ok: r x _; w x 2", &[(PL2, ""), (SI, "lost-update"), (PL3, "lost-update G2")]),
-        // The order of writes to x follows from one process, that of writes to y from the other.
+        // The reads of one process order the writes to x, and the reads of the other process order the writes to y.
         (
             "0 0 1 ok: w x 1; w y 2\n 1 2 3 ok: w x 2; w y 1\n 0 4 5 ok: r x 2\n 1 6 7 ok: r y 2",
             &[(PL3, ""), (SI, ""), (SESSION_PL3, "G0")],

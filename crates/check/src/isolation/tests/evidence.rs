@@ -12,21 +12,21 @@ fn anomalies_are_described() {
          G2: T0 -> T1 -> T0\n  \
          T0 did not see T1's append of 1 to x: it read [] (rw)\n  \
          T1 did not see T0's append of 1 to y: it read [] (rw)\n  \
-         a cycle: each transaction would have to precede itself"
+         so each of these transactions would have to precede itself"
     );
     let contradicting_reads = "0 0 9 ok: w x 1\n 1 0 9 ok: w x 2\n 2 0 9 ok: r x 1; r x 2";
     assert_eq!(
         evidence(Model::RwRegister, contradicting_reads, PL3),
         "not serializable: G-single\n\
          G-single: every order of T0's and T1's writes to x leads to a cycle\n  \
-         if T0 wrote x before T1: G-single: T2 -> T1 -> T2\n    \
-         T2 read x = 1, before T1 wrote 2 (rw), by assumption\n    \
+         if T0 wrote x before T1 did: G-single: T2 -> T1 -> T2\n    \
+         T2 read x = 1, before T1 wrote 2 (rw), as assumed in this case\n    \
          T2 read x = 2, which T1 wrote (wr)\n    \
-         a cycle: each transaction would have to precede itself\n  \
-         if T1 wrote x before T0: G-single: T2 -> T0 -> T2\n    \
-         T2 read x = 2, before T0 wrote 1 (rw), by assumption\n    \
+         so each of these transactions would have to precede itself\n  \
+         if T1 wrote x before T0 did: G-single: T2 -> T0 -> T2\n    \
+         T2 read x = 2, before T0 wrote 1 (rw), as assumed in this case\n    \
          T2 read x = 1, which T0 wrote (wr)\n    \
-         a cycle: each transaction would have to precede itself"
+         so each of these transactions would have to precede itself"
     );
 }
 
@@ -62,9 +62,11 @@ fn edge_text_is_true(history: &History, edge: &serde_json::Value) -> bool {
     let ((from_written, from_read), (to_written, to_read)) = (accesses("from"), accesses("to"));
     match (edge["kind"].as_str().expect("a kind"), history.model) {
         ("ww", Model::RwRegister) => {
-            to_written.contains(&between(" = ", " after")) && from_written.contains(&between("'s ", " (ww)"))
+            to_written.contains(&between(" = ", " after")) && from_written.contains(&between("'s write of ", " (ww)"))
         }
-        ("ww", _) => to_written.contains(&between("appended ", " to")) && from_written.contains(&between("'s ", " (ww)")),
+        ("ww", _) => {
+            to_written.contains(&between("appended ", " to")) && from_written.contains(&between("'s append of ", " (ww)"))
+        }
         ("wr", Model::RwRegister) => {
             let value = between(" = ", ", which");
             from_written.contains(&value) && to_read.contains(&value)
@@ -79,7 +81,7 @@ fn edge_text_is_true(history: &History, edge: &serde_json::Value) -> bool {
         }
         ("rw", _) => to_written.contains(&between("append of ", " to")) && from_read.contains(&between("it read ", " (rw)")),
         ("read", Model::RwRegister) if text.starts_with("internal") => {
-            let (read, written) = (between(" = ", ", after"), text.rsplit(' ').next().expect("a value").to_string());
+            let (read, written) = (between(" = ", ", although"), text.rsplit(' ').next().expect("a value").to_string());
             to_read.contains(&read) && to_written.contains(&written) && read != written
         }
         _ => true,
@@ -104,8 +106,8 @@ fn every_sentence_of_the_evidence_is_true() {
 }
 
 #[test]
-fn internal_reads_name_the_write_before_them() {
+fn an_internal_anomaly_names_the_preceding_own_write() {
     let text = "0 0 9 ok: w x 2\n 1 1 8 ok: w x 1; r x 2; w x 3";
     let evidence = verdict(&parse(Model::RwRegister, text), PL3).evidence().to_string();
-    assert_eq!(evidence, "not serializable: internal\ninternal: T1 read x = 2, after it had written 1");
+    assert_eq!(evidence, "not serializable: internal\ninternal: T1 read x = 2, although its own last write was 1");
 }
