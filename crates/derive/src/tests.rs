@@ -84,3 +84,12 @@ fn timers_have_no_fields() {
         "a timer cannot have fields; only a `#[timer(embedded)]` variant has one, which wraps another actor's timer",
     );
 }
+
+#[test]
+fn a_second_embedded_variant_is_rejected() {
+    assert_rejected(
+        message::derive,
+        "enum Message { #[kind(embedded)] Raft(Raft), #[kind(embedded)] Gossip(Gossip) }",
+        "only one variant may have `#[kind(embedded)]`; wrap both in one message type",
+    );
+}

@@ -92,10 +92,10 @@ fn a_paxos_leader_does_not_commit_its_own_proposals_by_installing_a_snapshot() {
     let (minority, majority, bridge) = (&nodes[..2], &nodes[2..6], &nodes[6..]);
 
     let mut faults = Vec::new();
-    cut(&mut faults, [WRITE_MS - 1, 8_000], minority, majority);
-    cut(&mut faults, [WRITE_MS - 1, 8_000], majority, minority);
-    cut(&mut faults, [WRITE_MS - 1, 5_500], majority, bridge);
-    cut(&mut faults, [WRITE_MS - 1, 6_000], bridge, minority);
+    cut_links(&mut faults, [WRITE_MS - 1, 8_000], minority, majority);
+    cut_links(&mut faults, [WRITE_MS - 1, 8_000], majority, minority);
+    cut_links(&mut faults, [WRITE_MS - 1, 5_500], majority, bridge);
+    cut_links(&mut faults, [WRITE_MS - 1, 6_000], bridge, minority);
     let workload = [warm_up(), update(WRITE_MS, leader, 0), update(5_000, majority[0], 2)];
     assert_no_violation(&run("multi-paxos", &overrides, &setup_with_faults(7, faults), &workload));
 }

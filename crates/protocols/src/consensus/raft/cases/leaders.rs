@@ -62,7 +62,7 @@ fn a_removed_server_forgets_a_leader_learned_from_delayed_messages() {
 #[test]
 fn a_server_that_lags_when_it_is_removed_learns_of_its_removal_at_once() {
     let options = Options { pipeline_max: 1, ..test_options(1..=3, []) };
-    let mut cluster = Cluster::new(&options, vec![State::default(); 3]);
+    let mut cluster = Cluster::new(&options, vec![PersistentState::default(); 3]);
     cluster.campaign(1);
     cluster.stabilize();
     // The command fills the pipeline to server 3, so the removal commits before the leader can send it there.
