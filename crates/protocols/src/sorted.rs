@@ -36,6 +36,13 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
         self.index_of(key).ok().map(|index| &self.entries[index].1)
     }
 
+    pub fn get_or_default(&self, key: K) -> V
+    where
+        V: Default,
+    {
+        self.get(key).cloned().unwrap_or_default()
+    }
+
     pub fn get_mut(&mut self, key: K) -> Option<&mut V> {
         self.index_of(key).ok().map(|index| &mut self.entries[index].1)
     }
@@ -81,8 +88,19 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
     }
 
     /// A full outer join: yields `(key, our value, their value)` for every key of either map, in ascending order.
-    pub fn join<'a>(&'a self, theirs: &'a Sorted<K, V>) -> OuterJoin<'a, K, V> {
-        OuterJoin { ours: &self.entries, theirs: &theirs.entries }
+    pub fn join<'a>(&'a self, theirs: &'a Sorted<K, V>) -> impl Iterator<Item = (K, Option<&'a V>, Option<&'a V>)> {
+        let (mut ours, mut theirs) = (&self.entries[..], &theirs.entries[..]);
+        std::iter::from_fn(move || {
+            let ordering = match (ours.first(), theirs.first()) {
+                (Some(our_entry), Some(their_entry)) => our_entry.0.cmp(&their_entry.0),
+                (Some(_), None) => Ordering::Less,
+                (None, _) => Ordering::Greater,
+            };
+            let our_entry = if ordering.is_le() { ours.split_off_first() } else { None };
+            let their_entry = if ordering.is_ge() { theirs.split_off_first() } else { None };
+            let key = our_entry.or(their_entry)?.0;
+            Some((key, our_entry.map(|entry| &entry.1), their_entry.map(|entry| &entry.1)))
+        })
     }
 
     /// The union of two maps, using `combine` for keys that are in both. Allocates only if the result differs from both inputs.
@@ -109,16 +127,11 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
         if result_equals_theirs {
             return Merged::Theirs;
         }
-        let combined_value = |our_value: Option<&V>, their_value: Option<&V>| match (our_value, their_value) {
-            (Some(our_value), Some(their_value)) => combine(our_value, their_value),
-            (our_value, their_value) => our_value.or(their_value).expect("a joined key is in at least one map").clone(),
-        };
-        Merged::New(Sorted {
-            entries: self
-                .join(theirs)
-                .map(|(key, our_value, their_value)| (key, combined_value(our_value, their_value)))
-                .collect(),
-        })
+        let entries = self.join(theirs).map(|entry| match entry {
+            (key, Some(our_value), Some(their_value)) => (key, combine(our_value, their_value)),
+            (key, ours, theirs) => (key, ours.or(theirs).expect("a joined key is in at least one map").clone()),
+        });
+        Merged::New(Sorted { entries: entries.collect() })
     }
 
     /// Replaces this map with the result of [`Sorted::merge`]. Returns whether the map changed.
@@ -133,8 +146,7 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
 }
 
 impl<K: Ord, V> FromIterator<(K, V)> for Sorted<K, V> {
-    /// # Panics
-    /// If the keys are not in ascending order.
+    /// Panics if the keys are not in ascending order.
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Sorted<K, V> {
         let entries: Vec<(K, V)> = entries.into_iter().collect();
         assert!(entries.windows(2).all(|pair| pair[0].0 < pair[1].0), "keys must be strictly ascending");
@@ -142,36 +154,10 @@ impl<K: Ord, V> FromIterator<(K, V)> for Sorted<K, V> {
     }
 }
 
-/// The iterator returned by [`Sorted::join`]. Holds the entries of each map that have not been visited yet.
-pub struct OuterJoin<'a, K, V> {
-    ours: &'a [(K, V)],
-    theirs: &'a [(K, V)],
-}
-
-impl<'a, K: Ord + Copy, V> Iterator for OuterJoin<'a, K, V> {
-    type Item = (K, Option<&'a V>, Option<&'a V>);
-
-    fn next(&mut self) -> Option<Self::Item> {
-        let ordering = match (self.ours.first(), self.theirs.first()) {
-            (None, None) => return None,
-            (Some(_), None) => Ordering::Less,
-            (None, Some(_)) => Ordering::Greater,
-            (Some(our_entry), Some(their_entry)) => our_entry.0.cmp(&their_entry.0),
-        };
-        let our_entry = if ordering.is_le() { self.ours.split_off_first() } else { None };
-        let their_entry = if ordering.is_ge() { self.theirs.split_off_first() } else { None };
-        let key = our_entry.or(their_entry).expect("at least one map has a next entry").0;
-        Some((key, our_entry.map(|entry| &entry.1), their_entry.map(|entry| &entry.1)))
-    }
-}
-
 impl<K: Wire, V: Wire> Wire for Sorted<K, V> {
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.entries.len() as u32);
-        for (key, value) in &self.entries {
-            key.encode(sink);
-            value.encode(sink);
-        }
+        self.entries.iter().for_each(|entry| entry.encode(sink));
     }
 }
 
