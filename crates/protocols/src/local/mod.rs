@@ -1,7 +1,5 @@
 //! A baseline without coordination or replication: each replica logs and applies its own clients' requests and sends no messages.
-//!
-//! Replicas never converge, so this protocol does not declare the `converges` check, and a scenario that expects convergence
-//! fails.
+//! Replicas never converge, so a scenario that expects convergence fails.
 
 use crate::harness::{RunView, VERIFIED, unknown_variant};
 use crate::options::OptionError;
@@ -40,7 +38,7 @@ impl Declaration for LocalProtocol {
     const SCENARIOS: &'static [&'static str] =
         &["local/baseline.toml", "world/overload.toml", "world/retries.toml", "course/silent.toml"];
 
-    /// The protocol has no options and no deliberate bugs, so only the variant `right` is valid.
+    /// The protocol has no options and no planted mistakes, so only the variant `right` is valid.
     fn options(job: &Job<'_>) -> Result<(), OptionError> {
         if job.variant == "right" { Ok(()) } else { Err(unknown_variant(job.variant)) }
     }
@@ -52,12 +50,9 @@ impl Declaration for LocalProtocol {
             _ => Verdict::Violation(format!("replicas sent each other {message_count} messages")),
         };
         report.checks.push(Check { name: NO_MESSAGES_CHECK, verdict });
-        let verdict = run
-            .live()
-            .filter(|(_, replica)| !replica.values.is_empty())
-            .map(|(node, replica)| check_registers(run, report, node, replica))
-            .find(|verdict| *verdict != Verdict::Ok)
-            .unwrap_or(Verdict::Ok);
+        let with_writes = run.live().filter(|(_, replica)| !replica.values.is_empty());
+        let mut verdicts = with_writes.map(|(node, replica)| check_registers(run, report, node, replica));
+        let verdict = verdicts.find(|verdict| *verdict != Verdict::Ok).unwrap_or(Verdict::Ok);
         report.checks.push(Check { name: REGISTER_CHECK, verdict });
         let update_counts = run.replicas.iter().map(|replica| replica.as_ref().map_or(0, |replica| replica.applied_count));
         report.evidence = run.with_evidence(|| {
@@ -71,7 +66,6 @@ impl Declaration for LocalProtocol {
     }
 }
 
-/// The maximum number of nodes whose update counts appear in the JSON evidence.
 const NODES_SHOWN_MAX: usize = 100;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -181,12 +175,10 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report, node: u32, repli
         if let Request::Write(key, value) = *request
             && (may_have_reached_replica || is_retried)
         {
-            let previous = acknowledged_writes
-                .iter()
-                .rfind(|(write, acknowledged_at)| write.key == key && operation.invoked() >= Some(*acknowledged_at));
+            let is_superseded = |(write, at): &&(register::Write, Time)| write.key == key && operation.invoked() >= Some(*at);
+            let previous = acknowledged_writes.iter().rfind(is_superseded);
             let write = register::Write { key, value, previous: previous.map(|(write, _)| write.value), acknowledged };
-            acknowledged_writes
-                .extend(operation.completed().filter(|_| acknowledged).map(|acknowledged_at| (write, acknowledged_at)));
+            acknowledged_writes.extend(operation.completed().filter(|_| acknowledged).map(|at| (write, at)));
             possible_writes.push(write);
         }
     }
