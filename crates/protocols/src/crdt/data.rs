@@ -1,18 +1,16 @@
 //! Wraps all data types of [`super::types`] in one enum, so that a single non-generic actor can replicate any of them.
 
-use super::types::dot::Dot;
 use super::types::numbers::{BoundedCounter, EventLog, ReadModifyWrite, ResettableCounter};
 use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TombstoneSet, TwoPhaseSet};
 use super::types::text::Text;
-use super::types::{Cart, CounterMap, Crdt, CrdtConfig, PnCounter, PrepareContext, Request, Tree, Value};
+use super::types::{Cart, CounterMap, Crdt, CrdtConfig, Dot, PnCounter, PrepareContext, Request, Tree, Value};
 use quorate_derive::Wire;
 
 /// Generates the enums `CrdtKind`, `AnyCrdt` and `AnyOperation` with one variant per data type, and implements [`Crdt`] for
 /// `AnyCrdt` by delegation. All replicas of a run use the same type, so mismatched variants are a bug and cause a panic.
 macro_rules! define_crdt_enums {
     ($($name:ident: $type:ty, $summary:literal;)*) => {
-        /// Identifies a data type.
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
         pub enum CrdtKind {
             $(#[doc = $summary] $name,)*
@@ -25,7 +23,6 @@ macro_rules! define_crdt_enums {
             $(#[doc = $summary] $name($type),)*
         }
 
-        /// An operation of one of the data types.
         #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
         #[wire(untagged)]
         pub enum AnyOperation {

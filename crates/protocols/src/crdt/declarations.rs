@@ -1,5 +1,4 @@
-//! Registers each data type as a protocol: its name, options, checks, metrics and planted mistakes (deliberate bugs that the
-//! checks must catch). All of these protocols use the same actor, [`Replica`].
+//! Registers each data type as a protocol: its name, options, checks, metrics and planted mistakes. All share one actor.
 
 use super::data::CrdtKind;
 use super::judge::{NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
@@ -8,17 +7,12 @@ use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
 use super::replica::message::Request;
 use super::replica::options::Options;
-use super::report::{
-    self, CONCURRENT_RUNS_METRIC, DISCARDED_WRITES_METRIC, INTERLEAVED_RUNS_METRIC, LOST_WITH_DISKS_METRIC, MINIMUM_SUM_METRIC,
-    MISSING_SUM_METRIC, REFUSED_REQUESTS_METRIC, SETS_COMPARED_METRIC, STATE_BYTES_METRIC,
-};
 use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, TransferRights, Write};
 use super::types::numbers::{BoundedCounter, EventLog, ReadModifyWrite, ResettableCounter};
 use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
 use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
-use super::{law_tests, object};
-use crate::epidemic::gossip::ROUNDS_METRIC;
+use super::{law_tests, metrics, object, report};
 use crate::harness::RunView;
 use crate::options::{Field, OptionError, Options as _, Variants as _};
 use crate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
@@ -51,7 +45,7 @@ pub(super) trait CrdtDeclaration: 'static {
     /// The kinds of request from which the law tests generate histories.
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove];
     const MISTAKES: &'static [Mistake] = &[Mistake::DeltaGap, Mistake::ActorIdReuse];
-    /// Type-specific options, checks and metrics. Each list is appended to the corresponding `COMMON_` list.
+    /// Type-specific options, checks and metrics. They follow those that all types share.
     const OPTIONS: &'static [Field] = &[];
     const CHECKS: &'static [CheckInfo] = &[];
     const METRICS: &'static [MetricInfo] = &[];
@@ -74,7 +68,7 @@ impl CrdtDeclaration for GCounter {
     const KIND: CrdtKind = CrdtKind::Counter;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
     const MISTAKES: &'static [Mistake] = PnCounter::MISTAKES;
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
+    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
 
     fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match *operation {
@@ -106,7 +100,7 @@ impl CrdtDeclaration for PnCounter {
     const KIND: CrdtKind = CrdtKind::Counter;
     const MISTAKES: &'static [Mistake] = &[Mistake::SumMerge, Mistake::DeltaGap, Mistake::ApplyTwice, Mistake::ActorIdReuse];
     const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
+    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
 }
 
 impl CrdtDeclaration for BoundedCounter {
@@ -118,7 +112,7 @@ impl CrdtDeclaration for BoundedCounter {
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, TransferRights];
     const OPTIONS: &'static [Field] = &[RIGHTS_OPTION];
     const CHECKS: &'static [CheckInfo] = &[NEVER_OVERDRAWN_CHECK];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
+    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
 }
 
 impl CrdtDeclaration for ResettableCounter {
@@ -138,7 +132,7 @@ impl CrdtDeclaration for EventLog {
     const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml", "course/kitty.toml"];
     const KIND: CrdtKind = CrdtKind::Log;
     const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
+    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
 }
 
 impl CrdtDeclaration for ReadModifyWrite {
@@ -147,7 +141,7 @@ impl CrdtDeclaration for ReadModifyWrite {
     const SCENARIOS: &'static [&'static str] = &["crdt/plus-one.toml", "crdt/read-add-write-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::ReadModifyWrite;
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, FLOOR_OPTION];
-    const METRICS: &'static [MetricInfo] = &[MISSING_SUM_METRIC, MINIMUM_SUM_METRIC];
+    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
 }
 
 impl CrdtDeclaration for LwwRegisters {
@@ -166,7 +160,7 @@ impl CrdtDeclaration for LwwRegisters {
     const MISTAKES: &'static [Mistake] = &[Mistake::WallClock, Mistake::NoTieBreak, Mistake::DeltaGap];
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, WINS_OPTION];
     const CHECKS: &'static [CheckInfo] = &[NO_LOST_UPDATE_CHECK];
-    const METRICS: &'static [MetricInfo] = &[DISCARDED_WRITES_METRIC];
+    const METRICS: &'static [MetricInfo] = metrics::OF_LAST_WRITER;
 }
 
 impl CrdtDeclaration for MvRegisters {
@@ -261,7 +255,7 @@ impl CrdtDeclaration for Text {
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Edit];
     const MISTAKES: &'static [Mistake] = &[Mistake::IgnoreConcurrentInserts, Mistake::SortById, Mistake::ActorIdReuse];
     const OPTIONS: &'static [Field] = &[ORDER_OPTION];
-    const METRICS: &'static [MetricInfo] = &[CONCURRENT_RUNS_METRIC, INTERLEAVED_RUNS_METRIC];
+    const METRICS: &'static [MetricInfo] = metrics::OF_TEXT;
 }
 
 impl CrdtDeclaration for Tree {
@@ -289,13 +283,6 @@ const COMMON_CHECKS: &[CheckInfo] = &[
     SPECIFICATION_CHECK,
     NOTHING_LOST_CHECK,
 ];
-const COMMON_METRICS: &[MetricInfo] = &[
-    MetricInfo::count(ROUNDS_METRIC, "gossip rounds until the last update reached every live replica"),
-    STATE_BYTES_METRIC,
-    REFUSED_REQUESTS_METRIC,
-    LOST_WITH_DISKS_METRIC,
-    SETS_COMPARED_METRIC,
-];
 
 /// The protocol that replicates the data type `T`.
 pub(super) struct Replicated<T>(T);
@@ -312,7 +299,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     const CHECKS: &'static [CheckInfo] =
         concat_padded(COMMON_CHECKS, T::CHECKS).split_at(COMMON_CHECKS.len() + T::CHECKS.len()).0;
     const METRICS: &'static [MetricInfo] =
-        concat_padded(COMMON_METRICS, T::METRICS).split_at(COMMON_METRICS.len() + T::METRICS.len()).0;
+        concat_padded(metrics::COMMON, T::METRICS).split_at(metrics::COMMON.len() + T::METRICS.len()).0;
     const SCENARIOS: &'static [&'static str] = T::SCENARIOS;
     const OPTIONS: &'static [Field] =
         concat_padded(COMMON_OPTIONS, T::OPTIONS).split_at(COMMON_OPTIONS.len() + T::OPTIONS.len()).0;
@@ -342,7 +329,6 @@ const fn concat_padded<I: Copy>(common: &[I], specific: &[I]) -> [I; PADDED_LENG
     joined
 }
 
-/// Looks up the registry's description of each mistake.
 const fn variants_padded(mistakes: &[Mistake]) -> [Variant; PADDED_LENGTH] {
     let mut variants = [Mistake::VARIANTS[0]; PADDED_LENGTH];
     let mut index = 0;

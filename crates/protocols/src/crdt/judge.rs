@@ -1,8 +1,5 @@
 //! The checks that run after a CRDT simulation. The two main ones verify that every read returns what the type's specification
 //! requires for the operations visible at that replica, and that no acknowledged operation is lost.
-//!
-//! A *dot* is the unique id of an operation: its origin and a sequence number. An *origin* is a node and its generation, which
-//! changes when the node loses its disk.
 
 mod disk_loss;
 mod texts;
@@ -12,17 +9,16 @@ use super::data::{AnyOperation, CrdtKind};
 use super::replica::Replica;
 use super::replica::message::Envelope;
 use super::types::causal::Change;
-use super::types::dot::{Dot, Origin, VersionVector};
 use super::types::numbers::{BoundedOperation, ResettableOperation};
 use super::types::sets::{ElementUpdate, TombstoneOperation, TwoPhaseOperation};
-use super::types::{Clock, Crdt, CrdtConfig, Request, Value, Winner};
+use super::types::{Clock, Crdt, CrdtConfig, Dot, Origin, Request, Value, VersionVector, Winner};
 use crate::harness::RunView;
 use crate::registry::{CheckInfo, Report};
+use disk_loss::was_disk_destroyed;
 use quorate_check::Verdict;
 use quorate_check::visibility::{self, Event, EventKind, Observation, Specification, TypeValue};
+use quorate_engine::OpId;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::{NodeId, OpId};
-use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const SPECIFICATION_CHECK: CheckInfo =
     CheckInfo::new("specified", "every read returns what the type's specification requires for the operations visible to it");
@@ -32,8 +28,7 @@ pub(super) const NOTHING_LOST_CHECK: CheckInfo = CheckInfo::new(
     "at the end every live replica has every acknowledged operation, unless its only copy was on a lost disk",
 );
 
-/// The specification of a data type. Returns `None` for the text type, which the module `texts` checks against the list
-/// specification.
+/// The specification of a data type. `None` for texts, which the module `texts` checks against the list specification.
 fn specification(kind: CrdtKind, config: &CrdtConfig) -> Option<Specification> {
     Some(match kind {
         CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log => Specification::Sum,
@@ -56,42 +51,34 @@ fn specification(kind: CrdtKind, config: &CrdtConfig) -> Option<Specification> {
 /// Converts an operation to the event that the specification checker expects. `request` is the client request from which the
 /// operation was prepared, if any. Types without keys use key 0.
 fn to_event_kind(operation: &AnyOperation, request: Option<&Request>) -> EventKind {
+    use AnyOperation::*;
     let addition = |key: u32, amount: i64| EventKind::Add { key, amount };
     match operation {
-        AnyOperation::Counter(amount)
-        | AnyOperation::Log(amount)
-        | AnyOperation::Resettable(ResettableOperation::Add(amount)) => addition(0, *amount),
-        AnyOperation::Bounded(BoundedOperation::Increment(amount)) => addition(0, amount.cast_signed()),
-        AnyOperation::Bounded(BoundedOperation::Decrement(amount)) => addition(0, -amount.cast_signed()),
-        AnyOperation::Bounded(BoundedOperation::Transfer(..)) | AnyOperation::Text(_) => EventKind::Nothing,
-        AnyOperation::Resettable(ResettableOperation::Reset(_)) => EventKind::Clear { key: 0 },
-        AnyOperation::ReadModifyWrite(write) => {
+        Counter(amount) | Log(amount) | Resettable(ResettableOperation::Add(amount)) => addition(0, *amount),
+        Bounded(BoundedOperation::Increment(amount)) => addition(0, amount.cast_signed()),
+        Bounded(BoundedOperation::Decrement(amount)) => addition(0, -amount.cast_signed()),
+        Bounded(BoundedOperation::Transfer(..)) | Text(_) => EventKind::Nothing,
+        Resettable(ResettableOperation::Reset(_)) => EventKind::Clear { key: 0 },
+        ReadModifyWrite(write) => {
             EventKind::Write { key: 0, value: write.new_value.cast_unsigned(), stamp: write.timestamp, replaced: None }
         }
-        AnyOperation::LastWriterWins(write) => {
-            EventKind::Write { key: write.key, value: write.value, stamp: write.timestamp, replaced: None }
-        }
-        AnyOperation::MultiValue(change) => {
-            let replaced = match request {
-                Some(Request::Write { replaced, .. }) => Some(replaced.clone()),
-                _ => None,
-            };
+        LastWriterWins(write) => EventKind::Write { key: write.key, value: write.value, stamp: write.timestamp, replaced: None },
+        MultiValue(change) => {
+            let replaced = if let Some(Request::Write { replaced, .. }) = request { Some(replaced.clone()) } else { None };
             EventKind::Write { key: change.key, value: change.added.unwrap_or(0), stamp: 0, replaced }
         }
-        AnyOperation::Tree(tree_move) => {
-            EventKind::Move { node: tree_move.node, parent: tree_move.parent, stamp: tree_move.clock_reading }
-        }
-        AnyOperation::GrowSet(key)
-        | AnyOperation::TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: false })
-        | AnyOperation::TombstoneSet(TombstoneOperation::Add(key))
-        | AnyOperation::AddWinsSet(Change { key, added: Some(()), .. })
-        | AnyOperation::RemoveWinsSet(Change { key, added: Some(ElementUpdate::Addition), .. }) => addition(*key, 1),
-        AnyOperation::TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: true })
-        | AnyOperation::TombstoneSet(TombstoneOperation::Remove(key, _))
-        | AnyOperation::AddWinsSet(Change { key, .. })
-        | AnyOperation::RemoveWinsSet(Change { key, .. }) => EventKind::Remove { key: *key },
-        AnyOperation::Map(Change { key, added: Some(amount), .. }) | AnyOperation::Cart((key, amount)) => addition(*key, *amount),
-        AnyOperation::Map(Change { key, added: None, .. }) => EventKind::Clear { key: *key },
+        Tree(moved) => EventKind::Move { node: moved.node, parent: moved.parent, stamp: moved.clock_reading },
+        GrowSet(key)
+        | TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: false })
+        | TombstoneSet(TombstoneOperation::Add(key))
+        | AddWinsSet(Change { key, added: Some(()), .. })
+        | RemoveWinsSet(Change { key, added: Some(ElementUpdate::Addition), .. }) => addition(*key, 1),
+        TwoPhaseSet(TwoPhaseOperation { element: key, is_removal: true })
+        | TombstoneSet(TombstoneOperation::Remove(key, _))
+        | AddWinsSet(Change { key, .. })
+        | RemoveWinsSet(Change { key, .. }) => EventKind::Remove { key: *key },
+        Map(Change { key, added: Some(amount), .. }) | Cart((key, amount)) => addition(*key, *amount),
+        Map(Change { key, added: None, .. }) => EventKind::Clear { key: *key },
     }
 }
 
@@ -131,26 +118,21 @@ fn origin_id(origin: Origin) -> u64 {
     (u64::from(origin.node.0) << 8) | u64::from(origin.generation)
 }
 
-/// Converts all operations that took effect to events of the specification.
 fn collect_events(run: &RunView<'_, Replica>) -> Vec<Event> {
     let request_of = |request_id: OpId| run.exchanges.get(request_id.index()).map(|(request, _)| &request.data_request);
-    let to_event = |(envelope, request_id): (&Envelope, Option<OpId>)| {
-        let Envelope { dot, causal_past, operation } = envelope;
+    let to_event = |(Envelope { dot, causal_past, operation }, request_id): (&Envelope, Option<OpId>)| {
         let kind = to_event_kind(operation, request_id.and_then(request_of));
         Event { origin: origin_id(dot.origin), number: dot.number, past: to_checker_vector(causal_past), kind }
     };
     run.monitor.applied_operations().map(to_event).collect()
 }
 
-/// Checks every recorded read and every final state against the type's specification.
 pub(super) fn check_specification(run: &RunView<'_, Replica>) -> Verdict {
     let (kind, config) = (run.options.kind, &run.options.config);
     if run.live().next().is_none() {
         return Verdict::Unknown("no replica was up at the end".to_string());
     }
-    let Some(specification) = specification(kind, config) else {
-        return texts::check_texts(run);
-    };
+    let Some(specification) = specification(kind, config) else { return texts::check_texts(run) };
     // The specification starts counting at zero, so subtract the initial value of a bounded counter.
     let initial_sum = run.options.initial_sum();
     let to_observation = |replica: u32, visible: &VersionVector, key: Option<u32>, value: &Value| {
@@ -171,7 +153,6 @@ pub(super) fn check_specification(run: &RunView<'_, Replica>) -> Verdict {
 pub(super) const NO_LOST_UPDATE_CHECK: CheckInfo =
     CheckInfo::new("no-lost-update", "at the end no register holds a value that a causally later write had overwritten");
 
-/// Checks that no register ends with a value that a causally later write had overwritten.
 pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     let config = &run.options.config;
     if config.winner == Winner::First {
@@ -182,21 +163,18 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     }
     let events = collect_events(run);
     for (node, replica) in run.live() {
-        let visible: Vec<&Event> = events
-            .iter()
-            .filter(|event| {
-                replica.version_vector.iter().any(|(origin, count)| origin_id(origin) == event.origin && event.number <= count)
-            })
-            .collect();
+        let is_visible = |event: &&Event| {
+            replica.version_vector.iter().any(|(origin, count)| origin_id(origin) == event.origin && event.number <= count)
+        };
+        let visible: Vec<&Event> = events.iter().filter(is_visible).collect();
         let TypeValue::Values(latest_by_key) = Specification::MultiValue.expected_value(&visible) else { continue };
         let Value::Entries(entries) = replica.state.value(config) else { continue };
         for (key, value) in entries {
             let Value::Register(Some(value)) = value else { continue };
             let latest = latest_by_key.get(&key).map_or(&[][..], Vec::as_slice);
             if !latest.contains(&value) {
-                return Verdict::Violation(format!(
-                    "n{node} holds {value} for key {key}, although the writes {latest:?} causally follow it"
-                ));
+                let evidence = format!("n{node} holds {value} for key {key}, although the writes {latest:?} causally follow it");
+                return Verdict::Violation(evidence);
             }
         }
     }
@@ -214,7 +192,6 @@ pub(super) fn count_discarded_writes(run: &RunView<'_, Replica>) -> u64 {
 pub(super) const NEVER_OVERDRAWN_CHECK: CheckInfo =
     CheckInfo::new("never-overdrawn", "the counter's global value, summed over all replicas, never falls below zero");
 
-/// Checks that the true value of a bounded counter, summed over the operations of all replicas, never went below zero.
 pub(super) fn check_never_overdrawn(run: &RunView<'_, Replica>) -> Verdict {
     match run.options.initial_sum() + run.monitor.minimum_sum {
         0.. => Verdict::Ok,
@@ -222,16 +199,14 @@ pub(super) fn check_never_overdrawn(run: &RunView<'_, Replica>) -> Verdict {
     }
 }
 
-/// Checks that every live replica has every acknowledged operation, except operations that were lost with the only disk that held
-/// them. Returns the verdict and the number of such lost operations.
+/// Also returns the number of acknowledged operations that were lost with the only disk that held them.
 pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) -> (Verdict, u64) {
     let live_replicas: Vec<(u32, &Replica)> = run.live().collect();
     let outcomes = &report.outcome.operations;
     let is_acknowledged =
         |request_id: OpId| outcomes.get(request_id.index()).is_some_and(|outcome| outcome.status == OperationStatus::Ok);
-    let acknowledged_operations =
-        run.monitor.applied_operations().filter(|(_, request_id)| request_id.is_some_and(is_acknowledged));
-    let acknowledged: Vec<Dot> = acknowledged_operations.map(|(envelope, _)| envelope.dot).collect();
+    let acknowledged = run.monitor.applied_operations().filter(|(_, request_id)| request_id.is_some_and(is_acknowledged));
+    let acknowledged = acknowledged.map(|(envelope, _)| envelope.dot);
     // An operation that changed nothing need not be propagated. A replica therefore also counts as having an operation if its
     // state equals the state of a replica that does have the operation.
     let has_operation = |replica: &Replica, dot: Dot| {
@@ -241,18 +216,16 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
         }
     };
     let any_replica_has = |dot: Dot| live_replicas.iter().any(|(_, replica)| replica.version_vector.contains(dot));
-    let generations: BTreeMap<NodeId, u8> =
-        live_replicas.iter().map(|(node, replica)| (NodeId(*node), replica.origin.generation)).collect();
     // A node that loses its disk starts a new generation. A bug could start one as well, so the simulator must confirm the loss.
     let is_lost_with_disk = |dot: &Dot| {
         let Origin { node, generation } = dot.origin;
-        generations.get(&node).is_some_and(|current| *current != generation)
+        live_replicas.iter().any(|(live, replica)| *live == node.0 && replica.origin.generation != generation)
             && !any_replica_has(*dot)
-            && disk_loss::was_disk_destroyed(&report.outcome.strikes, node)
+            && was_disk_destroyed(&report.outcome.strikes, node)
     };
-    let lost_with_disks: BTreeSet<Dot> = acknowledged.iter().copied().filter(is_lost_with_disk).collect();
-    let find_missing = |dot: &Dot| Some((live_replicas.iter().find(|(_, replica)| !has_operation(replica, *dot))?.0, *dot));
-    let verdict = match acknowledged.iter().filter(|dot| !lost_with_disks.contains(dot)).find_map(find_missing) {
+    let (lost_with_disks, required): (Vec<Dot>, Vec<Dot>) = acknowledged.partition(is_lost_with_disk);
+    let find_missing = |dot: Dot| Some((live_replicas.iter().find(|(_, replica)| !has_operation(replica, dot))?.0, dot));
+    let verdict = match required.into_iter().find_map(find_missing) {
         _ if live_replicas.is_empty() => Verdict::Unknown("no replica was up at the end".to_string()),
         None => Verdict::Ok,
         Some((node, dot)) => {
@@ -264,12 +237,11 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
 
 /// Describes an operation for the report, such as `add 3 to 1`.
 pub(super) fn describe_operation(operation: &AnyOperation) -> String {
+    use AnyOperation::{Bounded, Cart, Counter, Log, Map, Resettable};
     match to_event_kind(operation, None) {
         EventKind::Add { key, amount } => match operation {
-            AnyOperation::Counter(_) | AnyOperation::Log(_) | AnyOperation::Bounded(_) | AnyOperation::Resettable(_) => {
-                format!("add {amount}")
-            }
-            AnyOperation::Map(_) | AnyOperation::Cart(_) => format!("add {amount} to {key}"),
+            Counter(_) | Log(_) | Bounded(_) | Resettable(_) => format!("add {amount}"),
+            Map(_) | Cart(_) => format!("add {amount} to {key}"),
             _ => format!("add {key}"),
         },
         EventKind::Remove { key } => format!("remove {key}"),

@@ -11,31 +11,26 @@ use super::types::{CrdtConfig, Request, TextEdit};
 use crate::options::planted_mistake;
 use crate::registry::{Laws, Way};
 
-/// Tests the laws of a data type with requests of the given kinds. `variant` names a deliberate bug, or is "right".
-pub(super) fn test_laws(kind: CrdtKind, request_kinds: &'static [RequestKind], variant: &str) -> Laws {
+/// Tests the laws of a data type with requests of the given kinds. `variant` names a planted mistake, or is "right".
+pub(super) fn test_laws(kind: CrdtKind, request_kinds: &[RequestKind], variant: &str) -> Laws {
+    let mistake = planted_mistake(variant).unwrap_or_default();
     // Give a bounded counter so few decrement rights that they run out even in short histories.
-    let mut config = CrdtConfig {
-        initial_rights: 2,
-        replica_count: 3,
-        mistake: planted_mistake(variant).unwrap_or_default(),
-        ..CrdtConfig::default()
-    };
+    let mut config = CrdtConfig { initial_rights: 2, replica_count: 3, mistake, ..CrdtConfig::default() };
     config.apply_clock_mistake();
     let initial_state = AnyCrdt::new(config.select_representation(kind));
-    let laws =
-        laws::test_laws(&initial_state, &config, &|choose| laws::choose_request(request_kinds, choose), &describe_operation);
+    let laws = laws::test_laws(&initial_state, &config, request_kinds, describe_operation);
     let styles = laws::replication_styles(&laws);
     let coordination_free = laws.iter().all(|law| law.holds || !law.required);
     let tried = format!(
         "all histories of up to {SHORT_HISTORY_LENGTH_MAX} operations on 2 replicas (capped at {SHORT_HISTORIES_MAX} per length, plus as many \
          random ones), and {LONG_HISTORY_COUNT} random histories of up to {LONG_HISTORY_LENGTH_MAX} operations on 3 replicas with skewed clocks"
     );
-    let meaning = summarize(coordination_free, &styles);
-    Laws { tried, laws, ways: styles, coordination_free, meaning }
+    Laws { tried, meaning: summarize(coordination_free, &styles), laws, ways: styles, coordination_free }
 }
 
 /// Describes an operation for a counterexample. Uses the client's request where that is more readable.
 fn describe_operation(request: &Request, operation: &AnyOperation) -> String {
+    let is_one_number = matches!(operation, AnyOperation::Counter(_) | AnyOperation::Log(_) | AnyOperation::Bounded(_));
     match request {
         Request::Edit(edits) => {
             let describe_edit = |edit: &TextEdit| match (edit.deleted, edit.inserted.as_str()) {
@@ -46,11 +41,7 @@ fn describe_operation(request: &Request, operation: &AnyOperation) -> String {
             edits.iter().map(describe_edit).collect::<Vec<_>>().join(", ")
         }
         Request::TransferRights => "transfer rights".to_string(),
-        Request::Remove { amount, .. }
-            if matches!(operation, AnyOperation::Counter(_) | AnyOperation::Log(_) | AnyOperation::Bounded(_)) =>
-        {
-            format!("subtract {amount}")
-        }
+        Request::Remove { amount, .. } if is_one_number => format!("subtract {amount}"),
         _ => judge::describe_operation(operation),
     }
 }
@@ -65,7 +56,7 @@ fn summarize(coordination_free: bool, styles: &[Way]) -> String {
         (false, []) => "needs coordination: replicas that have received the same operations may differ, unless they first agree \
                         on one order of all operations"
             .to_string(),
-        (false, safe_styles) => format!(
+        (false, _) => format!(
             "needs coordination, unless replicas send each other only {}, over the networks above",
             safe_styles.join(" or ")
         ),
@@ -77,24 +68,9 @@ mod tests {
     use crate::crdt::*;
     use crate::registry::{Laws, Protocol};
 
-    static CRDT_PROTOCOLS: [Protocol; 16] = [
-        G_COUNTER,
-        PN_COUNTER,
-        BOUNDED_COUNTER,
-        RESETTABLE_COUNTER,
-        EVENT_LOG,
-        READ_ADD_WRITE,
-        LWW_REGISTER,
-        MV_REGISTER,
-        G_SET,
-        TWO_PHASE_SET,
-        OR_SET,
-        REMOVE_WINS_SET,
-        OR_MAP,
-        SHOPPING_CART,
-        TEXT,
-        REPLICATED_TREE,
-    ];
+    static NUMBERS: [Protocol; 6] = [G_COUNTER, PN_COUNTER, BOUNDED_COUNTER, RESETTABLE_COUNTER, EVENT_LOG, READ_ADD_WRITE];
+    static SETS: [Protocol; 4] = [G_SET, TWO_PHASE_SET, OR_SET, REMOVE_WINS_SET];
+    static OTHER_TYPES: [Protocol; 6] = [LWW_REGISTER, MV_REGISTER, OR_MAP, SHOPPING_CART, TEXT, REPLICATED_TREE];
 
     fn laws_of(protocol: &Protocol, variant: &str) -> Laws {
         protocol.laws.expect("the data type declares no laws")(variant)
@@ -107,7 +83,7 @@ mod tests {
 
     #[test]
     fn all_types_are_coordination_free() {
-        for protocol in &CRDT_PROTOCOLS {
+        for protocol in NUMBERS.iter().chain(&SETS).chain(&OTHER_TYPES) {
             let laws = laws_of(protocol, "right");
             let broken: Vec<_> = laws.laws.iter().filter(|law| law.required && !law.holds).collect();
             assert!(laws.coordination_free, "{}: {broken:#?}", protocol.name);

@@ -69,13 +69,10 @@ impl CrdtConfig {
         }
     }
 
-    /// Returns [`CrdtKind::TombstoneSet`] for an add-wins set if the planted mistake or [`CrdtConfig::set_form`] requires
-    /// tombstones, and `kind` otherwise.
+    /// Replaces an add-wins set with [`CrdtKind::TombstoneSet`] if the planted mistake or the options require tombstones.
     pub(super) fn select_representation(&self, kind: CrdtKind) -> CrdtKind {
         let needs_tombstones = matches!(self.mistake, Some(Mistake::MissingTombstone | Mistake::EarlyTombstoneRemoval));
-        match kind {
-            CrdtKind::AddWinsSet if needs_tombstones || self.set_form == SetForm::Tombstones => CrdtKind::TombstoneSet,
-            _ => kind,
-        }
+        let has_tombstones = needs_tombstones || self.set_form == SetForm::Tombstones;
+        if kind == CrdtKind::AddWinsSet && has_tombstones { CrdtKind::TombstoneSet } else { kind }
     }
 }

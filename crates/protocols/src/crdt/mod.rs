@@ -17,17 +17,15 @@ mod declarations;
 pub mod hybrid;
 mod judge;
 mod law_tests;
+mod measures;
+mod metrics;
 pub mod mistakes;
 pub mod monitor;
 mod object;
 pub mod payments;
-mod percentile;
 pub mod replica;
 mod report;
 pub mod riak;
 pub mod types;
 
-pub use declarations::{
-    BOUNDED_COUNTER, EVENT_LOG, G_COUNTER, G_SET, LWW_REGISTER, MV_REGISTER, OR_MAP, OR_SET, PN_COUNTER, READ_ADD_WRITE,
-    REMOVE_WINS_SET, REPLICATED_TREE, RESETTABLE_COUNTER, SHOPPING_CART, TEXT, TWO_PHASE_SET,
-};
+pub use declarations::*;

@@ -1,14 +1,12 @@
-//! The CRDT monitor, which observes the events (facts) that replicas report. It checks strong convergence at every step: replicas
-//! with equal sets of operations have equal states (Shapiro, Preguiça, Baquero and Zawirski 2011, definition 2.2). It also
-//! collects operations and reads for the checks after the run. A *dot* is the unique id of an operation.
+//! The CRDT monitor. It checks strong convergence at every step: replicas with equal sets of operations have equal states
+//! (Shapiro, Preguiça, Baquero and Zawirski 2011, definition 2.2). It also collects operations and reads for the final checks.
 
 use super::data::AnyOperation;
 use super::replica::Replica;
 use super::replica::message::{Envelope, Fact};
 use super::replica::options::Options;
-use super::types::Value;
-use super::types::dot::{Dot, VersionVector};
 use super::types::numbers::BoundedOperation;
+use super::types::{Dot, Value, VersionVector};
 use quorate_check::list::Change;
 use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
 use std::collections::BTreeMap;
@@ -17,10 +15,8 @@ use std::rc::Rc;
 /// The property that replicas with the same operations are in the same state.
 pub const STRONGLY_CONVERGES: &str = "strongly-converges";
 
-/// The maximum number of reads kept for the checks after the run.
-pub const READS_KEPT_MAX: usize = 10_000;
-
-/// The maximum number of texts kept for the checks after the run.
+// The maximum numbers of reads and of texts that are kept for the checks after the run.
+const READS_KEPT_MAX: usize = 10_000;
 pub(super) const TEXTS_KEPT_MAX: usize = 5_000;
 
 /// Identifies a set of operations: `(hash of the version vector, operation count)`.
@@ -32,9 +28,8 @@ pub struct CrdtMonitor {
     pub(super) digest_by_operation_set: BTreeMap<OperationSetId, (u64, NodeId)>,
     /// Every operation that took effect, with the id of the client request that caused it, if any.
     applied_operations: BTreeMap<Dot, (Rc<Envelope>, Option<OpId>)>,
-    /// The first [`READS_KEPT_MAX`] reads.
+    /// The first `READS_KEPT_MAX` reads.
     pub(super) reads: Vec<Read>,
-    /// The number of requests that replicas refused.
     pub(super) refused_count: u64,
     /// Text CRDT only: the edits that replicas made and the texts that they displayed, in chronological order.
     pub(super) text_events: Vec<TextEvent>,
@@ -44,7 +39,6 @@ pub struct CrdtMonitor {
     pending_edits: BTreeMap<Dot, Option<Rc<Vec<Change>>>>,
     /// Counters only: the global sum of all operations so far, excluding any initial value.
     sum: i128,
-    /// The lowest value that `sum` ever had.
     pub(super) minimum_sum: i128,
 }
 

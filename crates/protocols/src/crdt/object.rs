@@ -13,8 +13,7 @@ use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::objects::Object;
 use std::rc::Rc;
 
-/// Converts an operation of the scenario to a request, or explains why the data type does not support it. `operation_number`
-/// makes written values unique.
+/// Converts an operation of the scenario to a request, if the type supports it. `operation_number` makes written values unique.
 pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
     let (value, mut seen_counts) = (operation_number + 1, None);
     let data_request = match (kind, operation) {
@@ -45,15 +44,12 @@ pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &Clie
 
 /// The sequential specification against which the type's client histories can be checked, if there is one.
 const fn sequential_model(kind: CrdtKind) -> Option<Model> {
+    use CrdtKind::*;
     match kind {
-        CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadModifyWrite | CrdtKind::Cart => {
-            Some(Model::Counter)
-        }
-        CrdtKind::LastWriterWins => Some(Model::Register),
-        CrdtKind::GrowSet | CrdtKind::TwoPhaseSet | CrdtKind::TombstoneSet | CrdtKind::AddWinsSet | CrdtKind::RemoveWinsSet => {
-            Some(Model::Set)
-        }
-        CrdtKind::Resettable | CrdtKind::MultiValue | CrdtKind::Map | CrdtKind::Text | CrdtKind::Tree => None,
+        Counter | Bounded | Log | ReadModifyWrite | Cart => Some(Model::Counter),
+        LastWriterWins => Some(Model::Register),
+        GrowSet | TwoPhaseSet | TombstoneSet | AddWinsSet | RemoveWinsSet => Some(Model::Set),
+        Resettable | MultiValue | Map | Text | Tree => None,
     }
 }
 
@@ -81,33 +77,18 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
         let (Add { key, .. } | Remove { key, .. } | Read { key }) = request.data_request else {
             unreachable!("only types without a model have other requests, and those types record no history")
         };
-        match Self::MODEL {
-            Model::Register => {
-                let call = match request.data_request {
-                    Add { value, .. } => Call::Write(intern_value(value, value_table)),
-                    _ => Call::Read,
-                };
-                (intern_key(key, value_table), call)
-            }
-            Model::Set => {
-                let element = intern_value(u64::from(key), value_table);
-                let call = match request.data_request {
-                    Add { .. } => Call::Add(element),
-                    Remove { .. } => Call::Remove(element),
-                    _ => Call::Contains(element),
-                };
-                (Value::NULL, call)
-            }
-            _ => {
-                let call = match request.data_request {
-                    Add { amount, .. } => Call::Increment(amount),
-                    Remove { amount, .. } => Call::Increment(-amount),
-                    _ => Call::Read,
-                };
-                // A cart has one counter per key. The other types have a single counter, recorded under the null key.
-                (if T::KIND == CrdtKind::Cart { intern_key(key, value_table) } else { Value::NULL }, call)
-            }
-        }
+        let call = match (Self::MODEL, &request.data_request) {
+            (Model::Register, Add { value, .. }) => Call::Write(intern_value(*value, value_table)),
+            (Model::Set, Add { .. }) => Call::Add(intern_value(u64::from(key), value_table)),
+            (Model::Set, Remove { .. }) => Call::Remove(intern_value(u64::from(key), value_table)),
+            (Model::Set, _) => Call::Contains(intern_value(u64::from(key), value_table)),
+            (Model::Counter, Add { amount, .. }) => Call::Increment(*amount),
+            (Model::Counter, Remove { amount, .. }) => Call::Increment(-amount),
+            _ => Call::Read,
+        };
+        // Registers and carts have one object per key. The other types are a single object, recorded under the null key.
+        let has_keys = matches!(T::KIND, CrdtKind::LastWriterWins | CrdtKind::Cart);
+        (if has_keys { intern_key(key, value_table) } else { Value::NULL }, call)
     }
 
     fn answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {

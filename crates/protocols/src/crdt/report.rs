@@ -3,16 +3,17 @@
 
 use super::data::{AnyCrdt, AnyOperation, CrdtKind};
 use super::judge::{self, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
+use super::measures::mean;
+use super::metrics;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
 use super::replica::message::{Envelope, Fact};
-use super::types::dot::Dot;
 use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
 use super::types::sets::all_tags;
-use super::types::{self, Crdt, Request};
+use super::types::{self, Crdt, Dot, Request};
 use crate::epidemic::gossip::report::{describe_spreading, rounds_metric};
 use crate::harness::{CONVERGES, RunView, is_refuted, needed_others};
-use crate::registry::{Check, CheckInfo, MetricInfo, Report};
+use crate::registry::{Check, CheckInfo, Report};
 use quorate_check::list::Interleaving;
 use quorate_engine::Wire;
 use quorate_engine::outcome::OperationStatus;
@@ -29,49 +30,17 @@ const STATES_MERGED_MAX: usize = 8;
 /// States larger than this many bytes are neither printed in the report nor used to test the merge laws.
 const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 
-pub(super) const STATE_BYTES_METRIC: MetricInfo =
-    MetricInfo::bytes("crdt.state_bytes", "mean encoded size of the live replicas' states at the end");
-pub(super) const REFUSED_REQUESTS_METRIC: MetricInfo =
-    MetricInfo::count("crdt.refused", "requests that a replica refused because its current state did not allow them");
-pub(super) const LOST_WITH_DISKS_METRIC: MetricInfo = MetricInfo::count(
-    "crdt.gone_with_disks",
-    "acknowledged operations that were lost because their only copy was on a lost disk",
-);
-pub(super) const SETS_COMPARED_METRIC: MetricInfo =
-    MetricInfo::count("crdt.sets_compared", "distinct sets of applied operations on which strong convergence was checked");
-
-pub(super) const MISSING_SUM_METRIC: MetricInfo = MetricInfo::count(
-    "crdt.missing",
-    "amount lost: the sum of all acknowledged updates minus the final value at the first live replica",
-);
-pub(super) const MINIMUM_SUM_METRIC: MetricInfo = MetricInfo::count(
-    "crdt.least_sum",
-    "lowest global value of the counter, including its initial value; a negative value is an overdraft",
-);
-pub(super) const DISCARDED_WRITES_METRIC: MetricInfo = MetricInfo::count(
-    "crdt.unseen_losers",
-    "concurrent writes that last-writer-wins discarded: for each key, all but one of the latest concurrent writes",
-);
-pub(super) const CONCURRENT_RUNS_METRIC: MetricInfo =
-    MetricInfo::count("text.concurrent_runs", "pairs of passages that two users typed concurrently at the same position");
-pub(super) const INTERLEAVED_RUNS_METRIC: MetricInfo = MetricInfo::count(
-    "text.interleaved",
-    "pairs of passages that two users typed concurrently at the same position and that ended up interleaved",
-);
-
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
     report.checks.push(Check { name: SPECIFICATION_CHECK.name, verdict: judge::check_specification(run) });
     let (verdict, lost_with_disks) = judge::check_nothing_lost(run, report);
     report.checks.push(Check { name: NOTHING_LOST_CHECK.name, verdict });
-    let convergence = &report.outcome.convergence;
-    report.metrics.extend(rounds_metric(convergence));
+    report.metrics.extend(rounds_metric(&report.outcome.convergence));
     let state_sizes: Vec<u64> = run.live().map(|(_, replica)| replica.state.wire_len()).collect();
-    if !state_sizes.is_empty() {
-        report.metrics.push((STATE_BYTES_METRIC.name, state_sizes.iter().sum::<u64>() as f64 / state_sizes.len() as f64));
-    }
-    report.metrics.push((REFUSED_REQUESTS_METRIC.name, run.monitor.refused_count as f64));
-    report.metrics.push((LOST_WITH_DISKS_METRIC.name, lost_with_disks as f64));
-    report.metrics.push((SETS_COMPARED_METRIC.name, run.monitor.digest_by_operation_set.len() as f64));
+    let mean_size = mean(state_sizes.iter().map(|size| *size as f64));
+    report.metrics.extend(mean_size.map(|size| (metrics::STATE_BYTES, size)));
+    report.metrics.push((metrics::REFUSED_REQUESTS, run.monitor.refused_count as f64));
+    report.metrics.push((metrics::LOST_WITH_DISKS, lost_with_disks as f64));
+    report.metrics.push((metrics::SETS_COMPARED, run.monitor.digest_by_operation_set.len() as f64));
     add_type_specific_results(run, report);
     let states_are_small = state_sizes.iter().all(|size| *size <= STATE_BYTES_SHOWN_MAX);
     report.evidence = run.with_evidence(|| build_evidence(protocol, run, report, states_are_small));
@@ -80,8 +49,7 @@ pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Re
 /// Builds the JSON evidence. Values are shown for the first live replica.
 fn build_evidence(protocol: &str, run: &RunView<'_, Replica>, report: &Report, states_are_small: bool) -> Value {
     let first_replica = run.live().next();
-    let rounds = &run.options.rounds;
-    let config = &run.options.config;
+    let (rounds, config) = (&run.options.rounds, &run.options.config);
     let mut evidence = json!({
         "crdt_type": protocol.replace('-', "_"),
         "node_id": first_replica.map(|(node, _)| format!("n{node}")),
@@ -101,27 +69,25 @@ fn build_evidence(protocol: &str, run: &RunView<'_, Replica>, report: &Report, s
     evidence
 }
 
-/// Adds the checks and metrics that apply only to some data types.
 fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
     let mut check = |info: CheckInfo, verdict| report.checks.push(Check { name: info.name, verdict });
     match run.options.kind {
         CrdtKind::Bounded => check(NEVER_OVERDRAWN_CHECK, judge::check_never_overdrawn(run)),
         CrdtKind::LastWriterWins => {
             check(NO_LOST_UPDATE_CHECK, judge::check_no_lost_update(run));
-            report.metrics.push((DISCARDED_WRITES_METRIC.name, judge::count_discarded_writes(run) as f64));
+            report.metrics.push((metrics::DISCARDED_WRITES, judge::count_discarded_writes(run) as f64));
         }
         CrdtKind::Text => {
             if let Some(Interleaving { pairs, interleaved }) = judge::count_interleaving(run) {
-                report
-                    .metrics
-                    .extend([(CONCURRENT_RUNS_METRIC.name, pairs as f64), (INTERLEAVED_RUNS_METRIC.name, interleaved as f64)]);
+                report.metrics.push((metrics::CONCURRENT_RUNS, pairs as f64));
+                report.metrics.push((metrics::INTERLEAVED_RUNS, interleaved as f64));
             }
         }
         _ => {}
     }
     if matches!(run.options.kind, CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadModifyWrite) {
-        report.metrics.extend(missing_sum(run, report).map(|missing| (MISSING_SUM_METRIC.name, missing)));
-        report.metrics.push((MINIMUM_SUM_METRIC.name, (run.options.initial_sum() + run.monitor.minimum_sum) as f64));
+        report.metrics.extend(missing_sum(run, report).map(|missing| (metrics::MISSING_SUM, missing)));
+        report.metrics.push((metrics::MINIMUM_SUM, (run.options.initial_sum() + run.monitor.minimum_sum) as f64));
     }
 }
 
@@ -129,15 +95,14 @@ fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
 fn missing_sum(run: &RunView<'_, Replica>, report: &Report) -> Option<f64> {
     let (_, replica) = run.live().next()?;
     let types::Value::Number(final_sum) = replica.state.value(&run.options.config) else { return None };
-    let acknowledged =
-        run.exchanges.iter().zip(&report.outcome.operations).filter(|(_, outcome)| outcome.status == OperationStatus::Ok);
-    let requested_sum: i128 = acknowledged
-        .map(|((request, _), _)| match request.data_request {
-            Request::Add { amount, .. } => i128::from(amount),
-            Request::Remove { amount, .. } => -i128::from(amount),
-            _ => 0,
-        })
-        .sum();
+    let requested_amount = |request: &Request| match *request {
+        Request::Add { amount, .. } => i128::from(amount),
+        Request::Remove { amount, .. } => -i128::from(amount),
+        _ => 0,
+    };
+    let operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let acknowledged = operations.filter(|(_, outcome)| outcome.status == OperationStatus::Ok);
+    let requested_sum: i128 = acknowledged.map(|((request, _), _)| requested_amount(&request.data_request)).sum();
     Some((run.options.initial_sum() + requested_sum - i128::from(final_sum)) as f64)
 }
 
@@ -154,14 +119,11 @@ fn value_to_json(value: &types::Value) -> Value {
     }
 }
 
-/// Builds the JSON field `elements` for an add-wins set: the live tags of each element. Removed elements are listed only if the
-/// set keeps tombstones.
+/// The JSON field `elements`: the live tags of each element of an add-wins set. Only tombstones make removed elements appear.
 fn element_tags_json(state: &AnyCrdt) -> Option<Value> {
     // `(element, tag)` pairs, with `None` for a removed tag.
     let tags: Vec<(u32, Option<Dot>)> = match state {
-        AnyCrdt::TombstoneSet(set) => {
-            all_tags(set).map(|(element, dot, removal)| (element, removal.is_none().then_some(dot))).collect()
-        }
+        AnyCrdt::TombstoneSet(set) => all_tags(set).collect(),
         AnyCrdt::AddWinsSet(set) => set.dots().map(|(element, dot)| (element, Some(dot))).collect(),
         _ => return None,
     };
@@ -175,8 +137,7 @@ fn element_tags_json(state: &AnyCrdt) -> Option<Value> {
     Some(tags_by_element.into_iter().map(describe_element).collect())
 }
 
-/// Builds the JSON field `vector_clock`: each origin's contribution for a counter, and the replica's version vector
-/// otherwise.
+/// The JSON field `vector_clock`: each origin's contribution for a counter, and the replica's version vector otherwise.
 fn vector_clock_json(replica: &Replica) -> Value {
     match &replica.state {
         AnyCrdt::Counter(counter) => {
@@ -229,12 +190,12 @@ fn local_operations_json(run: &RunView<'_, Replica>, report: &Report) -> Vec<Val
 /// replica, and once with each operation on its original replica and a final merge of all replicas.
 fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let (config, initial_state) = (&run.options.config, AnyCrdt::new(run.options.kind));
-    let first_operations = requested_operations(run, report).into_iter().take(PERMUTED_OPERATIONS_MAX);
-    let (invocation_times, requests): (Vec<f64>, Vec<ReplicaRequest>) = first_operations
-        .map(|RequestedOperation { invoked_at, envelope, index }| {
-            (invoked_at, (envelope.dot.origin.node.0, run.exchanges[index].0.data_request.clone()))
-        })
-        .unzip();
+    let mut first_operations = requested_operations(run, report);
+    first_operations.truncate(PERMUTED_OPERATIONS_MAX);
+    let to_request = |RequestedOperation { envelope, index, .. }: &RequestedOperation<'_>| {
+        (envelope.dot.origin.node.0, run.exchanges[*index].0.data_request.clone())
+    };
+    let requests: Vec<ReplicaRequest> = first_operations.iter().map(to_request).collect();
     let single_replica_requests: Vec<ReplicaRequest> = requests.iter().map(|(_, request)| (0, request.clone())).collect();
     let on_one_replica = execute_in_all_orders(&initial_state, config, &single_replica_requests);
     let on_original_replicas = execute_in_all_orders(&initial_state, config, &requests);
@@ -252,7 +213,7 @@ fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
         all_results.iter().flat_map(|result| &result.values).map(ToString::to_string).collect();
     json!({
         "operation_type": "shopping_cart_update",
-        "operations": invocation_times.iter().zip(&requests).map(cart_operation_json).collect::<Vec<_>>(),
+        "operations": first_operations.iter().zip(&requests).map(cart_operation_json).collect::<Vec<_>>(),
         "execution_orders": on_one_replica.iter().zip(&on_original_replicas).map(describe_order).collect::<Vec<_>>(),
         "commutativity_proof": {
             "property": "all_execution_orders_converge",
@@ -264,13 +225,13 @@ fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
 }
 
 /// Builds one row of a cart's JSON field `operations`.
-fn cart_operation_json((invoked_at, (replica, request)): (&f64, &ReplicaRequest)) -> Value {
+fn cart_operation_json((operation, (replica, request)): (&RequestedOperation<'_>, &ReplicaRequest)) -> Value {
     let (op, item, qty) = match *request {
         Request::Add { key, amount, .. } => ("add", key, amount),
         Request::Remove { key, amount } => ("remove", key, amount),
         _ => unreachable!("a cart supports only additions and removals"),
     };
-    json!({ "node": format!("n{replica}"), "timestamp": invoked_at, "op": op, "item": item, "qty": qty })
+    json!({ "node": format!("n{replica}"), "timestamp": operation.invoked_at, "op": op, "item": item, "qty": qty })
 }
 
 /// Builds the JSON field `merge_operations`: the first merges that changed a counter.
@@ -278,12 +239,8 @@ fn merge_operations_json(run: &RunView<'_, Replica>) -> Vec<Value> {
     let merges = run.facts.iter().filter_map(|(time, node, fact)| {
         let Fact::Merged { from, changes } = fact else { return None };
         let changes: Value = changes.iter().map(|(origin, old, new)| (origin.to_string(), format!("{old}->{new}"))).collect();
-        Some(json!({
-            "timestamp": seconds(time.0),
-            "node_id": node.to_string(),
-            "merged_from": from.to_string(),
-            "changes": changes,
-        }))
+        let (node, from) = (node.to_string(), from.to_string());
+        Some(json!({ "timestamp": seconds(time.0), "node_id": node, "merged_from": from, "changes": changes }))
     });
     merges.take(ITEMS_SHOWN_MAX).collect()
 }
@@ -303,17 +260,13 @@ fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
         state
     }));
     let is_commutative = samples.iter().all(|a| samples.iter().all(|b| a.merged(config, b) == b.merged(config, a)));
-    let is_unchanged_by_merging = |state: &AnyCrdt, other: &AnyCrdt| state.merged(config, other) == *state;
-    let is_idempotent = samples
-        .iter()
-        .all(|a| is_unchanged_by_merging(a, a) && samples.iter().all(|b| is_unchanged_by_merging(&a.merged(config, b), b)));
+    let absorbs = |state: &AnyCrdt, other: &AnyCrdt| state.merged(config, other) == *state;
+    let is_idempotent = samples.iter().all(|a| absorbs(a, a) && samples.iter().all(|b| absorbs(&a.merged(config, b), b)));
     let merged_forwards = samples.iter().fold(initial_state.clone(), |joined, state| joined.merged(config, state));
     let merged_backwards = samples.iter().rev().fold(initial_state, |joined, state| joined.merged(config, state));
-    // Ignore the edits of a recorded session. They wait for other replicas only to reproduce the recording, not because the
-    // protocol requires coordination.
-    let mut operations =
-        run.exchanges.iter().zip(&report.outcome.operations).filter(|((request, _), _)| request.seen_counts.is_none());
-    let needed_coordination = operations.any(|(_, operation)| needed_others(operation));
+    // Edits of a recorded session do not count: they wait for other replicas only to reproduce the recording.
+    let mut operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let needed_coordination = operations.any(|((request, _), outcome)| request.seen_counts.is_none() && needed_others(outcome));
     json!({
         "deterministic": merged_forwards == merged_backwards && !is_refuted(report, &[STRONGLY_CONVERGES, CONVERGES.name]),
         "commutative": is_commutative,

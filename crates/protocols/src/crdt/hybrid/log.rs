@@ -10,10 +10,7 @@ use std::collections::VecDeque;
 pub(super) struct SharedLog {
     /// Tracks which of the counter's own records are appended and durable.
     pub(super) counter_journal: Journal,
-    /// The number of Raft's records that are durable.
     pub(super) durable_raft_records: u64,
-    /// The number of durable records of both writers.
-    durable_records: u64,
     /// The writer of each record that is not durable yet, in order.
     pending_writers: VecDeque<Writer>,
 }
@@ -30,7 +27,6 @@ impl SharedLog {
         SharedLog {
             counter_journal: Journal::recovered(counter_records),
             durable_raft_records: raft_records as u64,
-            durable_records: (counter_records + raft_records) as u64,
             pending_writers: VecDeque::new(),
         }
     }
@@ -40,7 +36,6 @@ impl SharedLog {
         self.pending_writers.push_back(Writer::Counter);
     }
 
-    /// Records that Raft has appended `count` records to the shared log.
     pub(super) fn record_raft_appends(&mut self, count: u64) {
         self.pending_writers.extend((0..count).map(|_| Writer::Raft));
     }
@@ -48,10 +43,8 @@ impl SharedLog {
     /// Handles a completed sync: the first `durable_count` records of the shared log are durable.
     pub(super) fn synced(&mut self, durable_count: u64) {
         let mut durable_counter_records = self.counter_journal.durable();
-        while self.durable_records < durable_count
-            && let Some(writer) = self.pending_writers.pop_front()
-        {
-            self.durable_records += 1;
+        let newly_durable = durable_count.saturating_sub(durable_counter_records + self.durable_raft_records) as usize;
+        for writer in self.pending_writers.drain(..newly_durable.min(self.pending_writers.len())) {
             match writer {
                 Writer::Counter => durable_counter_records += 1,
                 Writer::Raft => self.durable_raft_records += 1,

@@ -25,7 +25,6 @@ pub enum Response {
 pub struct Proposal {
     /// Identifies this attempt to Raft. A retransmission uses a new number.
     pub number: OpId,
-    /// The origin whose tally to raise.
     pub origin: Origin,
     /// The committed tally as last known to the proposer. If Raft has since committed another value, the proposal has no effect.
     pub expected_tally: Option<u64>,
@@ -74,8 +73,7 @@ pub enum Timer {
 }
 
 impl Message {
-    /// Falsifies this message for a Byzantine sender: alters a Raft message, or inflates a tally by `1..=1024`. Returns `None` if
-    /// the message has nothing to falsify.
+    /// Falsifies this message for a Byzantine sender: alters a Raft message, or inflates a tally by `1..=1024`.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {

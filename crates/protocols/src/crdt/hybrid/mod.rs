@@ -93,22 +93,20 @@ impl Object for HybridCounter {
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {
-        Ok(match *operation {
-            ClientOperation::Update { amount, .. } => Request::Increment(
-                u32::try_from(amount)
-                    .map_err(|_| format!("a hybrid-counter only grows, but the amount is {amount}; use 0 to {}", u32::MAX))?,
-            ),
-            ClientOperation::Read { .. } => Request::Read,
-            _ => return Err(unsupported_message(operation)),
-        })
+        match *operation {
+            ClientOperation::Update { amount, .. } => u32::try_from(amount)
+                .map(Request::Increment)
+                .map_err(|_| format!("a hybrid-counter only grows, but the amount is {amount}; use 0 to {}", u32::MAX)),
+            ClientOperation::Read { .. } => Ok(Request::Read),
+            _ => Err(unsupported_message(operation)),
+        }
     }
 
     fn call(request: &Request, _: &mut ValueTable) -> (Value, Call) {
-        let call = match *request {
-            Request::Increment(amount) => Call::Increment(i64::from(amount)),
-            Request::Read => Call::Read,
-        };
-        (Value::NULL, call)
+        match *request {
+            Request::Increment(amount) => (Value::NULL, Call::Increment(i64::from(amount))),
+            Request::Read => (Value::NULL, Call::Read),
+        }
     }
 
     fn answer(response: &Response, _: &mut ValueTable) -> Option<Answer> {

@@ -1,4 +1,4 @@
-//! The events (facts) that replicas report about their tallies, and a monitor that checks that consensus neither loses nor
+//! The facts that replicas report about their tallies, and a monitor that checks that consensus neither loses nor
 //! invents increments. A *tally* is the running total of one *origin*, which identifies a replica until it loses its disk.
 
 use super::node::HybridReplica;
@@ -50,19 +50,14 @@ pub struct TallyMonitor {
 }
 
 impl TallyMonitor {
-    fn reported_tally(&self, origin: Origin) -> u64 {
-        self.reported_tallies.get(origin).unwrap_or(0)
-    }
-
-    /// Checks that `tally` includes every increment that the origin has reported. `occasion` is a phrase for the violation
-    /// message, such as "after a restart".
+    /// Checks that `tally` includes every increment that the origin has reported. `occasion` goes into the evidence.
     fn check_increments_kept(&self, origin: Origin, tally: u64, occasion: &str) -> Result<(), PropertyViolation> {
-        let counted = self.reported_tally(origin);
+        let counted = self.reported_tallies.of(origin);
         if tally >= counted {
             return Ok(());
         }
-        let evidence =
-            format!("{origin} had counted {counted}, but its total is {tally} {occasion}, a loss of {}", counted - tally);
+        let loss = counted - tally;
+        let evidence = format!("{origin} had counted {counted}, but its total is {tally} {occasion}, a loss of {loss}");
         Err(PropertyViolation { property: INCREMENTS_KEPT, evidence })
     }
 }
@@ -71,31 +66,29 @@ impl Monitor<HybridReplica> for TallyMonitor {
     const PROPERTIES: &'static [&'static str] = &[INCREMENTS_KEPT, COUNTED_ONCE];
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
-        match fact {
+        match *fact {
             Fact::Incremented(origin, amount) => {
-                self.reported_tallies.raise(*origin, self.reported_tally(*origin).saturating_add(u64::from(*amount)));
-                Ok(())
+                self.reported_tallies.raise(origin, self.reported_tallies.of(origin).saturating_add(u64::from(amount)));
             }
             Fact::ProposalCommitted { origin, proposed, tally } => {
-                self.check_increments_kept(*origin, *tally, &format!("after committing {proposed}"))
+                self.check_increments_kept(origin, tally, &format!("after committing {proposed}"))?;
             }
             Fact::Restarted(origin, tally) => {
-                let result = self.check_increments_kept(*origin, *tally, "after a restart");
+                let result = self.check_increments_kept(origin, tally, "after a restart");
                 // The disk may contain increments that became durable but were not reported before the crash.
-                self.reported_tallies.raise(*origin, *tally);
-                result
+                self.reported_tallies.raise(origin, tally);
+                return result;
             }
-            Fact::Learned(committed) => match committed.iter().find(|(origin, tally)| *tally > self.reported_tally(*origin)) {
-                None => Ok(()),
-                Some((origin, tally)) => {
-                    let evidence = format!(
-                        "{node} sees a committed total of {tally} for {origin}, which has counted only {}",
-                        self.reported_tally(origin)
-                    );
-                    Err(PropertyViolation { property: COUNTED_ONCE, evidence })
+            Fact::Learned(ref committed) => {
+                if let Some((origin, tally)) = committed.first_above(&self.reported_tallies) {
+                    let counted = self.reported_tallies.of(origin);
+                    let evidence =
+                        format!("{node} sees a committed total of {tally} for {origin}, which has counted only {counted}");
+                    return Err(PropertyViolation { property: COUNTED_ONCE, evidence });
                 }
-            },
-            Fact::Proposed(_) | Fact::Elected(_) | Fact::Deposed => Ok(()),
+            }
+            Fact::Proposed(_) | Fact::Elected(_) | Fact::Deposed => {}
         }
+        Ok(())
     }
 }

@@ -1,6 +1,5 @@
-//! A replica of the hybrid counter. It adds client increments to its own *tally* (running total), and periodically commits that
-//! tally through an embedded Raft server (the *slow path*). Raft stores one tally per *origin*, which identifies a replica until
-//! it loses its disk.
+//! A replica of the hybrid counter. It adds increments to its own *tally* (running total), which it periodically commits through
+//! an embedded Raft server (the *slow path*). Raft stores one tally per *origin*: a replica until it loses its disk.
 
 use super::log::SharedLog;
 use super::message::{Message, Proposal, Record, Request, Response, Timer};
@@ -71,7 +70,7 @@ impl HybridReplica {
     }
 
     fn own_committed_tally(&self) -> u64 {
-        self.committed.get(self.origin).unwrap_or(0)
+        self.committed.of(self.origin)
     }
 
     /// Runs a handler of the embedded Raft server, and then picks up any tallies that Raft has newly committed.
@@ -98,10 +97,10 @@ impl HybridReplica {
         self.log.append_counter_record(ctx, Record::Committed(self.committed.clone()));
         ctx.fact(Fact::Learned(self.committed.clone()));
         ctx.report_digest(self.committed.wire_digest());
-        if let Some(proposed) = self.proposed_tally.filter(|proposed| *proposed <= self.own_committed_tally()) {
-            self.proposed_tally = None;
+        let committed_tally = self.own_committed_tally();
+        if let Some(proposed) = self.proposed_tally.take_if(|proposed| *proposed <= committed_tally) {
             if ctx.options().mistake == Some(Mistake::ResetLoses) {
-                self.tally = self.own_committed_tally();
+                self.tally = committed_tally;
                 self.log.append_counter_record(ctx, Record::Reset(self.tally));
                 self.log.counter_journal.force(ctx);
             }
@@ -137,8 +136,7 @@ impl HybridReplica {
     }
 
     /// As the leader, submits a proposal to Raft.
-    fn submit_proposal(&mut self, ctx: &mut Ctx<'_>, proposal: Proposal) {
-        let Proposal { number, origin, expected_tally, new_tally } = proposal;
+    fn submit_proposal(&mut self, ctx: &mut Ctx<'_>, Proposal { number, origin, expected_tally, new_tally }: Proposal) {
         let command = machine::Request::Cas { key: register_key(origin), expected: expected_tally, value: new_tally };
         self.run_raft(ctx, |raft, ctx| raft.request(ctx, number, command));
     }
@@ -152,8 +150,7 @@ impl HybridReplica {
         }
     }
 
-    /// Reports this replica's tally to each reader whose required tally is now committed. If other readers are still waiting,
-    /// starts a proposal.
+    /// Reports this replica's tally to each reader for which enough is committed, and starts a proposal for the other readers.
     fn notify_readers(&mut self, ctx: &mut Ctx<'_>) {
         let committed_tally = self.own_committed_tally();
         let ready: Vec<_> = self.waiting_readers.extract_if(.., |reader| reader.required_tally <= committed_tally).collect();
@@ -190,8 +187,7 @@ impl HybridReplica {
     fn complete_reads(&mut self, ctx: &mut Ctx<'_>) {
         let (committed, nodes) = (&self.committed, ctx.nodes() as usize);
         self.pending_reads.retain(|_, read| {
-            let is_committed = |(origin, tally): (Origin, u64)| committed.get(origin).unwrap_or(0) >= tally;
-            let is_done = read.responders.len() == nodes && read.required_tallies.iter().all(is_committed);
+            let is_done = read.responders.len() == nodes && read.required_tallies.first_above(committed).is_none();
             if is_done {
                 ctx.reply(read.operation, Response::Value(committed.sum()));
             }
@@ -213,7 +209,6 @@ impl HybridReplica {
         self.complete_reads(ctx);
     }
 
-    /// Retransmits the requests of unfinished reads and the in-flight proposal.
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
         for (number, read) in &self.pending_reads {
             let unresponsive = ctx.others().iter().filter(|node| !read.responders.contains(node));
@@ -249,22 +244,6 @@ impl HybridReplica {
         }
     }
 
-    /// Replays one of the counter's log records during recovery. Raft's records are ignored.
-    fn replay_record(&mut self, record: &Record) {
-        match record {
-            Record::Raft(_) => {}
-            Record::Increment(operation, amount) => {
-                self.logged_requests.insert(*operation);
-                self.tally = self.tally.saturating_add(u64::from(*amount));
-            }
-            Record::Committed(committed) => {
-                self.committed.merge(committed);
-            }
-            Record::Generation(generation) => self.start_generation(*generation),
-            Record::Reset(tally) => self.tally = *tally,
-        }
-    }
-
     /// Switches to a new origin after a disk loss. Its tally starts at 0.
     fn start_generation(&mut self, generation: u8) {
         self.origin.generation = generation;
@@ -291,7 +270,7 @@ impl Actor for HybridReplica {
     fn new(node: NodeId, nodes: u32, options: &Options) -> HybridReplica {
         let raft = Raft::new(node, nodes, &options.raft.0);
         HybridReplica {
-            origin: Origin { node, generation: 0 },
+            origin: Origin::initial(node),
             tally: 0,
             logged_requests: BTreeSet::new(),
             awaiting_sync: SyncQueue::default(),
@@ -312,12 +291,17 @@ impl Actor for HybridReplica {
         for record in records {
             match record {
                 Record::Raft(inner) => raft_records.push(inner.clone()),
-                counter_record => self.replay_record(counter_record),
+                Record::Increment(operation, amount) => {
+                    self.logged_requests.insert(*operation);
+                    self.tally = self.tally.saturating_add(u64::from(*amount));
+                }
+                Record::Committed(committed) => _ = self.committed.merge(committed),
+                Record::Generation(generation) => self.start_generation(*generation),
+                Record::Reset(tally) => self.tally = *tally,
             }
         }
         self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
-        // Give each restart its own range of numbers, so that a late response from before the restart cannot match a new
-        // request.
+        // Give each restart its own range of numbers, so that a late response cannot match a new request.
         (self.proposal_count, self.last_read_number) = (ctx.restarts() << 16, ctx.restarts() << 16);
         if ctx.disk_is_new() {
             let generation = ctx.restarts() as u8;

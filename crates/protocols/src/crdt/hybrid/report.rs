@@ -1,16 +1,14 @@
 //! Builds the report of a hybrid counter run: checks the final value, computes the metrics, and compares the measured speedup of
 //! the fast (local) path over the slow (consensus) path with figures claimed for this design.
 
-use super::super::percentile::percentile;
 use super::message::Request;
 use super::monitor::Fact;
 use super::node::HybridReplica;
 use super::options::ReadMode;
 use super::tally::Tallies;
-use super::{
-    FAST_PATH_METRIC, FINAL_VALUE_CHECK, HybridCounter, LOST_INCREMENTS_METRIC, SLOW_LATENCY_METRIC, SLOW_PATH_METRIC,
-    SPEEDUP_METRIC,
-};
+use super::{FAST_PATH_METRIC, FINAL_VALUE_CHECK, HybridCounter};
+use super::{LOST_INCREMENTS_METRIC, SLOW_LATENCY_METRIC, SLOW_PATH_METRIC, SPEEDUP_METRIC};
+use crate::crdt::measures::{mean, percentile};
 use crate::harness::{CONVERGES, RunView, is_refuted, needed_others};
 use crate::history::{self, HistoryAdapter};
 use crate::registry::{Check, Report};
@@ -22,7 +20,6 @@ use quorate_engine::{NodeId, Time};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The maximum number of committed proposals that the JSON evidence lists.
 const COMMITS_SHOWN_MAX: usize = 20;
 
 /// A committed proposal, as seen by the proposer.
@@ -42,8 +39,7 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     report.checks.push(Check { name: FINAL_VALUE_CHECK, verdict: check_final_value(run, &increments, final_total) });
     report.checks.push(match run.options.read_mode {
         ReadMode::Linearizable => {
-            let adapter = HistoryAdapter::of::<HybridCounter>();
-            check_linearizable(&history::history(&adapter, run, &report.outcome.operations))
+            check_linearizable(&history::history(&HistoryAdapter::of::<HybridCounter>(), run, &report.outcome.operations))
         }
         ReadMode::Fast => {
             let reason = "fast reads miss the uncommitted increments of other replicas";
@@ -56,8 +52,8 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     let fast_latencies: Vec<Nanos> =
         fast_path_outcomes(run, report).filter_map(|outcome| Some(outcome.completed()?.0 - outcome.invoked()?.0)).collect();
     let commits = collect_commits(run);
-    let fast_latency_mean = mean(fast_latencies.iter().copied());
-    let slow_latency_mean = mean(commits.iter().map(|commit| commit.duration));
+    let fast_latency_mean = mean(fast_latencies.iter().map(|nanos| *nanos as f64));
+    let slow_latency_mean = mean(commits.iter().map(|commit| commit.duration as f64));
     let speedup = fast_latency_mean.zip(slow_latency_mean).filter(|(fast, _)| *fast > 0.0).map(|(fast, slow)| slow / fast);
     report.metrics.extend(all_replicas_are_up.then_some((LOST_INCREMENTS_METRIC, lost as f64)));
     report.metrics.extend([(FAST_PATH_METRIC, fast_latencies.len() as f64), (SLOW_PATH_METRIC, commits.len() as f64)]);
@@ -146,11 +142,10 @@ fn eventual_total(run: &RunView<'_, HybridReplica>) -> u64 {
 
 /// Checks that the final value is the sum of all acknowledged increments and some subset of the unanswered ones.
 fn check_final_value(run: &RunView<'_, HybridReplica>, increments: &[counter::Addition], final_total: u64) -> Verdict {
-    let nodes = run.job.setup.nodes;
     let Some((replica, _)) = run.live().next() else {
         return Verdict::Unknown("no replica was up at the end".to_string());
     };
-    if run.live().count() < nodes as usize {
+    if run.live().count() < run.job.setup.nodes as usize {
         return Verdict::Unknown("a replica was down at the end, so its uncommitted increments are unknown".to_string());
     }
     // Every replica is up, so `final_total` is final and must include all acknowledged increments.
@@ -169,30 +164,15 @@ fn fast_path_outcomes<'a>(run: &'a RunView<'_, HybridReplica>, report: &'a Repor
 fn collect_commits(run: &RunView<'_, HybridReplica>) -> Vec<Commit> {
     let mut proposal_times: BTreeMap<NodeId, Time> = BTreeMap::new();
     let mut commits = Vec::new();
-    for (time, node, fact) in run.facts {
-        match fact {
-            Fact::Proposed(_) => {
-                proposal_times.insert(*node, *time);
-            }
-            Fact::ProposalCommitted { proposed, tally, .. } => {
-                if let Some(proposed_at) = proposal_times.remove(node) {
-                    commits.push(Commit {
-                        learned_at: *time,
-                        node: *node,
-                        duration: time.0 - proposed_at.0,
-                        proposed_tally: *proposed,
-                        tally_at_commit: *tally,
-                    });
-                }
-            }
-            _ => {}
+    for &(learned_at, node, ref fact) in run.facts {
+        if let Fact::Proposed(_) = fact {
+            proposal_times.insert(node, learned_at);
+        } else if let Fact::ProposalCommitted { proposed, tally, .. } = *fact
+            && let Some(proposed_at) = proposal_times.remove(&node)
+        {
+            let duration = learned_at.0 - proposed_at.0;
+            commits.push(Commit { learned_at, node, duration, proposed_tally: proposed, tally_at_commit: tally });
         }
     }
     commits
-}
-
-/// The mean duration in ns, or `None` if there are no durations.
-fn mean(durations: impl ExactSizeIterator<Item = Nanos>) -> Option<f64> {
-    let count = durations.len();
-    (count > 0).then(|| durations.map(|nanos| nanos as f64).sum::<f64>() / count as f64)
 }

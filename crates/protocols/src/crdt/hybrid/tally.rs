@@ -1,5 +1,4 @@
-//! The hybrid counter's replicated state: one tally (running total) per origin. An origin is a node and its generation, which
-//! changes when the node loses its disk.
+//! The hybrid counter's replicated state: one tally (running total) per origin. A node gets a new origin when it loses its disk.
 
 use crate::crdt::types::dot::Origin;
 use crate::sorted::Sorted;
@@ -12,9 +11,18 @@ pub struct Tallies {
 }
 
 impl Tallies {
-    /// The tally of an origin, or `None` if no tally is known.
     pub fn get(&self, origin: Origin) -> Option<u64> {
         self.by_origin.get(origin).copied()
+    }
+
+    /// The tally of an origin, or 0 if no tally is known.
+    pub fn of(&self, origin: Origin) -> u64 {
+        self.by_origin.get_or_default(origin)
+    }
+
+    /// The first tally that exceeds the tally of the same origin in `other`.
+    pub fn first_above(&self, other: &Tallies) -> Option<(Origin, u64)> {
+        self.iter().find(|(origin, tally)| *tally > other.of(*origin))
     }
 
     /// The sum of all tallies, saturating.
@@ -34,14 +42,12 @@ impl Tallies {
         }
     }
 
-    /// Iterates over all tallies, ordered by origin.
     pub fn iter(&self) -> impl Iterator<Item = (Origin, u64)> {
         self.by_origin.iter().map(|(origin, tally)| (origin, *tally))
     }
 }
 
-/// The key under which Raft's state machine stores an origin's tally: the node id in the upper 24 bits, and the generation in the
-/// lower 8 bits.
+/// The key of an origin's tally in Raft's state machine: 24 bits of node id, followed by 8 bits of generation.
 pub(super) fn register_key(origin: Origin) -> u32 {
     origin.node.0 << 8 | u32::from(origin.generation)
 }

@@ -4,8 +4,7 @@ use quorate_engine::NodeId;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::FaultRecord;
 
-/// Whether any fault of the run wiped, corrupted or replaced the disk of `node`. Crashes do not count, because they lose only
-/// records that were never synced.
+/// Whether a fault wiped, corrupted or replaced the disk of `node`. Crashes do not count: they lose only unsynced records.
 pub(super) fn was_disk_destroyed(faults: &[FaultRecord], node: NodeId) -> bool {
     faults.iter().any(|record| match &record.planned.fault {
         Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Join(_) => record.changed_nodes.nodes().contains(node),

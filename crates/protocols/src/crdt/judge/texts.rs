@@ -1,13 +1,11 @@
 //! Checks text CRDTs against the list specification (Attiya et al. 2016), using the edits and the texts that users saw.
 //! A *recorded session* is a real editing trace that the scenario replays. It includes the expected final text.
 
-use super::super::data::AnyCrdt;
 use super::super::monitor::{TEXTS_KEPT_MAX, TextEvent};
 use super::super::replica::Replica;
 use super::super::replica::recording::{Recording, ReplayStep};
 use super::super::replica::texts::{CHECKED_TEXT_LENGTH_MAX, apply_edits, character_ids};
-use super::super::types::CrdtConfig;
-use super::super::types::dot::{Dot, VersionVector};
+use super::super::types::{CrdtConfig, Dot, Text, VersionVector};
 use crate::harness::RunView;
 use quorate_check::Verdict;
 use quorate_check::list::{Interleaving, ListMonitor};
@@ -24,10 +22,9 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     let first_missing = recording.edits.iter().position(|edit| !applied_edits.contains(&edit.dot));
     let author_of = |edit_index: usize| recording.edits[edit_index].dot.origin.node;
     if run.monitor.refused_count > 0 {
-        let (number, node) = (first_missing.unwrap_or(0) + 1, author_of(first_missing.unwrap_or(0)));
-        return Verdict::Violation(format!(
-            "edit {number} of the recorded session, at {node}, refers to a position outside that replica's text"
-        ));
+        let index = first_missing.unwrap_or(0);
+        let edit = format!("edit {} of the recorded session, at {}", index + 1, author_of(index));
+        return Verdict::Violation(format!("{edit}, refers to a position outside that replica's text"));
     }
     let mut unfinished_reason = first_missing.map(author_of).map(|node| {
         let progress = format!("the run ended after {} of {edit_count} recorded edits", applied_edits.len());
@@ -36,18 +33,15 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
             None => format!("{progress}: {node}, which makes the next edit, is down; restart it earlier"),
         }
     });
-    for (node, replica) in run.live() {
-        let AnyCrdt::Text(text) = &replica.state else { continue };
+    for (node, replica, text) in live_texts(run) {
         let final_text: String = text.characters().map(|(_, character)| character).collect();
         let Some(difference) = describe_difference(recorded_text, &final_text) else { continue };
-        match replica.missing_edit_count(recording) {
-            0 => return Verdict::Violation(format!("n{node} ends with a different text: {difference}")),
-            count => {
-                unfinished_reason.get_or_insert_with(|| {
-                    format!("n{node} is still missing {count} of the {edit_count} recorded edits; {LONGER_RUN_ADVICE}")
-                });
-            }
+        let count = replica.missing_edit_count(recording);
+        if count == 0 {
+            return Verdict::Violation(format!("n{node} ends with a different text: {difference}"));
         }
+        let reason = format!("n{node} is still missing {count} of the {edit_count} recorded edits; {LONGER_RUN_ADVICE}");
+        unfinished_reason.get_or_insert(reason);
     }
     match (build_checker(run).map_or(Verdict::Ok, |checker| checker.judge()), unfinished_reason) {
         (Verdict::Ok, Some(reason)) => Verdict::Unknown(reason),
@@ -55,7 +49,11 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     }
 }
 
-/// Advice for the case that a recorded session did not finish.
+/// Each live replica with its node number and its text.
+fn live_texts<'a>(run: &'a RunView<'_, Replica>) -> impl Iterator<Item = (u32, &'a Replica, &'a Text)> {
+    run.live().filter_map(|(node, replica)| Some((node, replica, replica.text()?)))
+}
+
 const LONGER_RUN_ADVICE: &str = "use a longer duration, or end the faults earlier";
 
 /// The number of characters to quote from each text, starting at the first difference.
@@ -63,31 +61,23 @@ const QUOTE_LENGTH: usize = 30;
 
 /// Describes where `text` first differs from `recorded`. Returns `None` if they are equal.
 fn describe_difference(recorded: &str, text: &str) -> Option<String> {
-    if recorded == text {
-        return None;
-    }
     let common_length = recorded.chars().zip(text.chars()).take_while(|(a, b)| a == b).count();
     let quote = |text: &str| text.chars().skip(common_length).take(QUOTE_LENGTH).collect::<String>();
     let (actual, expected) = (quote(text), quote(recorded));
-    Some(format!("at character {common_length} it has {actual:?}, but the recorded text has {expected:?}"))
+    (recorded != text).then(|| format!("at character {common_length} it has {actual:?}, but the recorded text has {expected:?}"))
 }
 
 /// Counts how often concurrent typing at the same position ended up interleaved.
 pub(in crate::crdt) fn count_interleaving(run: &RunView<'_, Replica>) -> Option<Interleaving> {
-    let (_, replica) = run.live().next()?;
-    let AnyCrdt::Text(text) = &replica.state else { return None };
+    let (_, _, text) = live_texts(run).next()?;
     build_checker(run).ok().map(|checker| checker.count_interleaving(&character_ids(text)))
 }
 
 /// Builds a list checker from the run's edits, deliveries and texts. Returns the reason as an error if the run cannot be checked.
 fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
-    let text_length = |replica: &Replica| match &replica.state {
-        AnyCrdt::Text(text) => text.length(),
-        _ => 0,
-    };
     let too_long_reason =
         || format!("texts of more than {CHECKED_TEXT_LENGTH_MAX} characters are not checked against the list specification");
-    if run.live().any(|(_, replica)| text_length(replica) > CHECKED_TEXT_LENGTH_MAX) {
+    if live_texts(run).any(|(_, _, text)| text.length() > CHECKED_TEXT_LENGTH_MAX) {
         return Err(too_long_reason());
     }
     let mut checker = match run.options.recording.as_deref().filter(|recording| recording.is_prepared()) {
@@ -127,17 +117,14 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
             }
         }
     }
-    for (node, replica) in run.live() {
-        if let AnyCrdt::Text(text) = &replica.state {
-            record_deliveries(&mut checker, node, &replica.version_vector);
-            checker.record_list(node, &character_ids(text));
-        }
+    for (node, replica, text) in live_texts(run) {
+        record_deliveries(&mut checker, node, &replica.version_vector);
+        checker.record_list(node, &character_ids(text));
     }
     Ok(checker)
 }
 
-/// Builds a list checker from the edits and texts that the authors of a recorded session saw. Returns `None` if a text is too
-/// long.
+/// Builds a list checker from the edits and texts that the authors of a recorded session saw. `None` if a text is too long.
 ///
 /// In the simulation, a replica may receive edits earlier than its author did in the recording. So after the replay, the checker
 /// resets every replica, and treats the simulated edits as deliveries.
@@ -154,11 +141,10 @@ fn checker_for_recording(recording: &Recording, config: &CrdtConfig) -> Option<L
         }
         match step {
             ReplayStep::Received(dot) => checker.record_delivery(author.0, dot.to_u64()),
-            ReplayStep::BeforeEdit(edit) => checker.record_edit(
-                author.0,
-                edit.dot.to_u64(),
-                &apply_edits(&mut character_ids(text), edit.dot, &edit.text_edits),
-            ),
+            ReplayStep::BeforeEdit(edit) => {
+                let changes = apply_edits(&mut character_ids(text), edit.dot, &edit.text_edits);
+                checker.record_edit(author.0, edit.dot.to_u64(), &changes);
+            }
             ReplayStep::AfterEdit => {}
         }
     });

@@ -30,7 +30,7 @@ pub struct Charge {
     pub operation: OpId,
     pub account: u32,
     pub amount: u32,
-    /// When the ledger recorded the charge, in ns on its monotonic clock. The expiry of the payment's id counts from this time.
+    /// When the ledger recorded the charge, in ns on its monotonic clock. The ledger remembers the id for a fixed time from then.
     pub at: u64,
 }
 
@@ -39,7 +39,7 @@ pub struct Charge {
 pub struct Resend;
 
 impl Message {
-    /// Falsifies this message for a Byzantine sender: adds `1..=1024` to the payment amount or to the balance.
+    /// Returns a forged copy for a Byzantine sender: adds `1..=1024` to the payment amount or to the balance.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {

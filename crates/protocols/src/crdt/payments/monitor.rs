@@ -1,4 +1,4 @@
-//! The events (facts) that the node with the payment ledger reports, and a monitor that checks that no payment is charged twice.
+//! The facts that the node with the payment ledger reports, and a monitor that checks that no payment is charged twice.
 
 use super::message::Charge;
 use super::node::PaymentNode;
@@ -49,17 +49,14 @@ impl Monitor<PaymentNode> for ChargeMonitor {
 
     fn fact(&mut self, _: &Options, _: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
-            Fact::Charged(charge) => self.count_charge(charge),
-            Fact::Duplicate(_) => {
-                self.duplicate_count += 1;
-                Ok(())
-            }
-            // Count again from the recovered ledger, which may contain charges that became durable just before a crash and were
-            // never reported.
+            Fact::Charged(charge) => self.count_charge(charge)?,
+            Fact::Duplicate(_) => self.duplicate_count += 1,
+            // Count again from the recovered ledger: a charge may have become durable just before a crash, without being reported.
             Fact::Recovered(charges) => {
                 self.charge_counts.clear();
-                charges.iter().try_for_each(|charge| self.count_charge(charge))
+                charges.iter().try_for_each(|charge| self.count_charge(charge))?;
             }
         }
+        Ok(())
     }
 }

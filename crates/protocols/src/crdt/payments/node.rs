@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 type Ctx<'a> = Context<'a, PaymentNode>;
 
-/// The node that keeps the ledger.
 pub const LEDGER_NODE: NodeId = NodeId(0);
 
 /// A gateway, or the ledger node. Only the ledger node uses the journal, the ledger and the deduplication table.
@@ -25,10 +24,17 @@ pub struct PaymentNode {
     /// A hash chain over the durable charges, which the simulator uses to compare states.
     digest: u64,
     recent_payments: DeduplicationTable,
-    /// Payments that are waiting for the log to be synced: `(id, requester, new charge)`. The charge is `None` for a duplicate.
-    awaiting_sync: SyncQueue<(OpId, Requester, Option<Charge>)>,
+    awaiting_sync: SyncQueue<LoggedPayment>,
     /// Gateways only: requests that the ledger has not answered.
     pending_requests: BTreeMap<OpId, PendingRequest>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct LoggedPayment {
+    operation: OpId,
+    requester: Requester,
+    /// `None` for a duplicate.
+    new_charge: Option<Charge>,
 }
 
 /// Where a request to the ledger came from, and therefore where the response goes.
@@ -71,8 +77,7 @@ impl DeduplicationTable {
 }
 
 impl PaymentNode {
-    /// Handles a payment at the ledger node. Logs a charge unless the payment's id is known, and responds once the log is
-    /// durable.
+    /// Logs a charge unless the payment's id is known, and responds once the log is durable.
     fn handle_payment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, account: u32, amount: u32, requester: Requester) {
         let now = ctx.elapsed_clock();
         let is_duplicate = ctx.options().effective_id_lifetime().is_some_and(|lifetime| {
@@ -87,7 +92,7 @@ impl PaymentNode {
                 self.recent_payments.insert(&charge);
             }
         }
-        self.awaiting_sync.push(&self.journal, (operation, requester, new_charge));
+        self.awaiting_sync.push(&self.journal, LoggedPayment { operation, requester, new_charge });
         self.journal.force(ctx);
         self.apply_durable(ctx);
     }
@@ -95,7 +100,7 @@ impl PaymentNode {
     /// Applies the charges that have become durable, and responds to the payments that were waiting for them.
     fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
         let mut completed = Vec::new();
-        while let Some((operation, requester, new_charge)) = self.awaiting_sync.pop_durable(&self.journal) {
+        while let Some(LoggedPayment { operation, requester, new_charge }) = self.awaiting_sync.pop_durable(&self.journal) {
             if let Some(charge) = new_charge {
                 self.append_to_ledger(ctx, charge);
                 ctx.fact(Fact::Charged(charge));
@@ -197,8 +202,7 @@ impl Actor for PaymentNode {
         let options = ctx.options();
         self.pending_requests.retain(|operation, pending| {
             pending.timer_ticks += 1;
-            // Attempt n is sent after 2^(n-1) - 1 ticks, that is, after 0, 1, 3, 7, ... ticks. The gateway gives up when attempt
-            // `attempts_max + 1` would be due.
+            // Attempt n is sent after 2^(n-1) - 1 ticks: 0, 1, 3, 7, ... The gateway gives up when one attempt too many is due.
             let has_attempts_left = (pending.timer_ticks + 1) >> options.attempts_max == 0;
             if has_attempts_left && (pending.timer_ticks + 1).is_power_of_two() {
                 ctx.send(LEDGER_NODE, Message::Forward { operation: *operation, request: pending.request, is_retry: true });

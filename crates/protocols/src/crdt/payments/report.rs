@@ -16,7 +16,6 @@ use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The maximum number of complaints in the report.
 const COMPLAINTS_SHOWN_MAX: usize = 10;
 
 /// A payment that a client requested, with the outcome that the client saw and the ledger's charges for the payment.
@@ -35,10 +34,14 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
         return;
     };
     let mut charges_by_id: BTreeMap<OpId, Vec<Charge>> = BTreeMap::new();
-    for charge in &ledger_node.ledger {
-        charges_by_id.entry(charge.operation).or_default().push(*charge);
-    }
-    let payments = collect_payments(run, &report.outcome.operations, &charges_by_id);
+    ledger_node.ledger.iter().for_each(|charge| charges_by_id.entry(charge.operation).or_default().push(*charge));
+    let to_payment = |(((request, _), outcome), index): ((&(Request, _), _), u32)| {
+        let Request::Add { key: account, amount } = *request else { return None };
+        let charges = charges_by_id.get(&OpId(index)).map_or(&[][..], Vec::as_slice);
+        Some(Payment { operation: OpId(index), account, amount, outcome, charges })
+    };
+    let operations = run.exchanges.iter().zip(&report.outcome.operations);
+    let payments: Vec<Payment<'_>> = operations.zip(0..).filter_map(to_payment).collect();
     let verdict = check_payments(&payments, &charges_by_id);
     let extra_charges = |payment: &Payment<'_>| payment.charges.len().saturating_sub(1) as u64;
     let extra_charge_count: u64 = payments.iter().map(extra_charges).sum();
@@ -74,22 +77,6 @@ pub(super) fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
             "say": payments.iter().filter_map(describe_complaint).take(COMPLAINTS_SHOWN_MAX).collect::<Vec<Value>>(),
         },
     }));
-}
-
-/// All payments that clients requested, sorted by id.
-fn collect_payments<'a>(
-    run: &RunView<'_, PaymentNode>,
-    outcomes: &'a [OperationOutcome],
-    charges_by_id: &'a BTreeMap<OpId, Vec<Charge>>,
-) -> Vec<Payment<'a>> {
-    let operations = run.exchanges.iter().zip(outcomes).zip(0..);
-    let to_payment = |(((request, _), outcome), index): ((&(Request, _), &'a OperationOutcome), u32)| {
-        let Request::Add { key: account, amount } = *request else { return None };
-        let operation = OpId(index);
-        let charges = charges_by_id.get(&operation).map_or(&[][..], Vec::as_slice);
-        Some(Payment { operation, account, amount, outcome, charges })
-    };
-    operations.filter_map(to_payment).collect()
 }
 
 /// Checks that acknowledged payments are charged, that refused payments are not, and that every charge matches a requested

@@ -8,7 +8,7 @@
 
 use super::super::mistakes::Mistake;
 use super::super::types::Crdt;
-use super::message::{Message, Sessions, VersionedData};
+use super::message::{Message, Sessions, SharedData, VersionedData};
 use super::node::{Ctx, Replica};
 use super::options::Options;
 use crate::sorted::Sorted;
@@ -26,7 +26,7 @@ pub(super) struct DeltaBuffer {
     /// The paper's `c`: the sequence number of the latest delta.
     last_sequence_number: u64,
     /// The paper's `D`: recent deltas, oldest first, each with the node and session from which it came.
-    deltas: VecDeque<(NodeSession, SharedContent<VersionedData>)>,
+    deltas: VecDeque<(NodeSession, SharedData)>,
     /// The paper's `A`. For each neighbour: `(its session, highest of our sequence numbers that it has acknowledged)`.
     acknowledged: Sorted<NodeId, (u32, u64)>,
     /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
@@ -37,16 +37,15 @@ pub(super) struct DeltaBuffer {
 }
 
 impl DeltaBuffer {
-    /// Starts a new session. After a restart, the replica must fetch every neighbour's state, because it may have lost deltas
-    /// that it had acknowledged.
-    pub(super) fn start_session(ctx: &Ctx<'_>, is_restart: bool) -> DeltaBuffer {
-        let awaiting_full_state = if is_restart { ctx.neighbours().iter().collect() } else { Vec::new() };
+    /// After a restart, the replica must fetch every neighbour's state, because it may have lost deltas that it had acknowledged.
+    pub(super) fn start_session(ctx: &Ctx<'_>) -> DeltaBuffer {
+        let awaiting_full_state = if ctx.restarts() > 0 { ctx.neighbours().iter().collect() } else { Vec::new() };
         // The state recovered from disk counts as sequence number 1.
         DeltaBuffer { session: ctx.restarts(), last_sequence_number: 1, awaiting_full_state, ..DeltaBuffer::default() }
     }
 
     /// Buffers a delta under the next sequence number, and evicts the oldest delta if the buffer is full.
-    pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedContent<VersionedData>) {
+    pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedData) {
         self.last_sequence_number += 1;
         self.deltas.push_back((source, delta));
         if self.deltas.len() > options.delta_buffer {
@@ -61,16 +60,11 @@ impl DeltaBuffer {
 
     /// Joins the buffered deltas after sequence number `acknowledged_up_to` into one delta, leaving out the deltas that came from
     /// `recipient`. Returns `None` if no delta remains.
-    fn deltas_since(
-        &self,
-        options: &Options,
-        acknowledged_up_to: u64,
-        recipient: NodeSession,
-    ) -> Option<SharedContent<VersionedData>> {
+    fn deltas_since(&self, options: &Options, acknowledged_up_to: u64, recipient: NodeSession) -> Option<SharedData> {
         let first_index = (acknowledged_up_to - self.highest_discarded()) as usize;
         let mut missing = self.deltas.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
         let first_delta = missing.next()?;
-        // TransferRights a single delta instead of copying it.
+        // Share a single delta instead of copying it.
         let Some(second_delta) = missing.next() else { return Some(first_delta.clone()) };
         let mut merged = VersionedData::clone(first_delta);
         for delta in std::iter::once(second_delta).chain(missing) {
@@ -80,19 +74,13 @@ impl DeltaBuffer {
         Some(SharedContent::new(merged))
     }
 
-    /// Returns `(the neighbour's session, highest sequence number that it has acknowledged)`.
-    fn acknowledged_by(&self, neighbour: NodeId) -> (u32, u64) {
-        self.acknowledged.get(neighbour).copied().unwrap_or_default()
-    }
-
-    /// Garbage-collects the deltas that all neighbours have acknowledged.
     fn discard_acknowledged(&mut self, ctx: &Ctx<'_>) {
         // A neighbour without an entry has not acknowledged anything yet.
         let neighbours = ctx.neighbours();
         if self.acknowledged.len() < neighbours.len() as usize {
             return;
         }
-        let acknowledged_by_all = neighbours.iter().map(|peer| self.acknowledged_by(peer).1).min().unwrap_or(0);
+        let acknowledged_by_all = neighbours.iter().map(|peer| self.acknowledged.get_or_default(peer).1).min().unwrap_or(0);
         while self.highest_discarded() < acknowledged_by_all && self.deltas.pop_front().is_some() {}
     }
 }
@@ -101,7 +89,7 @@ impl Replica {
     /// Sends a neighbour the deltas that it has not acknowledged, joined into one message.
     pub(super) fn send_delta(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let options = ctx.options();
-        let (their_session, acknowledged) = self.deltas.acknowledged_by(to);
+        let (their_session, acknowledged) = self.deltas.acknowledged.get_or_default(to);
         let sessions = Sessions { sender: self.deltas.session, receiver: their_session };
         let up_to = self.deltas.last_sequence_number;
         if acknowledged >= up_to || self.version_vector.is_empty() {
@@ -126,8 +114,7 @@ impl Replica {
         }
     }
 
-    /// Sends the full state to a neighbour that has restarted. Its earlier acknowledgements are void, because it may have lost
-    /// the deltas.
+    /// Sends the full state to a neighbour that has restarted, and may therefore have lost deltas that it had acknowledged.
     pub(super) fn handle_state_request(&mut self, ctx: &mut Ctx<'_>, from: NodeId) {
         self.deltas.acknowledged.insert(from, (0, 0));
         self.send_delta(ctx, from);
@@ -142,14 +129,12 @@ impl Replica {
         sessions: Sessions,
         after: u64,
         up_to: u64,
-        delta: Option<SharedContent<VersionedData>>,
+        delta: Option<SharedData>,
     ) {
         let Sessions { sender: their_session, receiver: our_assumed_session } = sessions;
         let reply_sessions = Sessions { sender: self.deltas.session, receiver: their_session };
-        let received_up_to = match self.deltas.received.get(peer) {
-            Some((session, received_up_to)) if *session == their_session => *received_up_to,
-            _ => 0,
-        };
+        let received = self.deltas.received.get(peer).filter(|(session, _)| *session == their_session);
+        let received_up_to = received.map_or(0, |(_, up_to)| *up_to);
         // The sender omits deltas that came from this replica. If this replica has since restarted, it may have lost them, so a
         // stale session also counts as a gap.
         let has_gap = after > received_up_to || (after > 0 && our_assumed_session != reply_sessions.sender);

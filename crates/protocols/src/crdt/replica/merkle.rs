@@ -4,10 +4,10 @@
 //! are nodes 16n to 16n + 15 of the next level.
 
 use super::super::types::Crdt;
-use super::message::{MerkleNode, MerkleProgress, Message, VersionedData};
+use super::message::{MerkleNode, MerkleProgress, Message, SharedData};
 use super::node::{Ctx, Replica};
 use super::options::Comparison;
-use quorate_engine::{NodeId, SharedContent, Wire};
+use quorate_engine::{NodeId, Wire};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -22,8 +22,7 @@ impl MerkleProgress {
 }
 
 impl Replica {
-    /// Compares a peer's state digest with the local digest. If they differ, starts comparing Merkle trees or sends the full
-    /// state.
+    /// If a peer's state digest differs from the local one, starts comparing Merkle trees or sends the full state.
     pub(super) fn handle_digest(&mut self, ctx: &mut Ctx<'_>, from: NodeId, their_digest: u64) {
         let own_digest = self.state.digest();
         if own_digest == their_digest {
@@ -54,20 +53,16 @@ impl Replica {
         let depth = ctx.options().merkle_depth;
         let tree = self.build_tree(depth);
         let level = progress.level + 1;
-        let differing_children: Vec<u32> = nodes
-            .iter()
-            .flat_map(|node| (node.index * 16..).zip(&node.children))
-            .filter(|(child, digest)| tree[level as usize].get(child).copied().unwrap_or(0) != **digest)
-            .map(|(child, _)| child)
-            .collect();
+        let differs = |(child, digest): &(u32, &u64)| tree[level as usize].get(child).copied().unwrap_or(0) != **digest;
+        let their_children = nodes.iter().flat_map(|node| (node.index * 16..).zip(&node.children));
+        let differing_children: Vec<u32> = their_children.filter(differs).map(|(child, _)| child).collect();
         let progress = progress.reply(level);
         if level == depth || differing_children.is_empty() {
             let leaves = if level == depth { differing_children } else { Vec::new() };
             let pieces = self.pieces_of_leaves(ctx, &leaves);
             return ctx.send(from, Message::Pieces { progress, leaves: Rc::new(leaves), pieces, wants_reply: true });
         }
-        let child_digests = nodes_with_child_digests(&tree, level, &differing_children);
-        ctx.send(from, Message::MerkleNodes(progress, child_digests));
+        ctx.send(from, Message::MerkleNodes(progress, nodes_with_child_digests(&tree, level, &differing_children)));
     }
 
     /// Merges a peer's pieces of the differing leaves, and answers with this replica's pieces if the peer wants them.
@@ -77,7 +72,7 @@ impl Replica {
         from: NodeId,
         progress: MerkleProgress,
         leaves: &Rc<Vec<u32>>,
-        their_pieces: &SharedContent<VersionedData>,
+        their_pieces: &SharedData,
         wants_reply: bool,
     ) {
         if self.state.digest() != progress.receiver_digest {
@@ -90,19 +85,16 @@ impl Replica {
         }
         let (config, depth) = (&ctx.options().config, ctx.options().merkle_depth);
         let state_before = self.state.clone();
-        self.state
-            .merge_pieces(config, &their_pieces.data, &|piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok());
+        self.state.merge_pieces(config, &their_pieces.data, &is_in_leaves(leaves, depth));
         let new_data = self.state.minimal_delta(config, &state_before);
         if new_data.is_some() || !self.version_vector.covers(&their_pieces.version_vector) {
             self.finish_merge(ctx, new_data, &their_pieces.version_vector);
         }
     }
 
-    /// Extracts the pieces of the local state that belong to `leaves`, which must be sorted.
-    fn pieces_of_leaves(&self, ctx: &Ctx<'_>, leaves: &[u32]) -> SharedContent<VersionedData> {
-        let depth = ctx.options().merkle_depth;
-        let data = self.state.extract_pieces(&|piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok());
-        SharedContent::new(VersionedData { data, version_vector: self.version_vector.clone() })
+    /// Extracts the pieces of the local state that belong to `leaves`.
+    fn pieces_of_leaves(&self, ctx: &Ctx<'_>, leaves: &[u32]) -> SharedData {
+        self.with_version(self.state.extract_pieces(&is_in_leaves(leaves, ctx.options().merkle_depth)))
     }
 
     /// Builds the tree of the current state. A leaf's digest is the sum of its pieces' hashes. A parent's digest is the sum of
@@ -133,6 +125,11 @@ fn nodes_with_child_digests(tree: &MerkleTree, level: u32, parents: &[u32]) -> R
     let child_digests =
         |node: u32| std::array::from_fn(|child| next_level.get(&(node * 16 + child as u32)).copied().unwrap_or(0));
     Rc::new(parents.iter().map(|index| MerkleNode { index: *index, children: child_digests(*index) }).collect())
+}
+
+/// Returns a test of whether a piece belongs to one of `leaves`, which must be sorted.
+fn is_in_leaves(leaves: &[u32], depth: u32) -> impl Fn(u64) -> bool {
+    move |piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok()
 }
 
 /// The index of the leaf that holds a piece: the top `4 * depth` bits of the piece's id.

@@ -1,4 +1,4 @@
-//! The messages that CRDT replicas exchange, the records that they log, and the events (facts) that they report to the monitor.
+//! The messages that CRDT replicas exchange, the records that they log, and the facts that they report to the monitor.
 
 use super::super::data::{AnyCrdt, AnyOperation};
 use super::super::types;
@@ -8,10 +8,8 @@ use quorate_derive::{Fact, Message, Wire};
 use quorate_engine::{NodeId, OpId, SharedContent, Sink, Wire};
 use std::rc::Rc;
 
-/// A full or partial state, with the version vector of the operations that it includes.
-///
-/// The version vector exists for the monitor. State and delta replication do not rely on it, so it is not encoded and does not
-/// count towards message sizes.
+/// A full or partial state, with the version vector of the operations that it includes. The version vector exists for the
+/// monitor: state-based and delta-based replication do not rely on it, so it is not encoded and does not count towards sizes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct VersionedData {
     pub data: AnyCrdt,
@@ -20,10 +18,12 @@ pub struct VersionedData {
     pub version_vector: VersionVector,
 }
 
+/// Lets messages, log records and buffers share one copy of a state.
+pub type SharedData = SharedContent<VersionedData>;
+
 /// An operation with its id and its causal dependencies, as sent between replicas.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
-    /// The operation's unique id.
     pub dot: Dot,
     /// The operations that the source replica had already applied. Every replica must apply them before this operation.
     pub causal_past: VersionVector,
@@ -33,15 +33,15 @@ pub struct Envelope {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// The sender's state.
-    Push(SharedContent<VersionedData>),
+    Push(SharedData),
     /// Requests the receiver's state.
     Pull,
     /// The answer to [`Message::Pull`]: the sender's state.
-    PullReply(SharedContent<VersionedData>),
+    PullReply(SharedData),
     /// The sender's state, and a request for the receiver's.
-    PushPull(SharedContent<VersionedData>),
+    PushPull(SharedData),
     /// The answer to [`Message::PushPull`]: the sender's state.
-    PushPullReply(SharedContent<VersionedData>),
+    PushPullReply(SharedData),
     /// The join of the sender's deltas with sequence numbers `after + 1..=up_to`. If `after` is 0, the whole state.
     Delta {
         sessions: Sessions,
@@ -49,7 +49,7 @@ pub enum Message {
         after: u64,
         up_to: u64,
         /// `None` if all of these deltas came from the receiver.
-        delta: Option<SharedContent<VersionedData>>,
+        delta: Option<SharedData>,
     },
     /// Acknowledges the receiver's deltas up to sequence number `up_to`, and requests the later ones.
     Acknowledge { sessions: Sessions, up_to: u64 },
@@ -75,7 +75,7 @@ pub enum Message {
     Pieces {
         progress: MerkleProgress,
         leaves: Rc<Vec<u32>>,
-        pieces: SharedContent<VersionedData>,
+        pieces: SharedData,
         /// Whether the receiver answers with its own pieces.
         wants_reply: bool,
     },
@@ -91,11 +91,9 @@ pub struct Sessions {
     pub receiver: u32,
 }
 
-/// The progress of a level-by-level comparison of two Merkle trees. The comparison is aborted if either replica's state changes,
-/// because it could then miss differences.
+/// The progress of a level-by-level comparison of two Merkle trees. A change of state aborts it, as it could miss differences.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct MerkleProgress {
-    /// The digest of the sender's state.
     pub sender_digest: u64,
     /// The digest of the receiver's state when the comparison began.
     pub receiver_digest: u64,
@@ -107,7 +105,6 @@ pub struct MerkleProgress {
 pub struct MerkleNode {
     /// The node's index in its level.
     pub index: u32,
-    /// The digests of the node's children.
     pub children: [u64; 16],
 }
 
@@ -119,7 +116,7 @@ pub enum Record {
     /// An operation received from another replica.
     ReceivedOperation(Rc<Envelope>),
     /// The new part of a state or delta received from another replica.
-    MergedState(SharedContent<VersionedData>),
+    MergedState(SharedData),
     /// Starts a *generation*: the replica takes a new id, under which it numbers its operations from 1 again. Every intact log
     /// begins with this record. If it is missing, the start of the log was lost and recovery ignores all records.
     Generation {
@@ -155,15 +152,9 @@ pub enum Fact {
     /// [`Fact::TookEffect`], this is the first report of the operation.
     #[fact(unnamed, unkept)]
     Replayed(Rc<Envelope>, Option<OpId>),
-    /// A replica's state changed.
+    /// A replica's state changed. The hash and the count identify the set of operations that the state includes.
     #[fact(unnamed, unkept)]
-    StateChanged {
-        /// A hash of the version vector, which identifies the set of included operations.
-        version_vector_hash: u64,
-        /// The number of included operations.
-        operation_count: u64,
-        digest: u64,
-    },
+    StateChanged { version_vector_hash: u64, operation_count: u64, digest: u64 },
     /// A replica answered a read.
     #[fact(unkept)]
     Read {
@@ -181,8 +172,7 @@ pub enum Fact {
     /// A replica refused a request.
     #[fact(unkept)]
     Refused(&'static str),
-    /// A replica prepared a text edit, which is not durable yet. Contains the changes by position, or `None` if the text is too
-    /// long to be checked.
+    /// A replica prepared a text edit, which is not durable yet. The changes by position are `None` if the text is too long.
     #[fact(unnamed, unkept)]
     EditPrepared(Dot, Option<Rc<Vec<Change>>>),
     /// The text that a replica displays after a change or a restart.

@@ -3,11 +3,11 @@
 //!
 //! | papers | here |
 //! |---|---|
-//! | Shapiro et al. 2011, §2.1: update, then send the state; on receipt, merge | [`Replication::State`], `states.rs` |
-//! | Almeida et al. 2018, algorithm 2: delta-intervals, acknowledgements, causal delta-merging | [`Replication::Delta`], `deltas.rs` |
+//! | Shapiro et al. 2011, §2.1: update, then send the state; on receipt, merge | `states.rs` |
+//! | Almeida et al. 2018, algorithm 2: delta-intervals, acknowledgements, causal delta-merging | `deltas.rs` |
 //! | Enes et al. 2019, §4: avoid back-propagation, remove redundant state | `deltas.rs`, [`Crdt::minimal_delta`](super::types::Crdt::minimal_delta) |
-//! | Shapiro et al. 2011, §2.2: prepare and effect, with exactly-once causal delivery | [`Replication::Operation`], `operations.rs` |
-//! | Demers et al. 1987, §1.3: anti-entropy by state or checksum | [`Dissemination::AntiEntropy`] |
+//! | Shapiro et al. 2011, §2.2: prepare and effect, with exactly-once causal delivery | `operations.rs` |
+//! | Demers et al. 1987, §1.3: anti-entropy by state or checksum | [`options::Dissemination::AntiEntropy`] |
 //! | DeCandia et al. 2007, §4.7: anti-entropy with Merkle trees, as in Dynamo | `merkle.rs` |
 //!
 //! A replica executes client operations one at a time, and propagates an operation only after it is durable. Data received from
@@ -26,5 +26,3 @@ pub(super) mod texts;
 mod writes;
 
 pub use node::Replica;
-#[allow(unused_imports, reason = "used by the links in the module documentation")]
-use options::{Dissemination, Replication};

@@ -1,21 +1,21 @@
 //! The replica actor: serves client requests, recovers from its log, and contacts peers in periodic gossip rounds. The sibling
-//! modules implement state-based, delta-based and operation-based replication.
+//! modules implement the replication styles. A *recorded session* is a real trace of text edits that a scenario replays.
 
 use super::super::data::{AnyCrdt, CrdtKind};
 use super::super::mistakes::Mistake;
 use super::super::monitor::CrdtMonitor;
-use super::super::types::dot::{Dot, Origin, VersionVector};
-use super::super::types::{self, Clock, Crdt, Value};
+use super::super::types::{self, Clock, Crdt, Dot, Origin, Value, VersionVector};
 use super::deltas::DeltaBuffer;
-use super::message::{Fact, Message, Record, Request, Response, VersionedData};
+use super::message::{Fact, Message, Record, Request, Response, SharedData};
 use super::operations::OperationBuffer;
 use super::options::{Comparison, Dissemination, Options, Replication};
+use super::texts::ShownAfter;
 use super::writes::PendingWrite;
 use crate::epidemic::gossip::message::Tick;
 use crate::epidemic::gossip::options::{Mode, Reply};
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, Wire};
+use quorate_engine::{Actor, Context, NodeId, OpId, Wire};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -24,27 +24,24 @@ pub(super) type Ctx<'a> = Context<'a, Replica>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
     pub(in crate::crdt) state: AnyCrdt,
-    /// The operations that `state` includes. State and delta replication track them mainly for the monitor (see
-    /// [`VersionedData`]).
+    /// The operations that `state` includes. State-based and delta-based replication need this mainly for the monitor.
     pub(in crate::crdt) version_vector: VersionVector,
     /// The id under which this replica numbers its operations: its node and its generation, which changes when the log is lost.
     pub(in crate::crdt) origin: Origin,
-    /// The number of records appended to the log.
     pub(super) record_count: u64,
     /// A cached snapshot of the current state that outgoing messages share. Every change of the state invalidates it.
-    pub(super) snapshot: Option<SharedContent<VersionedData>>,
+    pub(super) snapshot: Option<SharedData>,
     /// The snapshot taken at the start of the latest round. Kept only with [`Reply::RoundStart`].
-    pub(super) round_start_snapshot: Option<SharedContent<VersionedData>>,
+    pub(super) round_start_snapshot: Option<SharedData>,
     /// The local operation whose log record is being synced. There is at most one.
     pub(super) pending_write: Option<Box<PendingWrite>>,
     /// Client requests that have not started yet. When replaying a recorded editing session, they are sorted in recording order.
     pub(super) waiting_requests: VecDeque<(OpId, Request)>,
-    /// Recorded sessions only: whether the request for the next edit was already missing in the previous round.
+    /// Recorded sessions only: the client request for the next edit had not arrived by the previous round.
     was_request_missing: bool,
     /// Recorded sessions only: for each author, the number of edits that `state` is known to include.
     pub(super) included_edit_counts: Vec<u32>,
-    /// Messages that arrived while a local operation was being synced. They are deferred so that the operation is applied to the
-    /// same state on which it was prepared.
+    /// Messages that wait for `pending_write`, so that the operation is applied to the same state on which it was prepared.
     deferred_messages: VecDeque<(NodeId, Message)>,
     pub(super) deltas: DeltaBuffer,
     pub(super) operations: OperationBuffer,
@@ -57,8 +54,7 @@ impl Replica {
         ctx.append(record);
     }
 
-    /// Adds an operation to the version vector, and tells the simulator's convergence tracker that this replica has the
-    /// operation.
+    /// Adds an operation to the version vector, and tells the simulator's convergence tracker that this replica has it.
     pub(super) fn mark_applied(&mut self, ctx: &mut Ctx<'_>, dot: Dot) {
         self.version_vector.extend_to(dot);
         ctx.report_applied(dot.to_update_id());
@@ -86,22 +82,25 @@ impl Replica {
             operation_count: self.version_vector.operation_count(),
             digest,
         });
-        self.report_text(ctx, false);
+        self.report_shown_text(ctx, ShownAfter::Change);
+    }
+
+    pub(super) fn shared_vector(&self) -> Rc<VersionVector> {
+        Rc::new(self.version_vector.clone())
     }
 
     /// Starts this round's exchange with one peer.
     fn exchange_with(&mut self, ctx: &mut Ctx<'_>, peer: NodeId) {
         let options = ctx.options();
         match (options.replication, options.dissemination) {
-            (Replication::Operation, _) => self.send_version_vector(ctx, peer, true),
+            (Replication::Operation, _) => {
+                ctx.send(peer, Message::VersionVector { vector: self.shared_vector(), wants_reply: true })
+            }
             (Replication::Delta, _) => self.send_delta(ctx, peer),
             (Replication::State, Dissemination::AntiEntropy) if options.comparison != Comparison::Full => {
                 ctx.send(peer, Message::Digest(self.state.digest()));
             }
-            (Replication::State, Dissemination::Direct) => {
-                let state = self.snapshot();
-                ctx.send(peer, Message::Push(state));
-            }
+            (Replication::State, Dissemination::Direct) => ctx.send(peer, Message::Push(self.snapshot())),
             (Replication::State, _) => match options.rounds.mode {
                 Mode::Push if self.version_vector.is_empty() => {} // there is nothing to push
                 Mode::Push => ctx.send(peer, Message::Push(self.snapshot())),
@@ -110,193 +109,18 @@ impl Replica {
             },
         }
     }
-}
 
-impl Actor for Replica {
-    type Options = Options;
-    type Message = Message;
-    type Timer = Tick;
-    type Record = Record;
-    type Fact = Fact;
-    type Request = Request;
-    type Response = Response;
-    type Monitor = CrdtMonitor;
-
-    fn summary(&self) -> StateSummary {
-        let (name, value) = match &self.state {
-            AnyCrdt::Counter(counter) if counter.sum() < 0 => ("below zero", counter.sum().unsigned_abs()),
-            AnyCrdt::Counter(counter) => ("value", counter.sum().unsigned_abs()),
-            AnyCrdt::GrowSet(set) => ("elements", set.len() as u64),
-            _ => ("", 0),
-        };
-        StateSummary {
-            role: "",
-            is_highlighted: false,
-            values: [(name, value), ("operations", self.version_vector.operation_count()), ("", 0)],
-        }
-    }
-
-    fn new(node: NodeId, _: u32, options: &Options) -> Replica {
-        Replica {
-            state: AnyCrdt::new(options.kind),
-            version_vector: VersionVector::default(),
-            origin: Origin { node, generation: 0 },
-            record_count: 0,
-            snapshot: None,
-            round_start_snapshot: None,
-            pending_write: None,
-            waiting_requests: VecDeque::new(),
-            was_request_missing: false,
-            included_edit_counts: Vec::new(),
-            deferred_messages: VecDeque::new(),
-            deltas: DeltaBuffer::default(),
-            operations: OperationBuffer::default(),
-        }
-    }
-
-    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
-        let options = ctx.options();
-        self.record_count = records.len() as u64;
-        let replayed_records = replayable_records(records);
-        for record in replayed_records {
-            self.replay_record(ctx, record);
-        }
-        let is_log_complete = !replayed_records.is_empty() && ctx.damage().is_none() && !ctx.disk_is_new();
-        if !is_log_complete {
-            // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. When replaying a
-            // recorded editing session it stays in generation 0, because recorded edits have fixed ids.
-            let keeps_generation = options.recording.is_some() || options.config.mistake == Some(Mistake::ActorIdReuse);
-            self.origin.generation = if keeps_generation { 0 } else { ctx.restarts() as u8 };
-            let (number, continues_log) = (self.origin.generation, !replayed_records.is_empty());
-            self.append(ctx, Record::Generation { number, continues_log });
-        }
-        self.report_text(ctx, true);
-        self.publish_state(ctx);
-        if options.replication == Replication::Delta {
-            self.deltas = DeltaBuffer::start_session(ctx, ctx.restarts() > 0);
-        }
-        if options.rounds.reply == Reply::RoundStart {
-            self.round_start_snapshot = Some(self.snapshot());
-        }
-        options.rounds.schedule_first(ctx);
-        if let Some(recording) = options.recording.as_ref().filter(|_| ctx.restarts() > 0) {
-            self.requeue_remaining_edits(ctx, recording);
-        }
-    }
-
-    fn timer(&mut self, ctx: &mut Ctx<'_>, _: Tick) {
-        let options = ctx.options();
-        let rounds = &options.rounds;
-        if rounds.reply == Reply::RoundStart {
-            self.round_start_snapshot = Some(self.snapshot());
-        }
-        if options.replication == Replication::Delta {
-            self.request_missing_state(ctx);
-        }
-        if options.kind == CrdtKind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
-            // Rebalance the rights of a bounded counter. No client is waiting for this operation, so a refusal can be ignored.
-            let _ = self.start_operation(ctx, None, &types::Request::TransferRights);
-        }
-        if let Some(recording) = &options.recording {
-            let next_request_id = self.next_recorded_edit(ctx).map(|next| next.request_id);
-            let is_request_missing = self.pending_write.is_none()
-                && next_request_id.is_some()
-                && next_request_id != self.waiting_requests.front().map(|(queued, _)| *queued);
-            // The request may still be in flight, so treat it as lost only if it is missing in two consecutive rounds.
-            if std::mem::replace(&mut self.was_request_missing, is_request_missing) && is_request_missing {
-                self.requeue_remaining_edits(ctx, recording);
-            }
-        }
-        // Direct dissemination has already broadcast every update, so rounds only repair losses. Any peer can supply lost
-        // operations, so one peer per round is enough. States and deltas are resent to all neighbours.
-        let fanout = match (options.dissemination, options.replication) {
-            (Dissemination::Direct, Replication::Operation) => 1,
-            (Dissemination::Direct, _) => usize::MAX,
-            _ => rounds.fanout,
-        };
-        rounds.contact_peers(ctx, fanout, |ctx, peer| self.exchange_with(ctx, peer));
-        ctx.set_timer(Tick, rounds.interval);
-    }
-
-    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
-        match self.pending_write {
-            Some(_) => self.deferred_messages.push_back((from, message)),
-            None => {
-                self.handle_message(ctx, from, message);
-                // The message may have delivered operations that a recorded edit was waiting for.
-                if !self.waiting_requests.is_empty() {
-                    self.make_progress(ctx);
-                }
-            }
-        }
-    }
-
-    fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
-        let Some(PendingWrite { request_id, envelope, .. }) =
-            self.pending_write.take_if(|write| write.required_records <= durable_count).map(|write| *write)
-        else {
-            return;
-        };
-        self.complete_operation(ctx, request_id, envelope);
-        while self.pending_write.is_none() {
-            let Some((from, message)) = self.deferred_messages.pop_front() else { break };
-            self.handle_message(ctx, from, message);
-        }
-        self.make_progress(ctx);
-    }
-
-    fn request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request) {
-        if let types::Request::Read { key } = request.data_request {
-            let value = self.state.read(&ctx.options().config, key);
-            ctx.fact(Fact::Read { key, value: value.clone(), version_vector: Rc::new(self.version_vector.clone()) });
-            return ctx.reply(request_id, Response::Value(value));
-        }
-        match request.seen_counts {
-            Some(_) => self.queue_recorded_request(request_id, request),
-            None => self.waiting_requests.push_back((request_id, request)),
-        }
-        self.make_progress(ctx);
-    }
-
-    fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {
-        let Response::Value(result) = response else { return None };
-        let types::Request::Read { key } = request.data_request else { return None };
-        match result {
-            Value::Register(value) => value.map(|value| (key, value)),
-            Value::Siblings(values) => values.last().map(|value| (key, *value)),
-            _ => None,
-        }
-    }
-
-    /// Replication is asynchronous, so an acknowledged operation can be lost together with its replica's disk.
-    fn update_guarantee(_: &Options) -> UpdateGuarantee {
-        UpdateGuarantee::Surviving
-    }
-
-    fn replica_digest(&self) -> Option<u64> {
-        Some(self.state.recompute_digest())
-    }
-
-    fn reads_clocks(options: &Options) -> bool {
-        options.config.clock != Clock::Lamport
-    }
-}
-
-impl Replica {
     /// Dispatches a message. Must not be called while a local operation is being synced.
     fn handle_message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        let options = ctx.options();
         match message {
             Message::Push(their_state) | Message::PullReply(their_state) | Message::PushPullReply(their_state) => {
                 self.merge_received(ctx, from, &their_state);
             }
-            Message::Pull => {
-                let state = self.snapshot_for_reply(ctx);
-                ctx.send(from, Message::PullReply(state));
-            }
+            Message::Pull => ctx.send(from, Message::PullReply(self.snapshot_for_reply(options))),
             Message::PushPull(their_state) => {
                 self.merge_received(ctx, from, &their_state);
-                let state = self.snapshot_for_reply(ctx);
-                ctx.send(from, Message::PushPullReply(state));
+                ctx.send(from, Message::PushPullReply(self.snapshot_for_reply(options)));
             }
             Message::Delta { sessions, after, up_to, delta } => self.handle_delta(ctx, from, sessions, after, up_to, delta),
             Message::Acknowledge { sessions, up_to } => self.handle_acknowledge(ctx, from, sessions, up_to),
@@ -311,7 +135,6 @@ impl Replica {
         }
     }
 
-    /// Applies a log record after a restart.
     fn replay_record(&mut self, ctx: &mut Ctx<'_>, record: &Record) {
         let config = &ctx.options().config;
         let envelope = match record {
@@ -335,6 +158,165 @@ impl Replica {
         if ctx.options().replication == Replication::Operation {
             self.operations.delivered.insert(envelope.dot, Rc::clone(envelope));
         }
+    }
+}
+
+impl Actor for Replica {
+    type Options = Options;
+    type Message = Message;
+    type Timer = Tick;
+    type Record = Record;
+    type Fact = Fact;
+    type Request = Request;
+    type Response = Response;
+    type Monitor = CrdtMonitor;
+
+    fn summary(&self) -> StateSummary {
+        let (name, value) = match &self.state {
+            AnyCrdt::Counter(counter) if counter.sum() < 0 => ("below zero", counter.sum().unsigned_abs()),
+            AnyCrdt::Counter(counter) => ("value", counter.sum().unsigned_abs()),
+            AnyCrdt::GrowSet(set) => ("elements", set.len() as u64),
+            _ => ("", 0),
+        };
+        let values = [(name, value), ("operations", self.version_vector.operation_count()), ("", 0)];
+        StateSummary { role: "", is_highlighted: false, values }
+    }
+
+    fn new(node: NodeId, _: u32, options: &Options) -> Replica {
+        Replica {
+            state: AnyCrdt::new(options.kind),
+            version_vector: VersionVector::default(),
+            origin: Origin::initial(node),
+            record_count: 0,
+            snapshot: None,
+            round_start_snapshot: None,
+            pending_write: None,
+            waiting_requests: VecDeque::new(),
+            was_request_missing: false,
+            included_edit_counts: Vec::new(),
+            deferred_messages: VecDeque::new(),
+            deltas: DeltaBuffer::default(),
+            operations: OperationBuffer::default(),
+        }
+    }
+
+    fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+        let options = ctx.options();
+        self.record_count = records.len() as u64;
+        let replayed_records = replayable_records(records);
+        replayed_records.iter().for_each(|record| self.replay_record(ctx, record));
+        let is_log_complete = !replayed_records.is_empty() && ctx.damage().is_none() && !ctx.disk_is_new();
+        if !is_log_complete {
+            // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. When replaying a
+            // recorded editing session it stays in generation 0, because recorded edits have fixed ids.
+            let keeps_generation = options.recording.is_some() || options.config.mistake == Some(Mistake::ActorIdReuse);
+            self.origin.generation = if keeps_generation { 0 } else { ctx.restarts() as u8 };
+            let (number, continues_log) = (self.origin.generation, !replayed_records.is_empty());
+            self.append(ctx, Record::Generation { number, continues_log });
+        }
+        self.report_shown_text(ctx, ShownAfter::Restart);
+        self.publish_state(ctx);
+        if options.replication == Replication::Delta {
+            self.deltas = DeltaBuffer::start_session(ctx);
+        }
+        if options.rounds.reply == Reply::RoundStart {
+            self.round_start_snapshot = Some(self.snapshot());
+        }
+        options.rounds.schedule_first(ctx);
+        if let Some(recording) = options.recording.as_ref().filter(|_| ctx.restarts() > 0) {
+            self.requeue_remaining_edits(ctx, recording);
+        }
+    }
+
+    fn timer(&mut self, ctx: &mut Ctx<'_>, _: Tick) {
+        let options = ctx.options();
+        let rounds = &options.rounds;
+        if rounds.reply == Reply::RoundStart {
+            self.round_start_snapshot = Some(self.snapshot());
+        }
+        if options.replication == Replication::Delta {
+            self.request_missing_state(ctx);
+        }
+        if options.kind == CrdtKind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
+            // Rebalance the rights of a bounded counter. No client is waiting for this operation, so a refusal can be ignored.
+            let _ = self.start_write(ctx, None, &types::Request::TransferRights);
+        }
+        if let Some(recording) = &options.recording {
+            let next_request_id = self.next_recorded_edit(ctx).map(|next| next.request_id);
+            let is_request_missing = self.pending_write.is_none()
+                && next_request_id.is_some()
+                && next_request_id != self.waiting_requests.front().map(|(queued, _)| *queued);
+            // The request may still be in flight, so treat it as lost only if it is missing in two consecutive rounds.
+            if std::mem::replace(&mut self.was_request_missing, is_request_missing) && is_request_missing {
+                self.requeue_remaining_edits(ctx, recording);
+            }
+        }
+        // Direct dissemination has already broadcast every update, so rounds only repair losses. Any peer can supply lost
+        // operations, so one peer per round is enough. States and deltas are resent to all neighbours.
+        let fanout = match (options.dissemination, options.replication) {
+            (Dissemination::Direct, Replication::Operation) => 1,
+            (Dissemination::Direct, _) => usize::MAX,
+            _ => rounds.fanout,
+        };
+        rounds.contact_peers(ctx, fanout, |ctx, peer| self.exchange_with(ctx, peer));
+        ctx.set_timer(Tick, rounds.interval);
+    }
+
+    fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        if self.pending_write.is_some() {
+            return self.deferred_messages.push_back((from, message));
+        }
+        self.handle_message(ctx, from, message);
+        // The message may have delivered operations that a recorded edit was waiting for.
+        if !self.waiting_requests.is_empty() {
+            self.make_progress(ctx);
+        }
+    }
+
+    fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
+        let Some(write) = self.pending_write.take_if(|write| write.required_records <= durable_count) else { return };
+        self.complete_write(ctx, write.request_id, write.envelope);
+        while self.pending_write.is_none() {
+            let Some((from, message)) = self.deferred_messages.pop_front() else { break };
+            self.handle_message(ctx, from, message);
+        }
+        self.make_progress(ctx);
+    }
+
+    fn request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request) {
+        if let types::Request::Read { key } = request.data_request {
+            let value = self.state.read(&ctx.options().config, key);
+            ctx.fact(Fact::Read { key, value: value.clone(), version_vector: self.shared_vector() });
+            return ctx.reply(request_id, Response::Value(value));
+        }
+        let is_recorded_edit = request.seen_counts.is_some();
+        if is_recorded_edit {
+            self.queue_recorded_request(request_id, request);
+        } else {
+            self.waiting_requests.push_back((request_id, request));
+        }
+        self.make_progress(ctx);
+    }
+
+    fn observed_value(request: &Request, response: &Response) -> Option<(u32, u64)> {
+        match (&request.data_request, response) {
+            (types::Request::Read { key }, Response::Value(Value::Register(value))) => Some((*key, (*value)?)),
+            (types::Request::Read { key }, Response::Value(Value::Siblings(values))) => Some((*key, *values.last()?)),
+            _ => None,
+        }
+    }
+
+    /// Replication is asynchronous, so an acknowledged operation can be lost together with its replica's disk.
+    fn update_guarantee(_: &Options) -> UpdateGuarantee {
+        UpdateGuarantee::Surviving
+    }
+
+    fn replica_digest(&self) -> Option<u64> {
+        Some(self.state.recompute_digest())
+    }
+
+    fn reads_clocks(options: &Options) -> bool {
+        options.config.clock != Clock::Lamport
     }
 }
 

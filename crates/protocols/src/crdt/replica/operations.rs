@@ -1,12 +1,11 @@
 //! Operation-based replication by causal broadcast (Birman, Schiper and Stephenson 1991, with version vectors). Each operation is
 //! delivered exactly once, after all of its causal dependencies. Replicas detect lost operations by exchanging version vectors in
-//! every round, so they need no per-peer state. A *dot* is the unique id of an operation.
+//! every round, so they need no per-peer state.
 //!
 //! Operations are kept forever, because a replica that lost its disk needs all of them.
 
 use super::super::mistakes::Mistake;
-use super::super::types::Crdt;
-use super::super::types::dot::{Dot, VersionVector};
+use super::super::types::{Crdt, Dot, VersionVector};
 use super::message::{Envelope, Message, Record};
 use super::node::{Ctx, Replica};
 use super::recording::RecordedEdit;
@@ -26,13 +25,11 @@ impl Replica {
     /// Buffers received operations, drops duplicates, and delivers whatever has become causally ready.
     pub(super) fn handle_operations(&mut self, ctx: &mut Ctx<'_>, envelopes: &[Rc<Envelope>]) {
         for envelope in envelopes {
-            if self.version_vector.contains(envelope.dot) {
-                if ctx.options().config.mistake == Some(Mistake::ApplyTwice) {
-                    self.state.apply(&ctx.options().config, envelope.dot, &envelope.operation);
-                    self.publish_state(ctx);
-                }
-            } else {
+            if !self.version_vector.contains(envelope.dot) {
                 self.operations.pending.insert(envelope.dot, Rc::clone(envelope));
+            } else if ctx.options().config.mistake == Some(Mistake::ApplyTwice) {
+                self.state.apply(&ctx.options().config, envelope.dot, &envelope.operation);
+                self.publish_state(ctx);
             }
         }
         self.make_progress(ctx);
@@ -76,31 +73,20 @@ impl Replica {
         None
     }
 
-    /// Sends our version vector to a peer, which responds with the operations that we lack.
-    pub(super) fn send_version_vector(&self, ctx: &mut Ctx<'_>, to: NodeId, wants_reply: bool) {
-        ctx.send(to, Message::VersionVector { vector: Rc::new(self.version_vector.clone()), wants_reply });
-    }
-
     /// Sends a peer the operations that its version vector lacks. If `wants_reply` is set and the peer has operations that we
     /// lack, also sends our version vector, so that the peer responds in the same way.
-    pub(super) fn handle_version_vector(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        from: NodeId,
-        their_vector: &VersionVector,
-        wants_reply: bool,
-    ) {
+    pub(super) fn handle_version_vector(&self, ctx: &mut Ctx<'_>, from: NodeId, theirs: &VersionVector, wants_reply: bool) {
         let delivered = &self.operations.delivered;
         let missing = self.version_vector.iter().flat_map(|(origin, count)| {
-            let first_missing = their_vector.count(origin) + 1;
+            let first_missing = theirs.count(origin) + 1;
             (first_missing <= count).then(|| delivered.range(origin.dot(first_missing)..=origin.dot(count))).into_iter().flatten()
         });
         let missing: Vec<Rc<Envelope>> = missing.map(|(_, envelope)| Rc::clone(envelope)).collect();
         if !missing.is_empty() {
             ctx.send(from, Message::Operations(Rc::new(missing)));
         }
-        if wants_reply && !self.version_vector.covers(their_vector) {
-            self.send_version_vector(ctx, from, false);
+        if wants_reply && !self.version_vector.covers(theirs) {
+            ctx.send(from, Message::VersionVector { vector: self.shared_vector(), wants_reply: false });
         }
     }
 }

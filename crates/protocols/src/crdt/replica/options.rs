@@ -31,7 +31,6 @@ pub struct Options {
     pub delta_buffer: usize,
     #[option(group)]
     pub config: CrdtConfig,
-    /// The data type.
     #[option(computed, default = CrdtKind::Counter)]
     pub kind: CrdtKind,
     /// Text only: the recorded session that the clients replay.
@@ -71,9 +70,6 @@ pub enum Comparison {
 
 impl Options {
     /// Parses the options of the protocol that replicates the data type `kind`.
-    ///
-    /// # Errors
-    /// Fails if the options are incompatible with each other.
     pub(crate) fn for_type(kind: CrdtKind, job: &Job<'_>) -> Result<Options, OptionError> {
         // Each protocol exposes only some of the options. The rest keep their defaults.
         let mut values = Values::defaults(Options::FIELDS);
@@ -83,7 +79,7 @@ impl Options {
         options.config.apply_clock_mistake();
         options.kind = options.config.select_representation(kind);
         if kind == CrdtKind::Text {
-            options.recording = Recording::from_workload(job.workload, &options.config, options.replication);
+            options.recording = Recording::from_workload(job.workload, &options);
         }
         Ok(options)
     }
@@ -93,7 +89,6 @@ impl Options {
         if self.kind == CrdtKind::Bounded { self.config.initial_sum() } else { 0 }
     }
 
-    /// Rejects incompatible combinations of options.
     fn check_combination(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         let (field, message) = match (self.replication, self.dissemination) {
             (Replication::Delta, Dissemination::AntiEntropy) => (

@@ -1,5 +1,4 @@
-//! Replays a recorded collaborative editing session. Each author of the recording works at one replica, and every edit must apply
-//! to exactly the text that its author saw.
+//! Replays a recorded editing session. Each author works at one replica, and each edit must apply to the text its author saw.
 //!
 //! - With operation-based replication, a replica holds back the operations that its author had not yet seen. The replica's text
 //!   then equals the recorded one, so each edit can be prepared (turned into an operation) during the run.
@@ -9,12 +8,11 @@
 //! Edits depend only on the recording, so a replica that lost its disk repeats the same edits with the same ids (dots).
 
 use super::super::data::{AnyCrdt, AnyOperation};
-use super::super::types::dot::{Dot, Origin, VersionVector};
 use super::super::types::text::{Change, Text};
-use super::super::types::{self, Crdt, CrdtConfig, PrepareContext, TextEdit};
+use super::super::types::{self, Crdt, CrdtConfig, Dot, Origin, PrepareContext, PrepareResult, TextEdit, VersionVector};
 use super::message::{Envelope, Request, Response};
 use super::node::{Ctx, Replica};
-use super::options::Replication;
+use super::options::{Options, Replication};
 use crate::registry::{ClientOperation, ScheduledOperation};
 use quorate_engine::{NodeId, OpId};
 use std::rc::Rc;
@@ -29,7 +27,6 @@ pub struct Recording {
 
 #[derive(Debug)]
 pub struct RecordedEdit {
-    /// The id of the client request for this edit.
     pub request_id: OpId,
     pub dot: Dot,
     /// The insertions and deletions that make up the edit, in order.
@@ -37,26 +34,22 @@ pub struct RecordedEdit {
     /// A version vector indexed by author: how many edits of each author this edit's author had seen.
     seen_counts: Rc<Vec<u32>>,
     /// The operation prepared before the run, or the reason why the edit is invalid. `None` if it is prepared during the run.
-    prepared: Option<Result<Rc<Envelope>, &'static str>>,
+    prepared: Option<PrepareResult<Rc<Envelope>>>,
 }
 
 /// A step in the reconstruction of an author's text.
 pub(crate) enum ReplayStep<'a> {
     /// The author has received another author's edit.
     Received(Dot),
-    /// The author is about to make an edit.
     BeforeEdit(&'a RecordedEdit),
-    /// The author has made the edit.
     AfterEdit,
 }
 
+type ReplayVisitor<'a> = dyn FnMut(NodeId, ReplayStep<'_>, &Text) + 'a;
+
 impl Recording {
     /// Extracts the recording from the clients' requests. Returns `None` if the workload has no recorded edits.
-    pub(crate) fn from_workload(
-        workload: &[ScheduledOperation],
-        config: &CrdtConfig,
-        replication: Replication,
-    ) -> Option<Rc<Recording>> {
+    pub(crate) fn from_workload(workload: &[ScheduledOperation], options: &Options) -> Option<Rc<Recording>> {
         let mut recording = Recording { edits: Vec::new(), edits_by_author: Vec::new() };
         for (scheduled, operation_index) in workload.iter().zip(0..) {
             let ClientOperation::Edit { edits, required_version: Some(seen_counts) } = &scheduled.ask else { continue };
@@ -66,7 +59,7 @@ impl Recording {
             author_edits.push(recording.edits.len());
             recording.edits.push(RecordedEdit {
                 request_id: OpId(operation_index),
-                dot: Origin { node: scheduled.to, generation: 0 }.dot(author_edits.len() as u32),
+                dot: Origin::initial(scheduled.to).dot(author_edits.len() as u32),
                 text_edits: edits.clone(),
                 seen_counts: Rc::new(seen_counts.clone()),
                 prepared: None,
@@ -75,8 +68,8 @@ impl Recording {
         if recording.edits.is_empty() {
             return None;
         }
-        if replication != Replication::Operation {
-            let changes = recording.replay_offline(config, &mut |_, _, _| {});
+        if options.replication != Replication::Operation {
+            let changes = recording.replay_offline(&options.config, &mut |_, _, _| {});
             for (edit, change) in recording.edits.iter_mut().zip(changes) {
                 edit.prepared = Some(change.map(|change| Rc::new(edit.to_envelope(change))));
             }
@@ -101,22 +94,17 @@ impl Recording {
 
     /// Replays the session offline with one text per author, calling `visit` with the author and that author's text at each step.
     /// Returns each edit's operation, or the reason why the edit is invalid.
-    pub(crate) fn replay_offline(
-        &self,
-        config: &CrdtConfig,
-        visit: &mut dyn FnMut(NodeId, ReplayStep<'_>, &Text),
-    ) -> Vec<Result<Change, &'static str>> {
+    pub(crate) fn replay_offline(&self, config: &CrdtConfig, visit: &mut ReplayVisitor<'_>) -> Vec<PrepareResult<Change>> {
         // For each author: (the author's text, number of edits received from each author).
         let mut texts = vec![(Text::default(), vec![0_u32; self.edits_by_author.len()]); self.edits_by_author.len()];
-        let mut changes: Vec<Result<Change, &'static str>> = Vec::with_capacity(self.edits.len());
+        let mut changes: Vec<PrepareResult<Change>> = Vec::with_capacity(self.edits.len());
         for edit in &self.edits {
             let author = edit.dot.origin.node;
             let (text, received_counts) = &mut texts[author.index()];
             // Deliver the edits that the author had seen and has not received yet, in recording order.
             let mut edits_to_deliver: Vec<usize> = Vec::new();
-            for ((author_edits, received_count), seen_count) in
-                self.edits_by_author.iter().zip(received_counts.iter_mut()).zip(edit.seen_counts.iter())
-            {
+            let counts = received_counts.iter_mut().zip(edit.seen_counts.iter());
+            for (author_edits, (received_count, seen_count)) in self.edits_by_author.iter().zip(counts) {
                 edits_to_deliver.extend(author_edits.get(*received_count as usize..*seen_count as usize).unwrap_or_default());
                 *received_count = (*received_count).max(*seen_count);
             }
@@ -150,7 +138,7 @@ impl RecordedEdit {
     fn to_envelope(&self, change: Change) -> Envelope {
         let mut causal_past = VersionVector::default();
         for (node, count) in (0..).map(NodeId).zip(self.seen_counts.iter()).filter(|(_, count)| **count > 0) {
-            causal_past.extend_to(Origin { node, generation: 0 }.dot(*count));
+            causal_past.extend_to(Origin::initial(node).dot(*count));
         }
         Envelope { dot: self.dot, causal_past, operation: AnyOperation::Text(change) }
     }
@@ -175,26 +163,24 @@ impl Replica {
         ctx.options().recording.as_deref()?.remaining_edits(origin.node, self.version_vector.count(origin)).next()
     }
 
-    /// The number of recorded edits that this replica's state lacks.
     pub(crate) fn missing_edit_count(&self, recording: &Recording) -> usize {
-        let is_included = |edit: &&RecordedEdit| match edit.prepared {
-            Some(_) => edit.is_included_in(&self.state),
-            None => self.version_vector.contains(edit.dot),
+        let is_missing = |edit: &&RecordedEdit| match edit.prepared {
+            Some(_) => !edit.is_included_in(&self.state),
+            None => !self.version_vector.contains(edit.dot),
         };
-        recording.edits.len() - recording.edits.iter().filter(is_included).count()
+        recording.edits.iter().filter(is_missing).count()
     }
 
     /// Whether this replica has all edits that the author of `edit` had seen. If `edit` is prepared during the run, the replica
     /// must have exactly those edits and no others. Progress is cached in `included_edit_counts`.
     fn has_caught_up_with_author(&mut self, recording: &Recording, edit: &RecordedEdit) -> bool {
         if edit.prepared.is_none() {
-            let count = |node| self.version_vector.count(Origin { node, generation: 0 });
+            let count = |node| self.version_vector.count(Origin::initial(node));
             return (0..).map(NodeId).zip(edit.seen_counts.iter()).all(|(node, seen_count)| count(node) == *seen_count);
         }
         self.included_edit_counts.resize(recording.edits_by_author.len(), 0);
-        for ((author_edits, included_count), seen_count) in
-            recording.edits_by_author.iter().zip(&mut self.included_edit_counts).zip(edit.seen_counts.iter())
-        {
+        let counts = self.included_edit_counts.iter_mut().zip(edit.seen_counts.iter());
+        for (author_edits, (included_count, seen_count)) in recording.edits_by_author.iter().zip(counts) {
             while *included_count < *seen_count {
                 if !recording.edits[author_edits[*included_count as usize]].is_included_in(&self.state) {
                     return false;
@@ -205,8 +191,7 @@ impl Replica {
         true
     }
 
-    /// Starts the author's next edit if its request has arrived and its dependencies are present. Returns whether a request was
-    /// consumed.
+    /// Starts the author's next edit if its request and its dependencies have arrived. Returns whether a request was consumed.
     pub(super) fn start_recorded_edit(&mut self, ctx: &mut Ctx<'_>, recording: &Recording) -> bool {
         let Some(&(request_id, _)) = self.waiting_requests.front() else { return false };
         let next_edit = self.next_recorded_edit(ctx);
@@ -222,7 +207,7 @@ impl Replica {
         }
         match &edit.prepared {
             None => return self.start_next_request(ctx),
-            Some(Ok(envelope)) => self.log_and_sync_operation(ctx, Some(request_id), Rc::clone(envelope)),
+            Some(Ok(envelope)) => self.log_and_sync_write(ctx, Some(request_id), Rc::clone(envelope)),
             Some(Err(reason)) => self.refuse(ctx, request_id, reason),
         }
         self.waiting_requests.pop_front();
@@ -239,17 +224,14 @@ impl Replica {
 
     /// Queues the requests for all remaining edits again, because a crash or the network may have lost them.
     pub(super) fn requeue_remaining_edits(&mut self, ctx: &mut Ctx<'_>, recording: &Recording) {
-        let (origin, applied_count) = (self.origin, self.version_vector.count(self.origin));
-        if let Some(last_edit) = applied_count.checked_sub(1).and_then(|last| recording.remaining_edits(origin.node, last).next())
-        {
+        let (author, applied_count) = (self.origin.node, self.version_vector.count(self.origin));
+        if let Some(last_edit) = applied_count.checked_sub(1).and_then(|last| recording.remaining_edits(author, last).next()) {
             // The replica may have crashed after the edit became durable but before it replied.
             ctx.reply(last_edit.request_id, Response::Done);
         }
-        for edit in recording.remaining_edits(origin.node, applied_count) {
-            self.queue_recorded_request(
-                edit.request_id,
-                Request { data_request: edit.request(), seen_counts: Some(Rc::clone(&edit.seen_counts)) },
-            );
+        for edit in recording.remaining_edits(author, applied_count) {
+            let request = Request { data_request: edit.request(), seen_counts: Some(Rc::clone(&edit.seen_counts)) };
+            self.queue_recorded_request(edit.request_id, request);
         }
         self.make_progress(ctx);
     }

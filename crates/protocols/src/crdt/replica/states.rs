@@ -1,45 +1,39 @@
 //! State-based replication: merges received states and deltas, and provides snapshots for outgoing messages.
 
 use super::super::data::AnyCrdt;
-use super::super::types::Crdt;
-use super::super::types::dot::{Origin, VersionVector};
-use super::message::{Fact, Record, VersionedData};
+use super::super::types::{Crdt, Origin, VersionVector};
+use super::message::{Fact, Record, SharedData, VersionedData};
 use super::node::{Ctx, Replica};
+use super::options::Options;
 use crate::epidemic::gossip::options::Reply;
 use quorate_engine::{NodeId, SharedContent};
 
-/// The maximum number of changes in one [`Fact::Merged`].
 const CHANGES_REPORTED_MAX: usize = 8;
 /// The maximum number of a counter's per-replica totals (tallies) that are compared to find the changes for a [`Fact::Merged`].
 const TALLIES_SEARCHED_MAX: usize = 64;
 
 impl Replica {
-    /// A shared snapshot of the current state, cached until the state changes.
-    pub(super) fn snapshot(&mut self) -> SharedContent<VersionedData> {
-        let (data, version_vector) = (&self.state, &self.version_vector);
-        self.snapshot
-            .get_or_insert_with(|| {
-                SharedContent::new(VersionedData { data: data.clone(), version_vector: version_vector.clone() })
-            })
-            .clone()
+    /// Labels a full or partial state with this replica's version vector.
+    pub(super) fn with_version(&self, data: AnyCrdt) -> SharedData {
+        SharedContent::new(VersionedData { data, version_vector: self.version_vector.clone() })
     }
 
-    /// The state to send in reply to a pull: the current state, or with [`Reply::RoundStart`] the snapshot from the start of the
-    /// round.
-    pub(super) fn snapshot_for_reply(&mut self, ctx: &Ctx<'_>) -> SharedContent<VersionedData> {
-        match (ctx.options().rounds.reply, &self.round_start_snapshot) {
+    /// A shared snapshot of the current state, cached until the state changes.
+    pub(super) fn snapshot(&mut self) -> SharedData {
+        let snapshot = self.snapshot.take().unwrap_or_else(|| self.with_version(self.state.clone()));
+        self.snapshot.insert(snapshot).clone()
+    }
+
+    /// The state to send in reply to a pull: the current one, or with [`Reply::RoundStart`] the one from the start of the round.
+    pub(super) fn snapshot_for_reply(&mut self, options: &Options) -> SharedData {
+        match (options.rounds.reply, &self.round_start_snapshot) {
             (Reply::RoundStart, Some(state)) => state.clone(),
             _ => self.snapshot(),
         }
     }
 
     /// Merges a state or delta from a peer. Returns the part that was new, or `None` if this replica already had everything.
-    pub(super) fn merge_received(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        from: NodeId,
-        received: &SharedContent<VersionedData>,
-    ) -> Option<SharedContent<VersionedData>> {
+    pub(super) fn merge_received(&mut self, ctx: &mut Ctx<'_>, from: NodeId, received: &SharedData) -> Option<SharedData> {
         let config = &ctx.options().config;
         let new_data = received.data.minimal_delta(config, &self.state);
         if new_data.is_none() && self.version_vector.covers(&received.version_vector) {
@@ -51,16 +45,11 @@ impl Replica {
     }
 
     /// Completes a merge: logs the newly merged data and operations, and reports the resulting state. Returns what was logged.
-    pub(super) fn finish_merge(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        new_data: Option<AnyCrdt>,
-        merged_operations: &VersionVector,
-    ) -> SharedContent<VersionedData> {
+    pub(super) fn finish_merge(&mut self, ctx: &mut Ctx<'_>, new_data: Option<AnyCrdt>, merged: &VersionVector) -> SharedData {
         let data = new_data.unwrap_or_else(|| AnyCrdt::new(ctx.options().kind));
-        let new_part = SharedContent::new(VersionedData { data, version_vector: merged_operations.clone() });
+        let new_part = SharedContent::new(VersionedData { data, version_vector: merged.clone() });
         self.append(ctx, Record::MergedState(new_part.clone()));
-        self.mark_all_applied(ctx, merged_operations);
+        self.mark_all_applied(ctx, merged);
         self.publish_state(ctx);
         new_part
     }

@@ -2,9 +2,8 @@
 //! al. 2016). The checker sees a text as a list of character ids, and an edit as a change at a position in that list.
 
 use super::super::data::{AnyCrdt, AnyOperation};
-use super::super::types::dot::Dot;
 use super::super::types::text::{CharacterId, Text};
-use super::super::types::{Crdt, Request, TextEdit};
+use super::super::types::{Crdt, CrdtConfig, Dot, Request, TextEdit};
 use super::message::{Envelope, Fact};
 use super::node::{Ctx, Replica};
 use quorate_check::list::Change;
@@ -14,37 +13,47 @@ use std::rc::Rc;
 /// Texts with more characters than this are not checked against the list specification.
 pub(crate) const CHECKED_TEXT_LENGTH_MAX: u32 = 500;
 
+#[derive(PartialEq)]
+pub(super) enum ShownAfter {
+    Change,
+    Restart,
+}
+
 impl Replica {
+    /// `None` for other data types.
+    pub(crate) fn text(&self) -> Option<&Text> {
+        if let AnyCrdt::Text(text) = &self.state { Some(text) } else { None }
+    }
+
     /// Reports the positional changes that a request is about to make to the text.
     pub(super) fn report_edit(&self, ctx: &mut Ctx<'_>, envelope: &Rc<Envelope>, request: &Request) {
-        let AnyCrdt::Text(text) = &self.state else { return };
-        let changes =
-            (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(self.positional_changes(ctx, text, envelope, request)));
+        let Some(text) = self.text() else { return };
+        let is_checked = text.length() <= CHECKED_TEXT_LENGTH_MAX;
+        let changes = is_checked.then(|| Rc::new(positional_changes(&ctx.options().config, text, envelope, request)));
         ctx.fact(Fact::EditPrepared(envelope.dot, changes));
     }
 
     /// Reports the current text. Does nothing for other data types.
-    pub(super) fn report_text(&self, ctx: &mut Ctx<'_>, has_restarted: bool) {
-        let AnyCrdt::Text(text) = &self.state else { return };
-        let ids = (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
-        ctx.fact(Fact::TextShown { version_vector: Rc::new(self.version_vector.clone()), character_ids: ids, has_restarted });
+    pub(super) fn report_shown_text(&self, ctx: &mut Ctx<'_>, occasion: ShownAfter) {
+        let Some(text) = self.text() else { return };
+        let character_ids = (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
+        let has_restarted = occasion == ShownAfter::Restart;
+        ctx.fact(Fact::TextShown { version_vector: self.shared_vector(), character_ids, has_restarted });
     }
+}
 
-    /// The positional changes that a request makes. If the replica chose the position at random, finds it by diffing the texts.
-    fn positional_changes(&self, ctx: &Ctx<'_>, text: &Text, envelope: &Envelope, request: &Request) -> Vec<Change> {
-        let mut list = character_ids(text);
-        match request {
-            Request::Edit(edits) if edits.iter().all(|edit| edit.place.is_some()) => apply_edits(&mut list, envelope.dot, edits),
-            _ => {
-                let AnyOperation::Text(change) = &envelope.operation else {
-                    unreachable!("a text replica prepares only text operations")
-                };
-                let mut edited_text = text.clone();
-                edited_text.apply(&ctx.options().config, envelope.dot, change);
-                vec![diff_lists(&list, &character_ids(&edited_text))]
-            }
-        }
+/// The positional changes that a request makes. If the replica chose the position at random, finds it by diffing the texts.
+fn positional_changes(config: &CrdtConfig, text: &Text, envelope: &Envelope, request: &Request) -> Vec<Change> {
+    let mut list = character_ids(text);
+    if let Request::Edit(edits) = request
+        && edits.iter().all(|edit| edit.place.is_some())
+    {
+        return apply_edits(&mut list, envelope.dot, edits);
     }
+    let AnyOperation::Text(change) = &envelope.operation else { unreachable!("a text replica prepares only text operations") };
+    let mut edited_text = text.clone();
+    edited_text.apply(config, envelope.dot, change);
+    vec![diff_lists(&list, &character_ids(&edited_text))]
 }
 
 /// The hashed ids of the visible characters, in document order.
@@ -64,15 +73,9 @@ pub(crate) fn apply_edits(list: &mut Vec<u64>, dot: Dot, edits: &[TextEdit]) -> 
         let inserted: Vec<u64> =
             (inserted_count..inserted_count + inserted_length).map(|offset| CharacterId { dot, offset }.wire_digest()).collect();
         inserted_count += inserted_length;
-        let change = Change {
-            index,
-            previous: start.checked_sub(1).map(|previous| list[previous]),
-            next: list.get(start).copied(),
-            deleted: list[start..end].to_vec(),
-            inserted: inserted.clone(),
-        };
-        list.splice(start..end, inserted);
-        changes.push(change);
+        let (previous, next) = (start.checked_sub(1).map(|previous| list[previous]), list.get(start).copied());
+        let deleted = list.splice(start..end, inserted.iter().copied()).collect();
+        changes.push(Change { index, previous, next, deleted, inserted });
     }
     changes
 }

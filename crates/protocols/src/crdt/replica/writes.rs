@@ -2,11 +2,11 @@
 //! the client and propagate the operation to peers.
 
 use super::super::types::dot::SEQUENCE_NUMBER_MAX;
-use super::super::types::{self, Clock, Crdt, PrepareContext};
-use super::message::{Envelope, Fact, Message, Record, Response, VersionedData};
+use super::super::types::{Clock, Crdt, PrepareContext, PrepareResult, Request};
+use super::message::{Envelope, Fact, Message, Record, Response};
 use super::node::{Ctx, Replica};
 use super::options::{Dissemination, Replication};
-use quorate_engine::{OpId, SharedContent};
+use quorate_engine::OpId;
 use std::rc::Rc;
 
 /// An operation that is in the log and not yet durable.
@@ -38,7 +38,7 @@ impl Replica {
     /// Starts the oldest waiting request. Returns `false` if there is none.
     pub(super) fn start_next_request(&mut self, ctx: &mut Ctx<'_>) -> bool {
         let Some((request_id, request)) = self.waiting_requests.pop_front() else { return false };
-        if let Err(reason) = self.start_operation(ctx, Some(request_id), &request.data_request) {
+        if let Err(reason) = self.start_write(ctx, Some(request_id), &request.data_request) {
             self.refuse(ctx, request_id, reason);
         }
         true
@@ -50,12 +50,7 @@ impl Replica {
     }
 
     /// Prepares an operation and starts syncing it to disk. The operation takes effect only once it is durable.
-    pub(super) fn start_operation(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        request_id: Option<OpId>,
-        request: &types::Request,
-    ) -> Result<(), &'static str> {
+    pub(super) fn start_write(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, request: &Request) -> PrepareResult<()> {
         let number = self.version_vector.count(self.origin) + 1;
         if number > SEQUENCE_NUMBER_MAX {
             return Err("the replica has run out of operation ids");
@@ -66,18 +61,18 @@ impl Replica {
         let prepared = self.state.prepare(config, request, &mut context)?;
         let envelope = Rc::new(Envelope { dot, causal_past: self.version_vector.clone(), operation: prepared });
         self.report_edit(ctx, &envelope, request);
-        self.log_and_sync_operation(ctx, request_id, envelope);
+        self.log_and_sync_write(ctx, request_id, envelope);
         Ok(())
     }
 
-    pub(super) fn log_and_sync_operation(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
+    pub(super) fn log_and_sync_write(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
         self.append(ctx, Record::OwnOperation(request_id, Rc::clone(&envelope)));
         ctx.sync();
         self.pending_write = Some(Box::new(PendingWrite { request_id, envelope, required_records: self.record_count }));
     }
 
     /// Applies a local operation that has become durable, replies to the client, and propagates the operation.
-    pub(super) fn complete_operation(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
+    pub(super) fn complete_write(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
         let options = ctx.options();
         if let Some(request_id) = request_id {
             ctx.report_accepted(request_id, envelope.dot.to_update_id());
@@ -89,12 +84,7 @@ impl Replica {
         self.version_vector.extend_to(envelope.dot);
         self.publish_state(ctx);
         if let Some(data) = delta {
-            let source = (ctx.node(), self.deltas.session);
-            self.deltas.push(
-                options,
-                source,
-                SharedContent::new(VersionedData { data, version_vector: self.version_vector.clone() }),
-            );
+            self.deltas.push(options, (ctx.node(), self.deltas.session), self.with_version(data));
         }
         if options.replication == Replication::Operation {
             self.operations.delivered.insert(envelope.dot, Rc::clone(&envelope));

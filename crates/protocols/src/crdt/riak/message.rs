@@ -6,13 +6,10 @@ use crate::crdt::types::PnCounter;
 use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::OpId;
 
+/// A negative amount subtracts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
-    Add {
-        key: u32,
-        /// Negative to subtract.
-        amount: i64,
-    },
+    Add { key: u32, amount: i64 },
     Read(u32),
 }
 
@@ -47,11 +44,7 @@ pub enum Message {
     /// Acknowledges [`Message::Store`].
     Stored(OpId),
     /// Requests the receiver's counter for a key.
-    Get {
-        /// The sender's number for the read.
-        read_number: u32,
-        key: u32,
-    },
+    Get { read_number: u32, key: u32 },
     #[kind("got")]
     GetReply { read_number: u32, counter: PnCounter },
     /// Starts anti-entropy: `(key, digest of the sender's counter)` for each key that both nodes store.
@@ -79,9 +72,7 @@ pub struct Tick;
 impl Message {
     /// Falsifies this message for a Byzantine sender: adds `1..=1024` to the amount of a forwarded increment.
     fn forged(&self, random: u64) -> Option<Message> {
-        let mut forged = self.clone();
-        let Message::Forward { amount, .. } = &mut forged else { return None };
-        *amount = amount.wrapping_add(1 + (random % 1024) as i64);
-        Some(forged)
+        let Message::Forward { operation, key, amount, generation } = *self else { return None };
+        Some(Message::Forward { operation, key, amount: amount.wrapping_add(1 + (random % 1024) as i64), generation })
     }
 }

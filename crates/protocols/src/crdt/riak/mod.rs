@@ -7,8 +7,7 @@
 //! the increment to a node in the list. That vnode durably updates its own entry of the counter, sends the counter to the other
 //! vnodes, and responds once `w` vnodes have stored the counter.
 //!
-//! **Reads** query the whole preference list and return the join of the first `r` states. Stale vnodes are then sent the join of
-//! all states (read repair).
+//! **Reads** query the whole preference list and return the join of the first `r` states. Read repair then updates stale vnodes.
 //!
 //! **Anti-entropy.** Every `interval`, a node compares digests with a random peer, and the two exchange the counters that differ.
 //!
@@ -103,12 +102,12 @@ impl Object for RiakCounters {
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {
-        Ok(match *operation {
-            ClientOperation::Update { key, amount } => Request::Add { key, amount },
-            ClientOperation::Remove { key, amount } => Request::Add { key, amount: -amount },
-            ClientOperation::Read { key } => Request::Read(key),
-            _ => return Err(unsupported_message(operation)),
-        })
+        match *operation {
+            ClientOperation::Update { key, amount } => Ok(Request::Add { key, amount }),
+            ClientOperation::Remove { key, amount } => Ok(Request::Add { key, amount: -amount }),
+            ClientOperation::Read { key } => Ok(Request::Read(key)),
+            _ => Err(unsupported_message(operation)),
+        }
     }
 
     fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {

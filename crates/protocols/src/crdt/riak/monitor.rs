@@ -1,10 +1,9 @@
-//! The events (facts) that vnodes (replicas of a key) report, and a monitor that detects reused actor ids and tracks what each
-//! disk holds. A *tally* is one actor's entry in a counter: its total increments and total decrements.
+//! The facts that vnodes report, and a monitor that detects reused actor ids and tracks each disk's contents. A *vnode* is a
+//! replica of a key. A *tally* is one actor's entry in a counter: its total increments and total decrements.
 
 use super::node::RiakNode;
 use super::options::Options;
-use crate::crdt::types::Tally;
-use crate::crdt::types::dot::Origin;
+use crate::crdt::types::{Origin, Tally};
 use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
 use std::collections::BTreeMap;
@@ -17,7 +16,7 @@ pub enum Fact {
         operation: OpId,
         key: u32,
         amount: i64,
-        /// The actor id under which the node counts.
+        /// The actor id under which the vnode records its increments.
         actor: Origin,
         /// The actor's new entry in the counter.
         tally: Tally,
@@ -30,7 +29,7 @@ pub enum Fact {
     LostDisk,
 }
 
-/// The property that a vnode never reuses an actor id with a lower count than that id had reached.
+/// The property that an actor id's total never goes back, as it would if a vnode reused the id after losing its data.
 pub const UNIQUE_ACTORS: &str = "unique-actors";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -47,7 +46,6 @@ pub struct CounterMonitor {
 /// An event that the final check uses to decide which increments may have been lost with a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Event {
-    /// A node durably applied a client's increment.
     Incremented(OpId, NodeId),
     LostDisk(NodeId),
 }

@@ -4,12 +4,11 @@
 use super::message::{Message, Record, Request, Response, Tick};
 use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
-use crate::crdt::types::dot::Origin;
-use crate::crdt::types::{Crdt, CrdtConfig, PnCounter, Tally};
+use crate::crdt::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId, OpId, Wire};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
 type Ctx<'a> = Context<'a, RiakNode>;
 
@@ -52,7 +51,6 @@ enum Requester {
     Node(NodeId),
 }
 
-/// An increment that has not reached the write quorum yet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct PendingPut {
     key: u32,
@@ -68,7 +66,6 @@ struct PendingGet {
     key: u32,
     /// The counters received so far, by vnode, including the coordinator's own counter if it is in the preference list.
     replies: BTreeMap<NodeId, PnCounter>,
-    /// Whether the client has received its response.
     has_responded: bool,
 }
 
@@ -96,22 +93,22 @@ impl RiakNode {
     fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64, requester: Requester) {
         let is_new = self.logged_requests.insert(operation);
         if is_new {
-            let generation = self.actor_id.generation;
-            self.journal.append(ctx, Record::Increment { operation, key, amount, generation });
+            self.journal.append(ctx, Record::Increment { operation, key, amount, generation: self.actor_id.generation });
         }
-        self.awaiting_sync.push(&self.journal, LoggedChange::Increment { operation, key, amount, is_new, requester });
-        self.journal.force(ctx);
-        self.apply_durable(ctx);
+        self.apply_once_durable(ctx, LoggedChange::Increment { operation, key, amount, is_new, requester });
     }
 
-    /// Logs a received counter. Once the record is durable, merges the counter and acknowledges the request in `reply_to`, if
-    /// any.
+    /// Logs a received counter. Once the record is durable, merges the counter and acknowledges the request in `reply_to`.
     fn log_merge(&mut self, ctx: &mut Ctx<'_>, key: u32, counter: PnCounter, reply_to: Option<(NodeId, OpId)>) {
         let current = self.counter(key);
         if join_counters(&current, &counter) != current {
             self.journal.append(ctx, Record::Merged(key, counter.clone()));
         }
-        self.awaiting_sync.push(&self.journal, LoggedChange::Merged { key, counter, reply_to });
+        self.apply_once_durable(ctx, LoggedChange::Merged { key, counter, reply_to });
+    }
+
+    fn apply_once_durable(&mut self, ctx: &mut Ctx<'_>, change: LoggedChange) {
+        self.awaiting_sync.push(&self.journal, change);
         self.journal.force(ctx);
         self.apply_durable(ctx);
     }
@@ -157,22 +154,19 @@ impl RiakNode {
 
     /// Sends the counter to the other vnodes of the preference list, and starts waiting for the write quorum.
     fn replicate(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, requester: Requester) {
-        let (this_node, counter) = (ctx.node(), self.counter(key));
-        let needs_acknowledgements = ctx.options().write_quorum > 1;
-        let preference_list = ctx.options().preference_list(key);
-        let message = Message::Store(key, counter, needs_acknowledgements.then_some(operation));
-        ctx.multicast(preference_list.into_iter().filter(|node| *node != this_node), message);
+        let (this_node, options) = (ctx.node(), ctx.options());
+        let needs_acknowledgements = options.write_quorum > 1;
+        let message = Message::Store(key, self.counter(key), needs_acknowledgements.then_some(operation));
+        ctx.multicast(options.preference_list(key).into_iter().filter(|node| *node != this_node), message);
         self.pending_puts.insert(operation, PendingPut { key, stored_on: BTreeSet::from([this_node]), requester });
         self.try_complete_put(ctx, operation);
     }
 
     /// Acknowledges an increment if a write quorum of vnodes has stored it.
     fn try_complete_put(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
-        let required = ctx.options().write_quorum as usize;
-        if self.pending_puts.get(&operation).is_some_and(|put| put.stored_on.len() >= required)
-            && let Some(put) = self.pending_puts.remove(&operation)
-        {
-            match put.requester {
+        let Entry::Occupied(put) = self.pending_puts.entry(operation) else { return };
+        if put.get().stored_on.len() >= ctx.options().write_quorum as usize {
+            match put.remove().requester {
                 Requester::Client => ctx.reply(operation, Response::Done),
                 Requester::Node(node) => ctx.send(node, Message::Done(operation)),
             }
@@ -203,22 +197,19 @@ impl RiakNode {
             return;
         }
         let Some(get) = self.pending_gets.remove(&read_number) else { return };
-        for (node, counter) in get.replies {
-            if counter != joined {
-                ctx.fact(Fact::Repaired { key: get.key, vnode: node });
-                if node == ctx.node() {
-                    self.log_merge(ctx, get.key, joined.clone(), None);
-                } else {
-                    ctx.send(node, Message::Store(get.key, joined.clone(), None));
-                }
+        for (node, _) in get.replies.into_iter().filter(|(_, counter)| *counter != joined) {
+            ctx.fact(Fact::Repaired { key: get.key, vnode: node });
+            if node == ctx.node() {
+                self.log_merge(ctx, get.key, joined.clone(), None);
+            } else {
+                ctx.send(node, Message::Store(get.key, joined.clone(), None));
             }
         }
     }
 
     /// `(key, digest of our counter)` for each key that `peer` also stores.
     fn shared_digests(&self, ctx: &Ctx<'_>, peer: NodeId) -> Vec<(u32, u64)> {
-        let is_shared = |key: u32| ctx.options().preference_list(key).contains(&peer);
-        let shared = self.counters.iter().filter(|(key, _)| is_shared(**key));
+        let shared = self.counters.iter().filter(|(key, _)| ctx.options().preference_list(**key).contains(&peer));
         shared.map(|(key, counter)| (*key, counter.wire_digest())).collect()
     }
 
@@ -264,16 +255,13 @@ impl Actor for RiakNode {
     type Monitor = CounterMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: "",
-            is_highlighted: false,
-            values: [("increments", self.logged_requests.len() as u64), ("unfinished", self.pending_puts.len() as u64), ("", 0)],
-        }
+        let values = [("increments", self.logged_requests.len() as u64), ("unfinished", self.pending_puts.len() as u64), ("", 0)];
+        StateSummary { role: "", is_highlighted: false, values }
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> RiakNode {
         RiakNode {
-            actor_id: Origin { node, generation: 0 },
+            actor_id: Origin::initial(node),
             counters: BTreeMap::new(),
             logged_requests: BTreeSet::new(),
             journal: Journal::recovered(0),
@@ -298,10 +286,7 @@ impl Actor for RiakNode {
                     self.logged_requests.insert(*operation);
                     self.add_to_own_entry(*key, *amount);
                 }
-                Record::Merged(key, counter) => {
-                    let joined = join_counters(&self.counter(*key), counter);
-                    self.counters.insert(*key, joined);
-                }
+                Record::Merged(key, counter) => self.counters.entry(*key).or_default().merge(&CrdtConfig::default(), counter),
                 Record::Generation(generation) => self.actor_id.generation = *generation,
             }
         }
@@ -336,18 +321,14 @@ impl Actor for RiakNode {
                 let options = ctx.options();
                 self.pending_forwards.retain(|operation, (key, _)| options.forward_target(*operation, *key) != from);
             }
-            Message::Store(key, counter, operation) => {
-                self.log_merge(ctx, key, counter, operation.map(|operation| (from, operation)));
-            }
+            Message::Store(key, counter, operation) => self.log_merge(ctx, key, counter, Some(from).zip(operation)),
             Message::Stored(operation) => {
                 if let Some(put) = self.pending_puts.get_mut(&operation) {
                     put.stored_on.insert(from);
                 }
                 self.try_complete_put(ctx, operation);
             }
-            Message::Get { read_number, key } => {
-                ctx.send(from, Message::GetReply { read_number, counter: self.counter(key) });
-            }
+            Message::Get { read_number, key } => ctx.send(from, Message::GetReply { read_number, counter: self.counter(key) }),
             Message::GetReply { read_number, counter } => {
                 if let Some(get) = self.pending_gets.get_mut(&read_number) {
                     get.replies.insert(from, counter);
@@ -370,8 +351,7 @@ impl Actor for RiakNode {
         let others = ctx.others();
         if !others.is_empty() {
             let peer = others.get(ctx.choose(u64::from(others.len())) as u32);
-            let shared = self.shared_digests(ctx, peer);
-            ctx.send(peer, Message::Summary(shared));
+            ctx.send(peer, Message::Summary(self.shared_digests(ctx, peer)));
         }
         self.retransmit(ctx);
         ctx.set_timer(Tick, ctx.options().anti_entropy_interval);

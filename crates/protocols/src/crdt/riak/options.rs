@@ -54,8 +54,7 @@ impl Options {
         Ok(())
     }
 
-    /// The nodes that store a key: the first `replication_factor` distinct partition owners, walking the ring from the key's
-    /// position.
+    /// The nodes that store a key: the first `replication_factor` distinct partition owners after the key's position on the ring.
     pub fn preference_list(&self, key: u32) -> Vec<NodeId> {
         let first_partition = (mix(0, u64::from(key)) % u64::from(self.ring_size)) as u32;
         let mut preference_list = Vec::with_capacity(self.replication_factor as usize);

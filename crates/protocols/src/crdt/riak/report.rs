@@ -1,14 +1,12 @@
 //! Builds the report of a Riak counter run: checks the final counters, and computes the metrics and the JSON evidence. A key's
 //! *vnodes* are its replicas, which live on the nodes of the key's preference list. A *tally* is one actor's entry in a counter.
 
-use super::super::percentile::percentile;
 use super::message::{Request, Response};
 use super::monitor::{Event, Fact, gross_total};
 use super::node::RiakNode;
-use super::{
-    FINAL_VALUE_CHECK, LOST_WITH_DISKS_METRIC, READ_REPAIRS_METRIC, REPLICATION_DELAY_METRIC, STALE_READS_METRIC,
-    SURVIVORS_KEPT_CHECK,
-};
+use super::{FINAL_VALUE_CHECK, SURVIVORS_KEPT_CHECK};
+use super::{LOST_WITH_DISKS_METRIC, READ_REPAIRS_METRIC, REPLICATION_DELAY_METRIC, STALE_READS_METRIC};
+use crate::crdt::measures::{mean, percentile};
 use crate::crdt::types::dot::Origin;
 use crate::harness::{RunView, is_refuted};
 use crate::registry::{Check, Report};
@@ -19,7 +17,6 @@ use quorate_engine::{NodeId, OpId, Time};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The maximum number of reads in the report.
 const READS_SHOWN_MAX: usize = 20;
 /// If vnodes still differ this many anti-entropy intervals after the last operation or fault, they count as permanently diverged.
 const INTERVALS_TO_CONVERGE: u64 = 20;
@@ -34,6 +31,8 @@ struct Increment {
     may_be_lost: bool,
 }
 
+type IncrementsByKey = BTreeMap<u32, Vec<Increment>>;
+
 pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
     let increments_by_key = collect_increments(run, report);
     let undecided_reason = find_undecided_reason(run, report);
@@ -46,14 +45,13 @@ pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
     let lost = undecided_reason.is_none().then(|| lost_amount(run, &increments_by_key));
     report.metrics.extend(lost.map(|lost| (LOST_WITH_DISKS_METRIC, lost as f64)));
     report.metrics.extend(stale_read_fraction(run, report, &increments_by_key).map(|fraction| (STALE_READS_METRIC, fraction)));
-    let mean_delay = (!delays.is_empty()).then(|| delays.iter().map(|delay| seconds(*delay)).sum::<f64>() / delays.len() as f64);
-    report.metrics.extend(mean_delay.map(|mean| (REPLICATION_DELAY_METRIC, mean)));
+    report.metrics.extend(mean(delays.iter().copied().map(seconds)).map(|mean| (REPLICATION_DELAY_METRIC, mean)));
     report.evidence = run.with_evidence(|| build_evidence(run, report, &increments_by_key, &delays));
 }
 
 /// Collects, by key, all increments that may have taken effect. An increment may legitimately be lost if, after it was applied, a
 /// write quorum of its preference list lost their disks, among them the node that applied it.
-fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> BTreeMap<u32, Vec<Increment>> {
+fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> IncrementsByKey {
     // Both hold (index of the event, node), so that increments and disk losses can be ordered.
     let mut applied_at: BTreeMap<OpId, (usize, NodeId)> = BTreeMap::new();
     let mut disk_losses: Vec<(usize, NodeId)> = Vec::new();
@@ -71,7 +69,7 @@ fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> BTreeMap<
         let nodes_without_disk: BTreeSet<NodeId> = later_losses.map(|(_, node)| *node).collect();
         nodes_without_disk.contains(&applying_node) && nodes_without_disk.len() >= run.options.write_quorum as usize
     };
-    let mut increments_by_key: BTreeMap<u32, Vec<Increment>> = BTreeMap::new();
+    let mut increments_by_key: IncrementsByKey = BTreeMap::new();
     for (index, ((request, _), outcome)) in (0..).zip(run.exchanges.iter().zip(&report.outcome.operations)) {
         let (Request::Add { key, amount }, Some(invoked_at)) = (*request, outcome.invoked()) else { continue };
         if outcome.status == OperationStatus::Refused {
@@ -79,9 +77,8 @@ fn collect_increments(run: &RunView<'_, RiakNode>, report: &Report) -> BTreeMap<
         }
         let operation = OpId(index);
         let acknowledged_at = outcome.completed().filter(|_| outcome.status == OperationStatus::Ok);
-        let increment =
-            Increment { operation, amount, invoked_at, acknowledged_at, may_be_lost: may_have_lost_all_copies(operation, key) };
-        increments_by_key.entry(key).or_default().push(increment);
+        let may_be_lost = may_have_lost_all_copies(operation, key);
+        increments_by_key.entry(key).or_default().push(Increment { operation, amount, invoked_at, acknowledged_at, may_be_lost });
     }
     increments_by_key
 }
@@ -106,7 +103,6 @@ fn live_vnodes<'a>(run: &'a RunView<'_, RiakNode>, key: u32) -> impl Iterator<It
     run.live().filter(move |(node, _)| preference_list.contains(&NodeId(*node)))
 }
 
-/// Whether all live vnodes of a key have the same counter.
 fn vnodes_agree(run: &RunView<'_, RiakNode>, key: u32) -> bool {
     let mut counters = live_vnodes(run, key).map(|(_, node)| node.counter(key));
     let first = counters.next();
@@ -115,12 +111,14 @@ fn vnodes_agree(run: &RunView<'_, RiakNode>, key: u32) -> bool {
 
 /// Checks that the vnodes of each key agree, and that their value includes every acknowledged increment that cannot have been
 /// lost with a disk. All other increments are optional.
-fn check_final_values(run: &RunView<'_, RiakNode>, increments_by_key: &BTreeMap<u32, Vec<Increment>>) -> Verdict {
+fn check_final_values(run: &RunView<'_, RiakNode>, increments_by_key: &IncrementsByKey) -> Verdict {
     let mut undecided = None;
     for (key, increments) in increments_by_key {
+        let to_final_value =
+            |(replica, vnode): (u32, &RiakNode)| counter::FinalValue { replica, value: vnode.counter(*key).sum() };
+        let final_values: Vec<counter::FinalValue> = live_vnodes(run, *key).map(to_final_value).collect();
         if !vnodes_agree(run, *key) {
-            let values: Vec<String> =
-                live_vnodes(run, *key).map(|(node, vnode)| format!("n{node} has {}", vnode.counter(*key).sum())).collect();
+            let values: Vec<String> = final_values.iter().map(|end| format!("n{} has {}", end.replica, end.value)).collect();
             return Verdict::Violation(format!("the vnodes of counter {key} disagree: {}", values.join(", ")));
         }
         let to_checker_input = |increment: &Increment| {
@@ -128,9 +126,6 @@ fn check_final_values(run: &RunView<'_, RiakNode>, increments_by_key: &BTreeMap<
             counter::Addition { amount: increment.amount, acknowledged }
         };
         let checker_input: Vec<counter::Addition> = increments.iter().map(to_checker_input).collect();
-        let final_values: Vec<counter::FinalValue> = live_vnodes(run, *key)
-            .map(|(replica, node)| counter::FinalValue { replica, value: node.counter(*key).sum() })
-            .collect();
         // The vnodes agree, so their value is final and must include all mandatory increments.
         let is_settled = true;
         match counter::judge(&checker_input, &final_values, is_settled) {
@@ -148,11 +143,9 @@ fn check_surviving_increments(run: &RunView<'_, RiakNode>) -> Verdict {
         for (node, vnode) in live_vnodes(run, key) {
             let final_tally = vnode.counter(key).tally(actor);
             if final_tally.added < tally.added || final_tally.removed < tally.removed {
-                return Verdict::Violation(format!(
-                    "counter {key}, actor {actor}: {holder} has a count of {} on disk, but n{node} ends with {}",
-                    gross_total(tally),
-                    gross_total(&final_tally)
-                ));
+                let (on_disk, at_end) = (gross_total(tally), gross_total(&final_tally));
+                let evidence = format!("{holder} has a count of {on_disk} on disk, but n{node} ends with {at_end}");
+                return Verdict::Violation(format!("counter {key}, actor {actor}: {evidence}"));
             }
         }
     }
@@ -160,10 +153,10 @@ fn check_surviving_increments(run: &RunView<'_, RiakNode>) -> Verdict {
 }
 
 /// A lower bound on the total amount of acknowledged increments that are missing at some vnode.
-fn lost_amount(run: &RunView<'_, RiakNode>, increments_by_key: &BTreeMap<u32, Vec<Increment>>) -> i64 {
+fn lost_amount(run: &RunView<'_, RiakNode>, increments_by_key: &IncrementsByKey) -> i64 {
     let lost_of_key = |(key, increments): (&u32, &Vec<Increment>)| {
-        let acknowledged_sum: i64 =
-            increments.iter().filter(|increment| increment.acknowledged_at.is_some()).map(|increment| increment.amount).sum();
+        let acknowledged = increments.iter().filter(|increment| increment.acknowledged_at.is_some());
+        let acknowledged_sum: i64 = acknowledged.map(|increment| increment.amount).sum();
         live_vnodes(run, *key).map(|(_, node)| acknowledged_sum - node.counter(*key).sum()).max().unwrap_or(0).max(0)
     };
     increments_by_key.iter().map(lost_of_key).sum()
@@ -198,64 +191,48 @@ fn replication_delays(run: &RunView<'_, RiakNode>) -> Vec<Nanos> {
 }
 
 /// The fraction of reads that returned less than the sum acknowledged before they began. `None` if any counter was decremented.
-fn stale_read_fraction(
-    run: &RunView<'_, RiakNode>,
-    report: &Report,
-    increments_by_key: &BTreeMap<u32, Vec<Increment>>,
-) -> Option<f64> {
-    // For each key, the running sum of acknowledged increments over time.
+fn stale_read_fraction(run: &RunView<'_, RiakNode>, report: &Report, increments_by_key: &IncrementsByKey) -> Option<f64> {
     let mut acknowledged: BTreeMap<u32, Vec<(Time, i64)>> = BTreeMap::new();
     for (key, increments) in increments_by_key {
-        let mut amounts_by_time: Vec<(Time, i64)> =
+        let mut sums: Vec<(Time, i64)> =
             increments.iter().filter_map(|increment| Some((increment.acknowledged_at?, increment.amount))).collect();
-        if amounts_by_time.iter().any(|(_, amount)| *amount < 0) {
+        if sums.iter().any(|(_, amount)| *amount < 0) {
             return None;
         }
-        amounts_by_time.sort_unstable();
-        let sums = amounts_by_time.into_iter().scan(0i64, |sum, (time, amount)| {
-            *sum = sum.saturating_add(amount);
-            Some((time, *sum))
-        });
-        acknowledged.insert(*key, sums.collect());
+        // Turn the acknowledged amounts into their running sum over time.
+        sums.sort_unstable();
+        (1..sums.len()).for_each(|index| sums[index].1 = sums[index].1.saturating_add(sums[index - 1].1));
+        acknowledged.insert(*key, sums);
     }
     let (mut read_count, mut stale_count) = (0u32, 0u32);
-    for (key, value, outcome) in answered_reads(run, report) {
+    for AnsweredRead { key, value, outcome } in answered_reads(run, report) {
         let Some(invoked) = outcome.invoked() else { continue };
         let sums = acknowledged.get(&key).map_or(&[][..], Vec::as_slice);
-        let earlier_count = sums.partition_point(|(time, _)| *time < invoked);
-        let acknowledged_sum = earlier_count.checked_sub(1).map_or(0, |last| sums[last].1);
+        let earlier_sums = &sums[..sums.partition_point(|(time, _)| *time < invoked)];
         read_count += 1;
-        stale_count += u32::from(value < acknowledged_sum);
+        stale_count += u32::from(value < earlier_sums.last().map_or(0, |(_, sum)| *sum));
     }
     (read_count > 0).then(|| f64::from(stale_count) / f64::from(read_count))
 }
 
-/// `(key, returned value, outcome)` for each successful read.
-fn answered_reads<'a>(
-    run: &'a RunView<'_, RiakNode>,
-    report: &'a Report,
-) -> impl Iterator<Item = (u32, i64, &'a OperationOutcome)> {
-    let operations = run.exchanges.iter().zip(&report.outcome.operations);
-    operations.filter_map(|((request, answer), outcome)| match (request, answer) {
-        (Request::Read(key), Some(Response::Value(value))) if outcome.status == OperationStatus::Ok => {
-            Some((*key, *value, outcome))
-        }
-        _ => None,
+struct AnsweredRead<'a> {
+    key: u32,
+    value: i64,
+    outcome: &'a OperationOutcome,
+}
+
+fn answered_reads<'a>(run: &'a RunView<'_, RiakNode>, report: &'a Report) -> impl Iterator<Item = AnsweredRead<'a>> {
+    run.exchanges.iter().zip(&report.outcome.operations).filter_map(|(exchange, outcome)| {
+        let (Request::Read(key), Some(Response::Value(value))) = *exchange else { return None };
+        (outcome.status == OperationStatus::Ok).then_some(AnsweredRead { key, value, outcome })
     })
 }
 
 /// Builds the JSON evidence, which follows the first acknowledged increment and the reads of its counter.
-fn build_evidence(
-    run: &RunView<'_, RiakNode>,
-    report: &Report,
-    increments_by_key: &BTreeMap<u32, Vec<Increment>>,
-    delays: &[Nanos],
-) -> Value {
-    let increments_with_keys =
-        increments_by_key.iter().flat_map(|(key, increments)| increments.iter().map(move |increment| (*key, increment)));
-    let first_acknowledged = increments_with_keys
-        .filter(|(_, increment)| increment.acknowledged_at.is_some())
-        .min_by_key(|(_, increment)| increment.operation);
+fn build_evidence(run: &RunView<'_, RiakNode>, report: &Report, increments_by_key: &IncrementsByKey, delays: &[Nanos]) -> Value {
+    let keyed = increments_by_key.iter().flat_map(|(key, increments)| increments.iter().map(move |increment| (*key, increment)));
+    let acknowledged = keyed.filter(|(_, increment)| increment.acknowledged_at.is_some());
+    let first_acknowledged = acknowledged.min_by_key(|(_, increment)| increment.operation);
     let Some((key, increment)) = first_acknowledged else { return json!({ "riak_crdt_operation": null }) };
     let waits_for_quorum = run.options.write_quorum > 1;
     let applying_node = run.monitor.events.iter().find_map(|event| match event {
@@ -263,8 +240,9 @@ fn build_evidence(
         _ => None,
     });
     let percentile_seconds = |percent| percentile(delays, percent).map(seconds);
-    let values = answered_reads(run, report).filter(|(read_key, ..)| *read_key == key).take(READS_SHOWN_MAX).map(|(_, value, outcome)| {
-        json!({ "at_sec": outcome.invoked().map(Time::seconds), "asked": outcome.to.to_string(), "value": value })
+    let reads = answered_reads(run, report).filter(|read| read.key == key).take(READS_SHOWN_MAX);
+    let values = reads.map(|AnsweredRead { value, outcome, .. }| {
+    json!({ "at_sec": outcome.invoked().map(Time::seconds), "asked": outcome.to.to_string(), "value": value })
     });
     json!({
         "riak_crdt_operation": {

@@ -1,14 +1,8 @@
 //! A shopping cart with one PN-Counter per item. Each counter stores the units added and removed separately for each replica.
 //! Quantities are not clamped, so the cart shows a negative quantity if more units are removed than were added.
-//!
-//! Scenarios can enable three common implementation bugs: all replicas use the cart's id as their actor id
-//! ([`Mistake::SharedCartId`]), a removal that arrives before the addition is dropped ([`Mistake::DropEarlyRemoval`]), and
-//! negative quantities are shown as zero ([`Mistake::ClampNegative`]).
 
-use super::dot::{Dot, Origin};
-use super::lattice_map::{LatticeMap, MapSemantics};
 use super::numbers::saturate_to_i64;
-use super::{CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Tally, Value};
+use super::{CrdtConfig, Dot, LatticeMap, MapSemantics, Mistake, Origin, PrepareResult, Request, Tally, Value};
 use quorate_engine::NodeId;
 
 pub type Cart = LatticeMap<CartSemantics>;
@@ -17,9 +11,6 @@ pub type Cart = LatticeMap<CartSemantics>;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct CartSemantics;
 
-/// The replica id that all replicas use under [`Mistake::SharedCartId`].
-const SHARED_ORIGIN: Origin = Origin { node: NodeId(0), generation: 0 };
-
 impl MapSemantics for CartSemantics {
     /// `(item, replica)`. The replica's id is stored as a dot (an operation id) with sequence number 0.
     type Key = (u32, Dot);
@@ -27,7 +18,7 @@ impl MapSemantics for CartSemantics {
     /// `(item, units to add)`. The number of units is negative for a removal.
     type Operation = (u32, i64);
 
-    fn prepare(_: &Cart, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<(u32, i64)> {
+    fn prepare(_: &Cart, _: &CrdtConfig, request: &Request, _wall_clock: i64) -> PrepareResult<(u32, i64)> {
         match *request {
             Request::Add { key, amount, .. } => Ok((key, amount)),
             Request::Remove { key, amount } => Ok((key, -amount)),
@@ -36,11 +27,11 @@ impl MapSemantics for CartSemantics {
     }
 
     fn updated_entries(cart: &Cart, config: &CrdtConfig, dot: Dot, &(item, amount): &(u32, i64)) -> Vec<((u32, Dot), Tally)> {
-        // This deliberate bug ignores removals of items that are not in the cart.
         if config.mistake == Some(Mistake::DropEarlyRemoval) && amount < 0 && cart.entries.entries_of(item).next().is_none() {
             return Vec::new();
         }
-        let origin = if config.mistake == Some(Mistake::SharedCartId) { SHARED_ORIGIN } else { dot.origin };
+        // With the mistake, all replicas use the same id.
+        let origin = if config.mistake == Some(Mistake::SharedCartId) { Origin::initial(NodeId(0)) } else { dot.origin };
         let key = (item, origin.dot(0));
         let current = cart.entries.get(key).copied().unwrap_or_default();
         vec![(key, current.after_adding(amount))]
@@ -48,10 +39,6 @@ impl MapSemantics for CartSemantics {
 
     fn join(_: &CrdtConfig, ours: &Tally, theirs: &Tally) -> Tally {
         ours.join(theirs)
-    }
-
-    fn piece_number((item, _): (u32, Dot)) -> u64 {
-        u64::from(item)
     }
 
     /// Lists every item that was ever added or removed, even if its quantity is 0.
@@ -70,7 +57,7 @@ mod tests {
     use super::super::laws::tests::{ADD_REMOVE, assert_mistake_breaks};
     use super::super::laws::{execute_in_all_orders, results_converge};
     use super::super::tests::Step::{Exchange, OnReplica};
-    use super::super::tests::{add, remove, replicas_after};
+    use super::super::tests::{add, config_with, remove, replicas_after};
     use super::*;
 
     const BOOK: u32 = 1;
@@ -97,14 +84,11 @@ mod tests {
             // replica 0 executes the removal (3) before its addition (1).
             (Some(Mistake::DropEarlyRemoval), [4, 4, 4, 5, 5, 5], false),
         ] {
-            let results = execute_in_all_orders(&Cart::default(), &CrdtConfig { mistake, ..CrdtConfig::default() }, &requests);
+            let results = execute_in_all_orders(&Cart::default(), &config_with(mistake), &requests);
             // Merge is commutative, so both replicas end with the same value and checking the first is enough.
             let values: Vec<Value> = results.iter().map(|result| result.values[0].clone()).collect();
-            assert_eq!(
-                (values, results_converge(&results)),
-                (expected_counts.map(cart_with_books).to_vec(), should_converge),
-                "{mistake:?}"
-            );
+            assert_eq!(values, expected_counts.map(cart_with_books), "{mistake:?}");
+            assert_eq!(results_converge(&results), should_converge, "{mistake:?}");
         }
     }
 
@@ -113,7 +97,7 @@ mod tests {
         for (mistake, shown_quantity) in [(None, -1), (Some(Mistake::ClampNegative), 0)] {
             let steps =
                 [OnReplica(0, add(BOOK, 1)), Exchange, OnReplica(0, remove(BOOK, 1)), OnReplica(1, remove(BOOK, 1)), Exchange];
-            let [replica, _] = replicas_after::<Cart>(&CrdtConfig { mistake, ..CrdtConfig::default() }, steps);
+            let [replica, _] = replicas_after::<Cart>(&config_with(mistake), steps);
             assert_eq!((replica.value(), replica.read(BOOK)), (cart_with_books(shown_quantity), Value::Number(shown_quantity)));
         }
     }

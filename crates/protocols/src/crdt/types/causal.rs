@@ -1,9 +1,6 @@
 //! The dot store with a causal context (Almeida, Shoker and Baquero 2018, §7.2). The store maps each key to values tagged with
 //! dots (unique operation ids), and the context is the set of all dots ever seen. A dot that is in the context but not in the
-//! store has been removed, so removals need no tombstones.
-//!
-//! Add-wins and remove-wins sets, multi-value registers and observed-remove maps are built on this store, each by implementing
-//! [`CausalSemantics`].
+//! store has been removed, so removals need no tombstones. Sets, multi-value registers and maps are built on this store.
 
 use super::digested_map::DigestedMap;
 use super::dot::{CausalContext, Dot};
@@ -21,18 +18,13 @@ pub trait CausalSemantics: Copy + Eq + Hash + Debug + 'static {
     type Payload: Clone + Eq + Hash + Debug + Wire + 'static;
 
     /// See [`Crdt::prepare`]. `dot` is the id of the new operation.
-    fn prepare(
-        store: &CausalStore<Self>,
-        config: &CrdtConfig,
-        request: &Request,
-        dot: Dot,
-    ) -> PrepareResult<Change<Self::Payload>>;
+    fn prepare(store: &CausalStore<Self>, config: &CrdtConfig, request: &Request, dot: Dot) -> PrepareResult<ChangeOf<Self>>;
 
     /// Computes the value of one key from the payloads of the key's dots. `payloads` may be empty.
-    fn read<'a>(payloads: impl Iterator<Item = &'a Self::Payload>) -> Value;
+    fn key_value<'a>(payloads: impl Iterator<Item = &'a Self::Payload>) -> Value;
 
     /// Computes the value of the whole store. `values` yields `(key, value)` for each key that has a dot, in ascending order.
-    fn value(values: impl Iterator<Item = (u32, Value)>) -> Value {
+    fn store_value(values: impl Iterator<Item = (u32, Value)>) -> Value {
         Value::Entries(values.collect())
     }
 }
@@ -46,6 +38,8 @@ pub struct Change<P> {
     pub added: Option<P>,
 }
 
+type ChangeOf<S> = Change<<S as CausalSemantics>::Payload>;
+
 /// The state of a causal CRDT: the live dots with their payloads, and the causal context.
 #[derive(Clone, PartialEq, Eq, Hash, Wire)]
 pub struct CausalStore<S: CausalSemantics> {
@@ -53,8 +47,7 @@ pub struct CausalStore<S: CausalSemantics> {
     /// Reverse index of `payloads`: the key of each live dot.
     #[wire(skip)]
     key_of_dot: BTreeMap<Dot, u32>,
-    /// All dots ever seen, live or removed. Invariant: if the context contains an operation's dot, it also contains every dot
-    /// that the operation removed.
+    /// All dots ever seen, live or removed. Invariant: with an operation's dot, it contains every dot that the operation removed.
     context: CausalContext,
 }
 
@@ -130,12 +123,7 @@ const CONTEXT_PIECE_ID: u64 = u64::MAX;
 impl<S: CausalSemantics> Crdt for CausalStore<S> {
     type Operation = Change<S::Payload>;
 
-    fn prepare(
-        &self,
-        config: &CrdtConfig,
-        request: &Request,
-        context: &mut PrepareContext<'_>,
-    ) -> PrepareResult<Change<S::Payload>> {
+    fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<ChangeOf<S>> {
         S::prepare(self, config, request, context.dot)
     }
 
@@ -168,18 +156,16 @@ impl<S: CausalSemantics> Crdt for CausalStore<S> {
             delta.context.insert(dot);
         }
         // To propagate a removal, the delta carries the dot in its context but not in its store.
-        for (dot, _) in known.dots_removed_by(self) {
-            delta.context.insert(dot);
-        }
+        known.dots_removed_by(self).for_each(|(dot, _)| delta.context.insert(dot));
         Some(delta)
     }
 
     fn value(&self, config: &CrdtConfig) -> Value {
-        S::value(self.payloads.keys().into_iter().map(|key| (key, self.read(config, key))))
+        S::store_value(self.payloads.keys().into_iter().map(|key| (key, self.read(config, key))))
     }
 
     fn read(&self, _: &CrdtConfig, key: u32) -> Value {
-        S::read(self.payloads_of(key).map(|(_, payload)| payload))
+        S::key_value(self.payloads_of(key).map(|(_, payload)| payload))
     }
 
     fn digest(&self) -> u64 {

@@ -8,9 +8,8 @@
 //! [`CausalSemantics`] for it.
 
 use super::causal::{CausalSemantics, CausalStore, Change};
-use super::dot::Dot;
 use super::numbers::saturate_to_i64;
-use super::{CrdtConfig, PrepareResult, Request, Value};
+use super::{CrdtConfig, Dot, PrepareResult, Request, Value};
 
 /// A map from keys to counters that supports removing entries.
 pub type CounterMap = CausalStore<CounterMapSemantics>;
@@ -31,7 +30,7 @@ impl CausalSemantics for CounterMapSemantics {
         }
     }
 
-    fn read<'a>(amounts: impl Iterator<Item = &'a i64>) -> Value {
+    fn key_value<'a>(amounts: impl Iterator<Item = &'a i64>) -> Value {
         Value::Number(saturate_to_i64(amounts.map(|amount| i128::from(*amount)).sum()))
     }
 }

@@ -1,5 +1,4 @@
-//! A sorted map that maintains its digest (a hash of its contents) incrementally, so that a large state need not be rehashed
-//! after every change.
+//! A sorted map that maintains its digest incrementally, so that a large state need not be rehashed after every change.
 
 use super::dot::Dot;
 use quorate_derive::Wire;
@@ -59,32 +58,24 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
             Entry::Occupied(mut entry) => {
                 let joined = join(entry.get(), value);
                 if joined != *entry.get() {
-                    self.digest_sum =
-                        self.digest_sum.wrapping_sub(entry_digest(&key, entry.get())).wrapping_add(entry_digest(&key, &joined));
+                    let (old_digest, new_digest) = (entry_digest(&key, entry.get()), entry_digest(&key, &joined));
+                    self.digest_sum = self.digest_sum.wrapping_sub(old_digest).wrapping_add(new_digest);
                     entry.insert(joined);
                 }
             }
         }
     }
 
-    pub fn remove(&mut self, key: K) -> Option<V> {
-        let value = self.entries.remove(&key)?;
-        self.digest_sum = self.digest_sum.wrapping_sub(entry_digest(&key, &value));
-        Some(value)
-    }
-
-    pub fn remove_all(&mut self, keys: impl IntoIterator<Item = K>) {
-        for key in keys {
-            self.remove(key);
+    pub fn remove(&mut self, key: K) {
+        if let Some(value) = self.entries.remove(&key) {
+            self.digest_sum = self.digest_sum.wrapping_sub(entry_digest(&key, &value));
         }
     }
 
-    /// The entries in ascending order of key.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (K, &V)> {
         self.entries.iter().map(|(key, value)| (*key, value))
     }
 
-    /// The entries whose keys are in a range, in ascending order.
     pub fn range(&self, keys: impl RangeBounds<K>) -> impl DoubleEndedIterator<Item = (K, &V)> {
         self.entries.range(keys).map(|(key, value)| (*key, value))
     }
@@ -101,7 +92,6 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
         self.digest_sum
     }
 
-    /// Computes [`DigestedMap::digest`] from scratch.
     pub fn recompute_digest(&self) -> u64 {
         self.iter().fold(0, |digest_sum, (key, value)| digest_sum.wrapping_add(entry_digest(&key, value)))
     }
@@ -177,7 +167,7 @@ mod tests {
             match step % 3 {
                 0 => map.insert(key, step),
                 1 => map.join(key, &step, |ours, theirs| *ours.max(theirs)),
-                _ => drop(map.remove(key)),
+                _ => map.remove(key),
             }
             assert_eq!(map.digest(), map.recompute_digest(), "step {step}");
         }

@@ -27,16 +27,19 @@ pub struct Dot {
 pub const SEQUENCE_NUMBER_MAX: u32 = (1 << 24) - 1;
 
 impl Origin {
-    /// The id of this origin's operation with the given number.
+    /// The origin of a node that has never lost its disk.
+    pub const fn initial(node: NodeId) -> Origin {
+        Origin { node, generation: 0 }
+    }
+
     pub fn dot(self, number: u32) -> Dot {
         Dot { origin: self, number }
     }
 }
 
 impl Dot {
-    /// Less than or equal to every dot.
-    pub const MIN: Dot = Dot { origin: Origin { node: NodeId(0), generation: 0 }, number: 0 };
-    /// Greater than or equal to every dot.
+    // The bounds of all dots, for range queries.
+    pub const MIN: Dot = Dot { origin: Origin::initial(NodeId(0)), number: 0 };
     pub const MAX: Dot = Dot { origin: Origin { node: NodeId(u32::MAX), generation: u8::MAX }, number: u32::MAX };
 
     /// Converts the dot to the id under which the simulator tracks which replicas have received an update.
@@ -61,7 +64,7 @@ pub struct VersionVector {
 impl VersionVector {
     /// The number of operations of `origin` in the set.
     pub fn count(&self, origin: Origin) -> u32 {
-        self.counts.get(origin).copied().unwrap_or(0)
+        self.counts.get_or_default(origin)
     }
 
     pub fn contains(&self, dot: Dot) -> bool {
@@ -77,9 +80,7 @@ impl VersionVector {
 
     /// Set union: takes the maximum of each origin's count.
     pub fn merge(&mut self, other: &VersionVector) {
-        for (origin, count) in other.counts.iter() {
-            self.extend_to(origin.dot(*count));
-        }
+        other.iter().for_each(|(origin, count)| self.extend_to(origin.dot(count)));
     }
 
     /// Whether this set is a superset of `other`.
@@ -102,9 +103,7 @@ impl VersionVector {
 }
 
 /// An arbitrary set of dots, stored as a version vector plus a "dot cloud" for the dots that follow a gap. The cloud stays small
-/// if the set has few gaps.
-///
-/// The representation is canonical, so `==` compares the sets.
+/// if the set has few gaps. The representation is canonical, so `==` compares the sets.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Wire)]
 pub struct CausalContext {
     /// The contiguous part: for each origin, the operations up to its first gap.
@@ -125,7 +124,6 @@ impl CausalContext {
         }
     }
 
-    /// Set union.
     pub fn merge(&mut self, other: &CausalContext) {
         for (origin, count) in other.vector.iter() {
             if count > self.vector.count(origin) {
@@ -133,40 +131,29 @@ impl CausalContext {
                 self.compact(origin);
             }
         }
-        for dot in &other.cloud {
-            self.insert(*dot);
-        }
+        other.cloud.iter().for_each(|dot| self.insert(*dot));
     }
 
     /// Whether this set is a superset of `other`.
     pub fn covers(&self, other: &CausalContext) -> bool {
-        let covers_vector = other.vector.iter().all(|(origin, count)| {
-            let own_count = self.vector.count(origin);
-            own_count >= count || (own_count + 1..=count).all(|number| self.cloud.contains(&origin.dot(number)))
-        });
-        covers_vector && other.cloud.iter().all(|dot| self.contains(*dot))
+        // No dot of the cloud directly follows our vector, so the cloud cannot make up for a lower count.
+        self.vector.covers(&other.vector) && other.cloud.iter().all(|dot| self.contains(*dot))
     }
 
     /// The set difference `self - other`. Skips the prefix that both version vectors cover, so the cost depends only on the rest.
     pub fn difference(&self, other: &CausalContext) -> impl Iterator<Item = Dot> {
-        let after_prefix = self
-            .vector
-            .iter()
-            .flat_map(|(origin, count)| (other.vector.count(origin) + 1..=count).map(move |number| origin.dot(number)));
-        let from_vector = after_prefix.filter(|dot| !other.cloud.contains(dot));
+        let after_prefix = |(origin, count)| (other.vector.count(origin) + 1..=count).map(move |number| Dot { origin, number });
+        let from_vector = self.vector.iter().flat_map(after_prefix).filter(|dot| !other.cloud.contains(dot));
         from_vector.chain(self.cloud.iter().copied().filter(|dot| !other.contains(*dot)))
     }
 
     /// Restores the canonical form: moves the origin's dots that have become contiguous from the cloud into the vector.
     fn compact(&mut self, origin: Origin) {
-        let first_missing = origin.dot(self.vector.count(origin) + 1);
-        let mut next = first_missing;
+        let mut next = origin.dot(self.vector.count(origin) + 1);
         while self.cloud.remove(&next) {
             next.number += 1;
         }
-        if next != first_missing {
-            self.vector.extend_to(origin.dot(next.number - 1));
-        }
+        self.vector.extend_to(origin.dot(next.number - 1));
         // Drop the cloud dots that the vector now covers.
         while let Some(stale) = self.cloud.range(origin.dot(0)..=origin.dot(self.vector.count(origin))).next().copied() {
             self.cloud.remove(&stale);
@@ -225,9 +212,7 @@ impl Wire for Dot {
 impl Wire for VersionVector {
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.counts.len() as u32);
-        for (origin, count) in self.iter() {
-            origin.dot(count).encode(sink);
-        }
+        self.iter().for_each(|(origin, count)| origin.dot(count).encode(sink));
     }
 }
 
@@ -237,8 +222,7 @@ mod tests {
 
     /// Three operations of each of two origins.
     fn sample_dots() -> Vec<Dot> {
-        let origin = |node| Origin { node: NodeId(node), generation: 0 };
-        (0..2).flat_map(|node| (1..=3).map(move |number| origin(node).dot(number))).collect()
+        (0..2).flat_map(|node| (1..=3).map(move |number| Origin::initial(NodeId(node)).dot(number))).collect()
     }
 
     /// Builds the subset of `sample_dots()` that the bitmask selects.

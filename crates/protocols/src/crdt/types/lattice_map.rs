@@ -1,56 +1,64 @@
-//! A map lattice: two maps merge entry by entry, and a missing entry is the bottom element.
-//!
-//! Grow-only and two-phase sets, sets with tombstones, last-writer-wins registers, carts and event logs are built on this map,
-//! each by implementing [`MapSemantics`].
+//! A map lattice: two maps merge entry by entry, and a missing entry is the bottom element. Grow-only and two-phase sets, sets
+//! with tombstones, last-writer-wins registers, carts and event logs are built on this map by implementing [`MapSemantics`].
 
 use super::digested_map::DigestedMap;
-use super::dot::Dot;
-use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use super::{Crdt, CrdtConfig, Dot, PrepareContext, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 use quorate_engine::Wire;
 use quorate_engine::random::mix;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
-/// Defines a data type on top of [`LatticeMap`]: what an entry holds, how operations change entries, and what clients read.
+/// Defines a data type on top of [`LatticeMap`]. Items without a comment are as in [`Crdt`].
 pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
     /// The key of a map entry. Entries that belong to the same client-visible key must be adjacent in the sort order.
-    type Key: Copy + Ord + Hash + Debug + Wire + 'static;
+    type Key: MapKey;
     type Payload: Clone + Eq + Hash + Debug + Wire + 'static;
-    /// See [`Crdt::Operation`].
     type Operation: Wire + Clone + Eq + Hash + Debug + 'static;
 
-    /// See [`Crdt::prepare`].
-    fn prepare(
-        map: &LatticeMap<Self>,
-        config: &CrdtConfig,
-        request: &Request,
-        context: &mut PrepareContext<'_>,
-    ) -> PrepareResult<Self::Operation>;
+    fn prepare(map: &LatticeMap<Self>, config: &CrdtConfig, request: &Request, wall_clock: i64)
+    -> PrepareResult<Self::Operation>;
 
     /// Returns `(key, payload)` for each entry that the operation updates. The payload is joined into the existing entry.
-    fn updated_entries(
-        map: &LatticeMap<Self>,
-        config: &CrdtConfig,
-        dot: Dot,
-        operation: &Self::Operation,
-    ) -> Vec<(Self::Key, Self::Payload)>;
+    fn updated_entries(map: &LatticeMap<Self>, config: &CrdtConfig, dot: Dot, operation: &Self::Operation) -> Entries<Self>;
 
     /// Joins two versions of the same entry. Must be commutative, associative and idempotent.
     fn join(config: &CrdtConfig, ours: &Self::Payload, theirs: &Self::Payload) -> Self::Payload;
 
-    /// A hook that runs after each operation is applied. Only types with a deliberate bug override it.
+    /// A hook that runs after each operation is applied. Only types with a planted mistake override it.
     fn after_apply(_map: &mut LatticeMap<Self>, _config: &CrdtConfig, _dot: Dot, _operation: &Self::Operation) {}
 
-    /// Groups entries for the Merkle tree: entries with the same number form one piece (see [`Crdt::for_each_piece`]).
-    fn piece_number(key: Self::Key) -> u64;
-
-    /// See [`Crdt::value`].
     fn value(map: &LatticeMap<Self>, config: &CrdtConfig) -> Value;
 
-    /// See [`Crdt::read`].
-    fn read(map: &LatticeMap<Self>, config: &CrdtConfig, key: u32) -> Value;
+    fn read(map: &LatticeMap<Self>, config: &CrdtConfig, _key: u32) -> Value {
+        Self::value(map, config)
+    }
 }
+
+pub trait MapKey: Copy + Ord + Hash + Debug + Wire + 'static {
+    /// Groups entries for the Merkle tree: entries with the same number form one piece (see [`Crdt::for_each_piece`]).
+    fn piece_number(self) -> u64;
+}
+
+impl MapKey for u32 {
+    fn piece_number(self) -> u64 {
+        u64::from(self)
+    }
+}
+
+impl MapKey for (u32, Dot) {
+    fn piece_number(self) -> u64 {
+        u64::from(self.0)
+    }
+}
+
+impl MapKey for Dot {
+    fn piece_number(self) -> u64 {
+        self.to_u64()
+    }
+}
+
+type Entries<S> = Vec<(<S as MapSemantics>::Key, <S as MapSemantics>::Payload)>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Wire)]
 pub struct LatticeMap<S: MapSemantics> {
@@ -82,7 +90,6 @@ impl<S: MapSemantics> LatticeMap<S> {
         self.entries.join(key, theirs, |ours, theirs| S::join(config, ours, theirs));
     }
 
-    /// Returns a copy that contains only the entries that `is_wanted` accepts.
     fn restricted_to(&self, is_wanted: impl Fn(S::Key, &S::Payload) -> bool) -> LatticeMap<S> {
         let wanted = self.entries.iter().filter(|(key, payload)| is_wanted(*key, payload));
         LatticeMap { entries: wanted.map(|(key, payload)| (key, payload.clone())).collect() }
@@ -93,7 +100,7 @@ impl<S: MapSemantics> Crdt for LatticeMap<S> {
     type Operation = S::Operation;
 
     fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<S::Operation> {
-        S::prepare(self, config, request, context)
+        S::prepare(self, config, request, context.wall_clock)
     }
 
     fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &S::Operation) {
@@ -135,11 +142,11 @@ impl<S: MapSemantics> Crdt for LatticeMap<S> {
     }
 
     fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
-        self.entries.for_each_piece(|key| piece_id(S::piece_number(key)), visit);
+        self.entries.for_each_piece(|key| piece_id(key.piece_number()), visit);
     }
 
     fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> LatticeMap<S> {
-        self.restricted_to(|key, _| is_wanted(piece_id(S::piece_number(key))))
+        self.restricted_to(|key, _| is_wanted(piece_id(key.piece_number())))
     }
 }
 

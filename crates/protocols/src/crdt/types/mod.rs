@@ -43,7 +43,8 @@ pub use super::mistakes::Mistake;
 pub use cart::{Cart, CartSemantics};
 pub use config::{Clock, CrdtConfig, SetForm, TextOrder, Winner};
 pub use counter_map::{CounterMap, CounterMapSemantics};
-use dot::Dot;
+pub use dot::{Dot, Origin, VersionVector};
+use lattice_map::{LatticeMap, MapSemantics};
 pub use numbers::{PnCounter, Tally};
 use quorate_engine::Wire;
 pub use quorate_engine::workload::TextEdit;
@@ -95,8 +96,7 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
         self.value(config)
     }
 
-    /// A hash of the state: different states have different digests, barring collisions. Types with large states maintain it
-    /// incrementally.
+    /// A hash of the state. Types with large states maintain it incrementally.
     fn digest(&self) -> u64 {
         self.wire_digest()
     }
@@ -106,15 +106,13 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
         self.wire_digest()
     }
 
-    /// Splits the state into *pieces*, the units that Merkle tree anti-entropy compares and transfers, and calls `visit(id,
-    /// hash)` for each piece. Ids are stable across states and uniformly distributed over `u64`. By default the whole state is
-    /// one piece.
+    /// Calls `visit(id, hash)` for each *piece*: a part of the state that Merkle trees compare and transfer as a unit. Ids are
+    /// stable across states and uniformly distributed over `u64`. By default the whole state is one piece.
     fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
         visit(0, self.digest());
     }
 
-    /// Returns a partial state with the pieces whose ids `is_wanted` accepts, plus any metadata that [`Crdt::merge_pieces`]
-    /// needs.
+    /// The pieces whose ids `is_wanted` accepts, plus any metadata that [`Crdt::merge_pieces`] needs.
     fn extract_pieces(&self, _is_wanted: &dyn Fn(u64) -> bool) -> Self {
         self.clone()
     }

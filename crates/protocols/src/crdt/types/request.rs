@@ -19,48 +19,32 @@ pub enum Request {
         /// The value to write to a register. It is unique to this request.
         value: u64,
     },
-    /// Subtracts `amount` from a counter or an entry, removes the element `key` from a set, or deletes a character from a text.
-    Remove {
-        key: u32,
-        /// At least 1.
-        amount: i64,
-    },
+    /// Subtracts `amount` (at least 1) from a counter or an entry, removes the element `key` from a set, or deletes a character.
+    Remove { key: u32, amount: i64 },
     /// Removes the entry `key` from a map, resets a counter to zero, or deletes a whole text.
     Clear { key: u32 },
     /// Applies a sequence of edits to a text.
     Edit(Vec<TextEdit>),
-    /// Moves a tree node and its subtree to a new parent. Creates the node if it does not exist.
-    Move {
-        /// Must not be the root, which is node 0.
-        node: u32,
-        /// If `None`, the replica picks a random parent.
-        parent: Option<u32>,
-    },
+    /// Moves a tree node other than the root (node 0) and its subtree to a new parent. Creates the node if it does not exist.
+    /// If `parent` is `None`, the replica picks one at random.
+    Move { node: u32, parent: Option<u32> },
     /// Reads the value. Types without keys ignore the key.
     Read { key: u32 },
-    /// Writes a multi-value register. The write supersedes the values in `replaced`, which the client has read; concurrent values
-    /// remain as siblings.
-    Write {
-        key: u32,
-        /// Unique to this request.
-        value: u64,
-        replaced: Vec<u64>,
-    },
-    /// Asks a replica of a bounded counter to transfer half of its decrement rights to the replica that appears to have the
-    /// fewest.
+    /// Writes `value`, which is unique to this request, to a multi-value register. The write supersedes the values in `replaced`,
+    /// which the client has read; concurrent values remain as siblings.
+    Write { key: u32, value: u64, replaced: Vec<u64> },
+    /// Asks a replica of a bounded counter to give half of its rights to the replica that appears to have the fewest.
     TransferRights,
 }
 
 /// The client-visible value of a data type, or of one of its keys.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub enum Value {
-    /// The value of a counter.
     Number(i64),
     /// The value of a register; `None` before the first write.
     Register(Option<u64>),
     /// The siblings (concurrent values) of a multi-value register, in ascending order.
     Siblings(Vec<u64>),
-    /// Whether an element is in the set.
     IsPresent(bool),
     /// The elements of a set, in ascending order.
     Elements(Vec<u32>),

@@ -1,7 +1,6 @@
 //! An in-memory replica and request builders, shared by the unit tests of the data types.
 
-use super::dot::{Dot, Origin};
-use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use super::{Crdt, CrdtConfig, Dot, Mistake, Origin, PrepareContext, PrepareResult, Request, Value};
 use quorate_engine::NodeId;
 
 /// A replica without network or disk, for scripted tests.
@@ -16,12 +15,10 @@ pub(super) struct TestReplica<T: Crdt> {
 
 impl<T: Crdt + Default> TestReplica<T> {
     pub(super) fn new(node: u32, config: &CrdtConfig) -> TestReplica<T> {
-        let next_dot = Origin { node: NodeId(node), generation: 0 }.dot(1);
+        let next_dot = Origin::initial(NodeId(node)).dot(1);
         TestReplica { state: T::default(), config: config.clone(), next_dot, wall_clock: 1 }
     }
-}
 
-impl<T: Crdt> TestReplica<T> {
     /// Executes a request that must not be refused.
     #[track_caller]
     pub(super) fn execute(&mut self, request: Request) {
@@ -50,6 +47,10 @@ impl<T: Crdt> TestReplica<T> {
     }
 }
 
+pub(super) fn config_with(mistake: Option<Mistake>) -> CrdtConfig {
+    CrdtConfig { mistake, ..CrdtConfig::default() }
+}
+
 pub(super) fn two_replicas<T: Crdt + Default>(config: &CrdtConfig) -> [TestReplica<T>; 2] {
     [0, 1].map(|node| TestReplica::new(node, config))
 }
@@ -62,7 +63,6 @@ pub(super) enum Step {
     Exchange,
 }
 
-/// Runs the steps on two fresh replicas and returns the replicas.
 #[track_caller]
 pub(super) fn replicas_after<T: Crdt + Default>(
     config: &CrdtConfig,
@@ -80,7 +80,7 @@ pub(super) fn replicas_after<T: Crdt + Default>(
 
 /// Merges each replica's state into the other, and asserts that their values are then equal.
 #[track_caller]
-pub(super) fn exchange_states<T: Crdt>([first, second]: &mut [TestReplica<T>; 2]) {
+pub(super) fn exchange_states<T: Crdt + Default>([first, second]: &mut [TestReplica<T>; 2]) {
     first.merge(second);
     second.merge(first);
     assert_eq!(first.value(), second.value());

@@ -3,12 +3,10 @@
 //! and redoes the undone moves (§3.3). A move that would create a cycle is skipped. All replicas skip the same moves,
 //! because they apply them to the same tree.
 //!
-//! The first move of a node creates it. Nodes are never destroyed: to delete a node, move it below a node that the application
-//! hides, such as a trash folder.
+//! The first move of a node creates it. Nodes are never destroyed: to delete one, move it below a hidden trash node.
 
 use super::digested_map::DigestedMap;
-use super::dot::Dot;
-use super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
+use super::{Crdt, CrdtConfig, Dot, Mistake, PrepareContext, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 use quorate_engine::random::mix;
 use std::collections::BTreeMap;
@@ -44,23 +42,15 @@ pub struct Operation {
 }
 
 impl Tree {
-    /// The parent of a node, if the node exists.
     pub fn parent(&self, node: u32) -> Option<u32> {
         self.parents.get(node).copied()
     }
 
     /// Whether `node` is `subtree_root` or one of its descendants (the paper's `ancestor`).
     fn is_in_subtree(&self, node: u32, subtree_root: u32) -> bool {
-        let mut ancestor = Some(node);
         // Bound the walk by the number of nodes, because [`Mistake::UncheckedMove`] can create a cycle.
-        for _ in 0..=self.parents.len() {
-            match ancestor {
-                Some(current) if current == subtree_root => return true,
-                Some(current) => ancestor = self.parent(current),
-                None => return false,
-            }
-        }
-        false
+        let ancestors = std::iter::successors(Some(node), |node| self.parent(*node));
+        ancestors.take(self.parents.len() + 1).any(|ancestor| ancestor == subtree_root)
     }
 
     /// Applies a move whose timestamp is higher than that of every applied move (the paper's `do_op`).
@@ -75,7 +65,7 @@ impl Tree {
     fn undo_move(&mut self, timestamp: MoveTimestamp, (node, _): Move) {
         match self.previous_parents.remove(&timestamp).flatten() {
             Some(parent) => self.parents.insert(node, parent),
-            None => drop(self.parents.remove(node)),
+            None => self.parents.remove(node),
         }
     }
 
@@ -83,7 +73,7 @@ impl Tree {
     /// batch). `new_moves` must be sorted, and none may be in the log yet.
     fn add_moves(&mut self, config: &CrdtConfig, new_moves: &[(MoveTimestamp, Move)]) {
         if config.mistake == Some(Mistake::UncheckedMove) {
-            // This deliberate bug trusts the source replica's cycle check, which cannot see concurrent moves.
+            // This mistake trusts the source replica's cycle check, which cannot see concurrent moves.
             for (timestamp, (node, parent)) in new_moves {
                 self.moves.insert(*timestamp, (*node, *parent));
                 self.parents.insert(*node, *parent);
@@ -95,9 +85,7 @@ impl Tree {
             self.undo_move(timestamp, later_move);
         }
         new_moves.iter().for_each(|(timestamp, new_move)| self.moves.insert(*timestamp, *new_move));
-        for (timestamp, next_move) in self.moves_since(*earliest) {
-            self.apply_move(timestamp, next_move);
-        }
+        self.moves_since(*earliest).into_iter().for_each(|(timestamp, next_move)| self.apply_move(timestamp, next_move));
     }
 
     /// The logged moves from the timestamp `earliest` onwards, in ascending order.
@@ -181,7 +169,7 @@ mod tests {
     use super::super::laws::RequestKind;
     use super::super::laws::tests::{assert_crdt_laws, assert_mistake_breaks};
     use super::super::tests::Step::{self, Exchange, OnReplica};
-    use super::super::tests::{TestReplica, replicas_after};
+    use super::super::tests::{TestReplica, config_with, replicas_after};
     use super::*;
 
     fn move_below(node: u32, parent: u32) -> Request {
@@ -191,7 +179,7 @@ mod tests {
     /// Creates nodes 1 and 2 below the root on both replicas, then runs `steps`.
     fn replicas_with_two_nodes(mistake: Option<Mistake>, steps: impl IntoIterator<Item = Step>) -> [TestReplica<Tree>; 2] {
         let first_steps = [OnReplica(0, move_below(1, ROOT)), OnReplica(0, move_below(2, ROOT)), Exchange];
-        replicas_after(&CrdtConfig { mistake, ..CrdtConfig::default() }, first_steps.into_iter().chain(steps))
+        replicas_after(&config_with(mistake), first_steps.into_iter().chain(steps))
     }
 
     #[test]
@@ -211,9 +199,8 @@ mod tests {
     #[test]
     fn a_move_that_would_create_a_cycle_is_skipped() {
         for (mistake, parents) in [(None, [(1, 2), (2, 0)]), (Some(Mistake::UncheckedMove), [(1, 2), (2, 1)])] {
-            let [replica, _] =
-                replicas_with_two_nodes(mistake, [OnReplica(0, move_below(1, 2)), OnReplica(1, move_below(2, 1)), Exchange]);
-            assert_eq!(replica.value(), Value::Tree(parents.to_vec()), "{mistake:?}");
+            let steps = [OnReplica(0, move_below(1, 2)), OnReplica(1, move_below(2, 1)), Exchange];
+            assert_eq!(replicas_with_two_nodes(mistake, steps)[0].value(), Value::Tree(parents.to_vec()), "{mistake:?}");
         }
     }
 

@@ -1,14 +1,10 @@
-//! Checks the CRDT laws against one generated history of operations. A *dot* is an operation's id, and a *piece* is a part of a
-//! state that a Merkle tree compares as a unit.
+//! Checks the CRDT laws against one generated history of operations.
 
+use super::LawId::*;
 use super::history::{AppliedOperation, History, set_bits};
 use super::orders::{random_topological_order, topological_orders};
-use super::{
-    APPLY_IDEMPOTENT, ChoiceSource, DELTA_EQUALS_APPLY, DIGEST_IDENTIFIES_STATE, Law, MERGE_ASSOCIATIVE, MERGE_COMMUTATIVE,
-    MERGE_IDEMPOTENT, MERGE_IS_UNION, MERGE_MONOTONE, MINIMAL_DELTA_SUFFICES, OPERATIONS_COMMUTE, OPERATIONS_IN_ANY_ORDER,
-    PIECEWISE_MERGE,
-};
-use crate::crdt::types::{Crdt, Request};
+use super::{ChoiceSource, DescribeOperation, Law, LawId};
+use crate::crdt::types::Crdt;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 
@@ -20,7 +16,7 @@ const SAMPLE_COUNT: usize = 6;
 /// Checks one history and accumulates the results in `laws`.
 pub(super) struct LawChecker<'a, T: Crdt> {
     pub(super) history: &'a History<'a, T>,
-    pub(super) describe_operation: &'a dyn Fn(&Request, &T::Operation) -> String,
+    pub(super) describe_operation: DescribeOperation<T>,
     pub(super) laws: &'a mut [Law],
 }
 
@@ -30,9 +26,9 @@ impl<T: Crdt> LawChecker<'_, T> {
         let trials_before: Vec<u64> = self.laws.iter().map(|law| law.tried).collect();
         let History { config, operations, states } = self.history;
         let causal_pasts: Vec<u64> = operations.iter().map(|applied| applied.causal_past).collect();
-        self.check_orders(OPERATIONS_COMMUTE, &causal_pasts, choose);
+        self.check_orders(OperationsCommute, &causal_pasts, choose);
         // With empty causal pasts, every permutation is allowed.
-        self.check_orders(OPERATIONS_IN_ANY_ORDER, &vec![0; operations.len()], choose);
+        self.check_orders(OperationsInAnyOrder, &vec![0; operations.len()], choose);
         (0..operations.len()).for_each(|index| self.check_operation(index));
         // Deltas are elements of the lattice too, although no sequence of operations produces them.
         let deltas = operations.iter().map(|applied| applied.source_state.delta(config, applied.dot, &applied.operation));
@@ -52,7 +48,7 @@ impl<T: Crdt> LawChecker<'_, T> {
 
     /// Checks that every order that respects `causal_pasts` leads to the same state. For long histories, only a random sample of
     /// the orders is checked. `causal_pasts[k]` is the bitmask of the operations that must precede operation `k`.
-    fn check_orders(&mut self, law_index: usize, causal_pasts: &[u64], choose: &mut ChoiceSource<'_>) {
+    fn check_orders(&mut self, law: LawId, causal_pasts: &[u64], choose: &mut ChoiceSource<'_>) {
         let history = self.history;
         let expected = history.state_after(0..causal_pasts.len());
         let orders = match causal_pasts.len() {
@@ -61,9 +57,8 @@ impl<T: Crdt> LawChecker<'_, T> {
         };
         for order in orders {
             let state = history.state_after(order.iter().copied());
-            self.expect_same_state(law_index, &state, &expected, || {
-                format!("the order {}", history.format_dots(order.into_iter()))
-            });
+            let describe = || format!("the order {}", history.format_dots(order.into_iter()));
+            self.expect_same_state(law, &state, &expected, describe);
         }
     }
 
@@ -80,27 +75,21 @@ impl<T: Crdt> LawChecker<'_, T> {
             history.apply(&mut applied_once, index);
             let mut applied_twice = applied_once.clone();
             history.apply(&mut applied_twice, index);
-            let describe_state = || format!("in state {}", state.value(config));
-            self.expect_same_state(APPLY_IDEMPOTENT, &applied_twice, &applied_once, || {
-                format!("applying {dot} twice {}", describe_state())
-            });
-            self.expect_same_state(DELTA_EQUALS_APPLY, &state.merged(config, &delta), &applied_once, || {
-                format!("merging the delta of {dot} {}", describe_state())
-            });
+            let value = || state.value(config);
+            let mut expect_same_effect = |law, actual: T, describe: &dyn Fn() -> String| {
+                self.expect_same_state(law, &actual, &applied_once, describe);
+            };
+            expect_same_effect(ApplyIdempotent, applied_twice, &|| format!("applying {dot} twice in state {}", value()));
+            let merged = state.merged(config, &delta);
+            expect_same_effect(DeltaEqualsApply, merged, &|| format!("merging the delta of {dot} in state {}", value()));
             // A delta computed from this state must have the same effect as the delta computed at the source replica.
-            let local_delta = state.delta(config, *dot, operation);
-            let merged = state.merged(config, &local_delta);
-            self.expect_same_state(DELTA_EQUALS_APPLY, &merged, &applied_once, || {
-                format!("computing and merging the delta of {dot} {}", describe_state())
-            });
+            let merged = state.merged(config, &state.delta(config, *dot, operation));
+            let describe = || format!("computing and merging the delta of {dot} in state {}", value());
+            expect_same_effect(DeltaEqualsApply, merged, &describe);
             let merged = state.merged(config, &applied_once);
-            self.expect_same_state(MERGE_MONOTONE, &merged, &applied_once, || {
-                format!("{} merged with its result after {dot}", state.value(config))
-            });
+            expect_same_effect(MergeMonotone, merged, &|| format!("{} merged with its result after {dot}", value()));
             let merged = applied_once.merged(config, state);
-            self.expect_same_state(MERGE_MONOTONE, &merged, &applied_once, || {
-                format!("{} merged into its result after {dot}", state.value(config))
-            });
+            expect_same_effect(MergeMonotone, merged, &|| format!("{} merged into its result after {dot}", value()));
         }
     }
 
@@ -110,21 +99,16 @@ impl<T: Crdt> LawChecker<'_, T> {
         let value_of = |state: &T| state.value(config);
         let (xy, yx) = (x.merged(config, y), y.merged(config, x));
         let describe_merge = || format!("{} merged with {}", value_of(x), value_of(y));
-        self.expect_same_state(MERGE_COMMUTATIVE, &xy, &yx, describe_merge);
-        self.expect_same_state(MERGE_IDEMPOTENT, &x.merged(config, x), x, || format!("{} merged with itself", value_of(x)));
-        self.expect_same_state(MERGE_MONOTONE, &x.merged(config, &xy), &xy, || {
-            format!("{} merged with the result of ({})", value_of(x), describe_merge())
-        });
-        let (left_associated, right_associated) = (xy.merged(config, z), x.merged(config, &y.merged(config, z)));
-        self.expect_same_state(MERGE_ASSOCIATIVE, &left_associated, &right_associated, || {
-            format!("({}) merged with {}", describe_merge(), value_of(z))
-        });
-        self.expect_equal(DIGEST_IDENTIFIES_STATE, &xy.digest(), &xy.recompute_digest(), || {
-            format!("the digest of {}", value_of(&xy))
-        });
-        self.expect_equal(DIGEST_IDENTIFIES_STATE, &(x.digest() == y.digest()), &(x == y), || {
-            format!("comparing the digests of {} and {}", value_of(x), value_of(y))
-        });
+        self.expect_same_state(MergeCommutative, &xy, &yx, describe_merge);
+        self.expect_same_state(MergeIdempotent, &x.merged(config, x), x, || format!("{} merged with itself", value_of(x)));
+        let describe = || format!("{} merged with the result of ({})", value_of(x), describe_merge());
+        self.expect_same_state(MergeMonotone, &x.merged(config, &xy), &xy, describe);
+        let describe = || format!("({}) merged with {}", describe_merge(), value_of(z));
+        self.expect_same_state(MergeAssociative, &xy.merged(config, z), &x.merged(config, &y.merged(config, z)), describe);
+        let describe = || format!("the digest of {}", value_of(&xy));
+        self.expect_equal(DigestIdentifiesState, xy.digest(), xy.recompute_digest(), describe);
+        let describe = || format!("comparing the digests of {} and {}", value_of(x), value_of(y));
+        self.expect_equal(DigestIdentifiesState, x.digest() == y.digest(), x == y, describe);
     }
 
     /// Checks the merge of two replica states, each paired with the bitmask of its operations. Merging the full state, the
@@ -133,58 +117,41 @@ impl<T: Crdt> LawChecker<'_, T> {
         let config = self.history.config;
         let merged = y.merged(config, x);
         let describe_merge = || format!("{} merged with {}", y.value(config), x.value(config));
-        self.expect_same_state(
-            MERGE_IS_UNION,
-            &merged,
-            &self.history.state_after(set_bits(x_operations | y_operations)),
-            describe_merge,
-        );
+        let union = self.history.state_after(set_bits(x_operations | y_operations));
+        self.expect_same_state(MergeIsUnion, &merged, &union, describe_merge);
         let delta = x.minimal_delta(config, y);
         let with_delta = delta.as_ref().map_or_else(|| y.clone(), |delta| y.merged(config, delta));
-        self.expect_same_state(MINIMAL_DELTA_SUFFICES, &with_delta, &merged, || {
+        self.expect_same_state(MinimalDeltaSuffices, &with_delta, &merged, || {
             format!("{} via a minimal delta", describe_merge())
         });
-        self.expect_equal(MINIMAL_DELTA_SUFFICES, &delta.is_none(), &(merged == *y), || {
-            format!("testing for an empty minimal delta in {}", describe_merge())
-        });
+        let describe = || format!("testing for an empty minimal delta in {}", describe_merge());
+        self.expect_equal(MinimalDeltaSuffices, delta.is_none(), merged == *y, describe);
         let differing = differing_pieces(x, y);
         let is_wanted = |piece_id: u64| differing.contains(&piece_id);
         let mut with_pieces = y.clone();
         with_pieces.merge_pieces(config, &x.extract_pieces(&is_wanted), &is_wanted);
-        self.expect_same_state(PIECEWISE_MERGE, &with_pieces, &merged, || {
-            format!("{} via the pieces {differing:x?}", describe_merge())
-        });
-        self.expect_equal(PIECEWISE_MERGE, &differing.is_empty(), &(x == y), || {
-            format!("comparing all pieces in {}", describe_merge())
-        });
+        let describe = || format!("{} via the pieces {differing:x?}", describe_merge());
+        self.expect_same_state(PiecewiseMerge, &with_pieces, &merged, describe);
+        let describe = || format!("comparing all pieces in {}", describe_merge());
+        self.expect_equal(PiecewiseMerge, differing.is_empty(), x == y, describe);
     }
 
-    /// Records whether two states are equal, as a law requires. A counterexample prints the client-visible values, or the
-    /// internal states if only those differ.
-    fn expect_same_state(&mut self, law_index: usize, actual: &T, expected: &T, description: impl FnOnce() -> String) {
+    /// Records whether two states are equal. A counterexample prints their values, or the states themselves if only those differ.
+    fn expect_same_state(&mut self, law: LawId, actual: &T, expected: &T, describe: impl FnOnce() -> String) {
         let config = self.history.config;
-        self.record_trial(law_index, actual == expected, || match (actual.value(config), expected.value(config)) {
-            (actual_value, expected_value) if actual_value == expected_value => {
-                format!("{} gives {actual:?}, not {expected:?}", description())
-            }
-            (actual_value, expected_value) => format!("{} gives {actual_value}, not {expected_value}", description()),
+        self.record_trial(law, actual == expected, || match (actual.value(config), expected.value(config)) {
+            (seen, wanted) if seen == wanted => format!("{} gives {actual:?}, not {expected:?}", describe()),
+            (seen, wanted) => format!("{} gives {seen}, not {wanted}", describe()),
         });
     }
 
-    /// Records whether two values are equal, as a law requires.
-    fn expect_equal<V: PartialEq + Debug>(
-        &mut self,
-        law_index: usize,
-        actual: &V,
-        expected: &V,
-        description: impl FnOnce() -> String,
-    ) {
-        self.record_trial(law_index, actual == expected, || format!("{} gives {actual:?}, not {expected:?}", description()));
+    fn expect_equal<V: PartialEq + Debug>(&mut self, law: LawId, actual: V, expected: V, describe: impl FnOnce() -> String) {
+        self.record_trial(law, actual == expected, || format!("{} gives {actual:?}, not {expected:?}", describe()));
     }
 
     /// Counts one trial of a law, and keeps the first failure as the law's counterexample.
-    fn record_trial(&mut self, law_index: usize, holds: bool, describe_failure: impl FnOnce() -> String) {
-        let law = &mut self.laws[law_index];
+    fn record_trial(&mut self, law: LawId, holds: bool, describe_failure: impl FnOnce() -> String) {
+        let law = &mut self.laws[law as usize];
         law.tried += 1;
         if !holds && law.holds {
             law.holds = false;

@@ -1,11 +1,10 @@
-//! Generates client requests for the law tests. Every decision comes from a source of choices, so the same generator serves both
-//! random sampling and exhaustive enumeration.
+//! Generates client requests for the law tests from a source of choices, which is either random or an exhaustive enumeration.
 
 use crate::crdt::types::{Request, TextEdit};
 use quorate_engine::random::{Draw, StreamKey};
 
 /// A source of choices: given `bound`, returns a number in `0..bound`.
-pub type ChoiceSource<'a> = dyn FnMut(u64) -> u64 + 'a;
+pub(super) type ChoiceSource<'a> = dyn FnMut(u64) -> u64 + 'a;
 
 /// A variant of [`Request`], without its fields. Each data type supports only some kinds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,10 +19,7 @@ pub enum RequestKind {
 }
 
 /// Generates a request of one of the given kinds. It uses only two keys and three tree nodes, so that requests often conflict.
-///
-/// # Panics
-/// If `kinds` is empty.
-pub fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_>) -> Request {
+pub(super) fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_>) -> Request {
     let kind = kinds[choose(kinds.len() as u64) as usize];
     let key = match kind {
         RequestKind::TransferRights | RequestKind::Edit | RequestKind::Move => 0,

@@ -1,8 +1,7 @@
-//! Generates the operation histories on which the CRDT laws are checked. A *dot* is the unique id of an operation.
+//! Generates the operation histories on which the CRDT laws are checked.
 
-use super::ChoiceSource;
-use crate::crdt::types::dot::{Dot, Origin};
-use crate::crdt::types::{Crdt, CrdtConfig, PrepareContext, Request};
+use super::{ChoiceSource, DescribeOperation, RequestKind, choose_request};
+use crate::crdt::types::{Crdt, CrdtConfig, Dot, Origin, PrepareContext, Request};
 use quorate_engine::NodeId;
 
 /// Operations in a causal order, and the intermediate states that the replicas passed through.
@@ -24,38 +23,37 @@ pub(super) struct AppliedOperation<T: Crdt> {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct HistoryParameters {
+pub(super) struct HistoryShape<'a> {
+    pub(super) kinds: &'a [RequestKind],
     pub(super) replica_count: u64,
     pub(super) operation_count: u32,
     /// If set, wall clock readings are random instead of increasing.
     pub(super) has_skewed_clocks: bool,
 }
 
+#[derive(Clone)]
+struct ReplicaProgress<T> {
+    state: T,
+    applied_mask: u64,
+    issued_count: u32,
+}
+
 impl<'a, T: Crdt> History<'a, T> {
-    /// Generates a history. Each step picks a replica and a peer. The replica first receives all of the peer's operations, and
-    /// then executes a generated request.
-    pub(super) fn generate(
-        initial_state: &T,
-        config: &'a CrdtConfig,
-        parameters: HistoryParameters,
-        choose: &mut ChoiceSource<'_>,
-        generate_request: &dyn Fn(&mut ChoiceSource<'_>) -> Request,
-    ) -> History<'a, T> {
-        let mut history = History { config, operations: Vec::new(), states: vec![(initial_state.clone(), 0)] };
-        // Per replica: (state, bitmask of applied operations, number of operations issued).
-        let mut replicas: Vec<(T, u64, u32)> = (0..parameters.replica_count).map(|_| (initial_state.clone(), 0, 0)).collect();
-        for _ in 0..parameters.operation_count {
-            let (replica, peer) = (choose(parameters.replica_count) as usize, choose(parameters.replica_count) as usize);
-            let received_mask = replicas[peer].1;
-            let (state, applied_mask, issued_count) = &mut replicas[replica];
+    /// In each step, one replica receives all operations of one peer, and then executes a generated request.
+    pub(super) fn generate(initial: &T, config: &'a CrdtConfig, shape: HistoryShape<'_>, choose: &mut ChoiceSource<'_>) -> Self {
+        let mut history = History { config, operations: Vec::new(), states: vec![(initial.clone(), 0)] };
+        let fresh_replica = ReplicaProgress { state: initial.clone(), applied_mask: 0, issued_count: 0 };
+        let mut replicas = vec![fresh_replica; shape.replica_count as usize];
+        for _ in 0..shape.operation_count {
+            let (replica, peer) = (choose(shape.replica_count) as usize, choose(shape.replica_count) as usize);
+            let received_mask = replicas[peer].applied_mask;
+            let ReplicaProgress { state, applied_mask, issued_count } = &mut replicas[replica];
             history.deliver(state, applied_mask, received_mask);
-            let request = generate_request(choose);
-            let dot = replica_dot(replica as u32, *issued_count + 1);
-            let wall_clock = if parameters.has_skewed_clocks { choose(5) as i64 } else { i64::from(dot.number) };
-            let Ok(operation) = state.prepare(config, &request, &mut PrepareContext { dot, wall_clock, draw_below: choose })
-            else {
-                continue;
-            };
+            let request = choose_request(shape.kinds, choose);
+            let dot = Origin::initial(NodeId(replica as u32)).dot(*issued_count + 1);
+            let wall_clock = if shape.has_skewed_clocks { choose(5) as i64 } else { i64::from(dot.number) };
+            let mut context = PrepareContext { dot, wall_clock, draw_below: choose };
+            let Ok(operation) = state.prepare(config, &request, &mut context) else { continue };
             let source_state = state.clone();
             history.operations.push(AppliedOperation { dot, request, operation, causal_past: *applied_mask, source_state });
             *issued_count = dot.number;
@@ -88,7 +86,7 @@ impl<'a, T: Crdt> History<'a, T> {
     }
 
     /// Formats the history for a counterexample: each operation, followed by its causal past.
-    pub(super) fn describe(&self, describe_operation: &dyn Fn(&Request, &T::Operation) -> String) -> String {
+    pub(super) fn describe(&self, describe_operation: DescribeOperation<T>) -> String {
         let describe_applied = |applied: &AppliedOperation<T>| {
             let past = self.format_dots(set_bits(applied.causal_past));
             let past_text = if past.is_empty() { past } else { format!(" after {past}") };
@@ -100,11 +98,6 @@ impl<'a, T: Crdt> History<'a, T> {
     pub(super) fn format_dots(&self, operations: impl Iterator<Item = usize>) -> String {
         operations.map(|index| self.operations[index].dot.to_string()).collect::<Vec<_>>().join(", ")
     }
-}
-
-/// The id of a replica's operation, for replicas that never lose their disk.
-pub(super) fn replica_dot(replica: u32, number: u32) -> Dot {
-    Origin { node: NodeId(replica), generation: 0 }.dot(number)
 }
 
 /// The indices of the bits that are set in `mask`, in ascending order.

@@ -12,10 +12,11 @@ pub(super) mod tests;
 
 use super::{Crdt, CrdtConfig, Request};
 use crate::registry::{Law, Way};
+use LawId::*;
 use checker::LawChecker;
-use choices::{ChoiceEnumerator, random_choices};
-pub use choices::{ChoiceSource, RequestKind, choose_request};
-use history::{History, HistoryParameters};
+pub use choices::RequestKind;
+use choices::{ChoiceEnumerator, ChoiceSource, choose_request, random_choices};
+use history::{History, HistoryShape};
 pub use orders::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
 
 /// The name and description of each law, in report order.
@@ -34,24 +35,26 @@ const LAWS: [(&str, &str); 12] = [
     ("digest", "states have equal digests if and only if they are equal"),
 ];
 
-// Indices into `LAWS`.
-const OPERATIONS_COMMUTE: usize = 0;
-const OPERATIONS_IN_ANY_ORDER: usize = 1;
-const APPLY_IDEMPOTENT: usize = 2;
-const MERGE_COMMUTATIVE: usize = 3;
-const MERGE_ASSOCIATIVE: usize = 4;
-const MERGE_IDEMPOTENT: usize = 5;
-const MERGE_MONOTONE: usize = 6;
-const MERGE_IS_UNION: usize = 7;
-const DELTA_EQUALS_APPLY: usize = 8;
-const MINIMAL_DELTA_SUFFICES: usize = 9;
-const PIECEWISE_MERGE: usize = 10;
-const DIGEST_IDENTIFIES_STATE: usize = 11;
+/// An index into `LAWS`.
+#[derive(Clone, Copy)]
+enum LawId {
+    OperationsCommute,
+    OperationsInAnyOrder,
+    ApplyIdempotent,
+    MergeCommutative,
+    MergeAssociative,
+    MergeIdempotent,
+    MergeMonotone,
+    MergeIsUnion,
+    DeltaEqualsApply,
+    MinimalDeltaSuffices,
+    PiecewiseMerge,
+    DigestIdentifiesState,
+}
 
 /// The maximum number of operations in a short history. Short histories have two replicas.
 pub const SHORT_HISTORY_LENGTH_MAX: u32 = 3;
-/// The maximum number of short histories enumerated for each length. If a length has more, the same number of random histories is
-/// tested as well.
+/// The maximum number of short histories enumerated for each length. If there are more, as many random ones are tested as well.
 pub const SHORT_HISTORIES_MAX: u64 = 2_000;
 /// The number of long histories. They are random and have three replicas.
 pub const LONG_HISTORY_COUNT: u64 = 1_000;
@@ -59,31 +62,26 @@ pub const LONG_HISTORY_COUNT: u64 = 1_000;
 pub const LONG_HISTORY_LENGTH_MAX: u32 = 9;
 const SEED: u64 = 1;
 
-/// Tests all laws. `generate_request` should make few choices, so that short histories can be enumerated exhaustively.
-/// `describe_operation` formats an operation for counterexamples.
-pub fn test_laws<T: Crdt>(
-    initial_state: &T,
-    config: &CrdtConfig,
-    generate_request: &dyn Fn(&mut ChoiceSource<'_>) -> Request,
-    describe_operation: &dyn Fn(&Request, &T::Operation) -> String,
-) -> Vec<Law> {
+/// Formats an operation for counterexamples.
+pub type DescribeOperation<T> = fn(&Request, &<T as Crdt>::Operation) -> String;
+
+/// Tests all laws on histories of requests of the given kinds.
+pub fn test_laws<T: Crdt>(initial: &T, config: &CrdtConfig, kinds: &[RequestKind], describe: DescribeOperation<T>) -> Vec<Law> {
     let untested_law = |(index, (name, summary))| {
         // These two laws are optional: only some types tolerate duplicated or causally reordered operations.
-        let required = ![OPERATIONS_IN_ANY_ORDER, APPLY_IDEMPOTENT].contains(&index);
+        let required = ![OperationsInAnyOrder as usize, ApplyIdempotent as usize].contains(&index);
         Law { name, summary, required, holds: true, tried: 0, histories: 0, counterexample: None }
     };
     let mut laws: Vec<Law> = LAWS.into_iter().enumerate().map(untested_law).collect();
-    let generate = |parameters, choose: &mut ChoiceSource<'_>| {
-        History::generate(initial_state, config, parameters, choose, generate_request)
-    };
+    let generate = |shape, choose: &mut ChoiceSource<'_>| History::generate(initial, config, shape, choose);
     let mut check_history = |history: &History<'_, T>, choose: &mut ChoiceSource<'_>| {
-        LawChecker { history, describe_operation, laws: &mut laws }.test_all_laws(choose);
+        LawChecker { history, describe_operation: describe, laws: &mut laws }.test_all_laws(choose);
     };
     'lengths: for operation_count in 1..=SHORT_HISTORY_LENGTH_MAX {
-        let parameters = HistoryParameters { replica_count: 2, operation_count, has_skewed_clocks: false };
+        let shape = HistoryShape { kinds, replica_count: 2, operation_count, has_skewed_clocks: false };
         let mut sequences = ChoiceEnumerator::default();
         for history_number in 0..SHORT_HISTORIES_MAX {
-            let history = generate(parameters, &mut |bound| sequences.choose(bound));
+            let history = generate(shape, &mut |bound| sequences.choose(bound));
             check_history(&history, &mut random_choices(SEED, history_number));
             if !sequences.advance() {
                 continue 'lengths;
@@ -91,16 +89,15 @@ pub fn test_laws<T: Crdt>(
         }
         for history_number in 0..SHORT_HISTORIES_MAX {
             let mut choose = random_choices(SEED ^ u64::from(operation_count) << 32, history_number);
-            let history = generate(parameters, &mut choose);
-            check_history(&history, &mut choose);
+            check_history(&generate(shape, &mut choose), &mut choose);
         }
     }
     for history_number in 0..LONG_HISTORY_COUNT {
         // Complement the seed, so that long histories do not repeat the random choices of the short ones.
         let mut choose = random_choices(!SEED, history_number);
         let operation_count = 2 + choose(u64::from(LONG_HISTORY_LENGTH_MAX) - 1) as u32;
-        let history = generate(HistoryParameters { replica_count: 3, operation_count, has_skewed_clocks: true }, &mut choose);
-        check_history(&history, &mut choose);
+        let shape = HistoryShape { kinds, replica_count: 3, operation_count, has_skewed_clocks: true };
+        check_history(&generate(shape, &mut choose), &mut choose);
     }
     laws
 }
@@ -108,32 +105,18 @@ pub fn test_laws<T: Crdt>(
 /// Derives which replication styles (states, deltas, operations) converge without coordination, and which delivery guarantees
 /// each style needs from the network. A [`Way`] describes one style.
 pub fn replication_styles(laws: &[Law]) -> Vec<Way> {
-    let all_hold = |indices: &[usize]| indices.iter().all(|index| laws[*index].holds);
+    let all_hold = |ids: &[LawId]| ids.iter().all(|id| laws[*id as usize].holds);
     let broken: Vec<&str> = laws.iter().filter(|law| law.required && !law.holds).map(|law| law.name).collect();
-    let replication_style = |sends, works, network: &str| {
-        let network = if works {
-            network.to_string()
-        } else {
-            format!("replicas may differ on any network, because these laws do not hold: {}", broken.join(", "))
-        };
-        Way { sends, works, network }
-    };
-    let states_work = all_hold(&[MERGE_COMMUTATIVE, MERGE_ASSOCIATIVE, MERGE_IDEMPOTENT, MERGE_MONOTONE, MERGE_IS_UNION]);
-    let deltas_work = states_work && all_hold(&[DELTA_EQUALS_APPLY, MINIMAL_DELTA_SUFFICES]);
-    let delivery_guarantee = if all_hold(&[APPLY_IDEMPOTENT]) { "at least once" } else { "exactly once" };
-    let delivery_order =
-        if all_hold(&[OPERATIONS_COMMUTE, OPERATIONS_IN_ANY_ORDER]) { "in any order" } else { "in causal order" };
+    let failure = format!("replicas may differ on any network, because these laws do not hold: {}", broken.join(", "));
+    let style = |sends, works, network: &str| Way { sends, works, network: if works { network } else { &failure }.to_string() };
+    let states_work = all_hold(&[MergeCommutative, MergeAssociative, MergeIdempotent, MergeMonotone, MergeIsUnion]);
+    let deltas_work = states_work && all_hold(&[DeltaEqualsApply, MinimalDeltaSuffices]);
+    let delivery_guarantee = if all_hold(&[ApplyIdempotent]) { "at least once" } else { "exactly once" };
+    let delivery_order = if all_hold(&[OperationsCommute, OperationsInAnyOrder]) { "in any order" } else { "in causal order" };
+    let operations_network = format!("a network that delivers each operation {delivery_guarantee}, {delivery_order}");
     vec![
-        replication_style(
-            "states",
-            states_work,
-            "a network that may lose, duplicate and reorder states, but keeps delivering some",
-        ),
-        replication_style("deltas", deltas_work, "a network that may duplicate and reorder deltas; lost deltas must be resent"),
-        replication_style(
-            "operations",
-            all_hold(&[OPERATIONS_COMMUTE]),
-            &format!("a network that delivers each operation {delivery_guarantee}, {delivery_order}"),
-        ),
+        style("states", states_work, "a network that may lose, duplicate and reorder states, but keeps delivering some"),
+        style("deltas", deltas_work, "a network that may duplicate and reorder deltas; lost deltas must be resent"),
+        style("operations", all_hold(&[OperationsCommute]), &operations_network),
     ]
 }

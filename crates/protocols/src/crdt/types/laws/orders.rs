@@ -1,8 +1,8 @@
 //! Enumerates the orders in which requests or operations can be executed.
 
 use super::ChoiceSource;
-use super::history::replica_dot;
-use crate::crdt::types::{Crdt, CrdtConfig, PrepareContext, Request, Value};
+use crate::crdt::types::{Crdt, CrdtConfig, Origin, PrepareContext, Request, Value};
+use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 
 /// `(replica index, request for that replica to execute)`.
@@ -17,15 +17,28 @@ pub struct ExecutionResult {
     pub values: Vec<Value>,
 }
 
-/// Executes the requests in every permutation, each on the replica that it names, and then merges all replicas. Refused requests
-/// are skipped.
-pub fn execute_in_all_orders<T: Crdt>(
-    initial_state: &T,
-    config: &CrdtConfig,
-    requests: &[ReplicaRequest],
-) -> Vec<ExecutionResult> {
-    let orders = topological_orders(&vec![0; requests.len()], usize::MAX);
-    orders.into_iter().map(|order| execute_in_order(initial_state, config, requests, order)).collect()
+/// Executes the requests in every order, each on the replica that it names, and merges all replicas. Skips refused requests.
+pub fn execute_in_all_orders<T: Crdt>(initial: &T, config: &CrdtConfig, requests: &[ReplicaRequest]) -> Vec<ExecutionResult> {
+    let execute_in_order = |order: Vec<usize>| {
+        // Per replica: its state and the number of operations that it has issued.
+        let mut replicas: BTreeMap<u32, (T, u32)> = BTreeMap::new();
+        for request_index in &order {
+            let (replica, request) = &requests[*request_index];
+            let (state, operation_count) = replicas.entry(*replica).or_insert_with(|| (initial.clone(), 0));
+            let dot = Origin::initial(NodeId(*replica)).dot(*operation_count + 1);
+            let mut context = PrepareContext { dot, wall_clock: i64::from(dot.number), draw_below: &mut |_| 0 };
+            if let Ok(operation) = state.prepare(config, request, &mut context) {
+                state.apply(config, dot, &operation);
+                *operation_count += 1;
+            }
+        }
+        let merged_value = |replica: &u32| {
+            let others = replicas.iter().filter(|(other, _)| *other != replica);
+            others.fold(replicas[replica].0.clone(), |merged, (_, (state, _))| merged.merged(config, state)).value(config)
+        };
+        ExecutionResult { order, values: replicas.keys().map(merged_value).collect() }
+    };
+    topological_orders(&vec![0; requests.len()], usize::MAX).into_iter().map(execute_in_order).collect()
 }
 
 /// Whether all orders lead to the same value at all replicas.
@@ -33,31 +46,6 @@ pub fn results_converge(results: &[ExecutionResult]) -> bool {
     let mut values = results.iter().flat_map(|result| &result.values);
     let first = values.next();
     values.all(|value| Some(value) == first)
-}
-
-fn execute_in_order<T: Crdt>(
-    initial_state: &T,
-    config: &CrdtConfig,
-    requests: &[ReplicaRequest],
-    order: Vec<usize>,
-) -> ExecutionResult {
-    // Per replica: its state and the number of operations that it has issued.
-    let mut replicas: BTreeMap<u32, (T, u32)> = BTreeMap::new();
-    for request_index in &order {
-        let (replica, request) = &requests[*request_index];
-        let (state, operation_count) = replicas.entry(*replica).or_insert_with(|| (initial_state.clone(), 0));
-        let dot = replica_dot(*replica, *operation_count + 1);
-        let mut context = PrepareContext { dot, wall_clock: i64::from(dot.number), draw_below: &mut |_| 0 };
-        if let Ok(operation) = state.prepare(config, request, &mut context) {
-            state.apply(config, dot, &operation);
-            *operation_count += 1;
-        }
-    }
-    let merged_value = |replica: &u32| {
-        let others = replicas.iter().filter(|(other, _)| *other != replica);
-        others.fold(replicas[replica].0.clone(), |merged, (_, (state, _))| merged.merged(config, state)).value(config)
-    };
-    ExecutionResult { order, values: replicas.keys().map(merged_value).collect() }
 }
 
 // The functions below represent a set of operations as a bitmask, in which bit `k` stands for operation `k`. `causal_pasts[k]` is
@@ -73,12 +61,11 @@ pub(super) fn topological_orders(causal_pasts: &[u64], orders_max: usize) -> Vec
     let mut complete_orders = Vec::new();
     // The stack of a depth-first search. Each entry is (prefix of an order, bitmask of the operations in the prefix).
     let mut prefixes = vec![(Vec::new(), 0)];
-    while let Some((order, done_mask)) = prefixes.pop() {
+    while complete_orders.len() < orders_max
+        && let Some((order, done_mask)) = prefixes.pop()
+    {
         if order.len() == causal_pasts.len() {
             complete_orders.push(order);
-            if complete_orders.len() == orders_max {
-                break;
-            }
             continue;
         }
         for index in ready_operations(causal_pasts, done_mask).into_iter().rev() {

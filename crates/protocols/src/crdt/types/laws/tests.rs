@@ -8,10 +8,8 @@ use super::*;
 
 pub(in super::super) const ADD_REMOVE: [RequestKind; 2] = [RequestKind::Add, RequestKind::Remove];
 
-/// Tests all laws on requests of the given kinds, and returns the laws that do not hold.
 fn broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind]) -> Vec<Law> {
-    let describe_operation: &dyn Fn(&Request, &T::Operation) -> String = &|request, _| format!("{request:?}");
-    let mut laws = test_laws(&T::default(), config, &|choose| choose_request(kinds, choose), describe_operation);
+    let mut laws = test_laws(&T::default(), config, kinds, |request, _| format!("{request:?}"));
     assert!(laws.iter().all(|law| law.tried > 1_000 || !law.holds), "{laws:?}");
     laws.retain(|law| !law.holds);
     laws
@@ -38,15 +36,12 @@ fn assert_broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKi
 
 #[test]
 fn the_counter_obeys_the_crdt_laws_but_its_operations_are_not_idempotent() {
-    let [broken] = &broken_laws::<PnCounter>(&CrdtConfig::default(), &ADD_REMOVE)[..] else {
-        panic!("expected exactly one broken law")
-    };
-    assert_eq!((broken.name, broken.required), (LAWS[APPLY_IDEMPOTENT].0, false));
+    let broken = broken_laws::<PnCounter>(&CrdtConfig::default(), &ADD_REMOVE);
+    let [broken] = &broken[..] else { panic!("expected exactly one broken law") };
+    assert_eq!((broken.name, broken.required), (LAWS[ApplyIdempotent as usize].0, false));
     let counterexample = broken.counterexample.as_deref().expect("every broken law has a counterexample");
-    assert!(
-        counterexample.starts_with("n0#1: Add { key: 0, amount: 1, value: 1 }: applying n0#1 twice in state 0 gives 2, not 1"),
-        "{counterexample}"
-    );
+    let expected = "n0#1: Add { key: 0, amount: 1, value: 1 }: applying n0#1 twice in state 0 gives 2, not 1";
+    assert!(counterexample.starts_with(expected), "{counterexample}");
 }
 
 #[test]
@@ -58,9 +53,8 @@ fn rga_and_fugue_obey_the_crdt_laws() {
 
 #[test]
 fn a_summing_merge_breaks_the_merge_laws() {
-    let broken_laws =
-        [MERGE_IDEMPOTENT, MERGE_MONOTONE, MERGE_IS_UNION, DELTA_EQUALS_APPLY, MINIMAL_DELTA_SUFFICES].map(|law| LAWS[law].0);
-    assert_mistake_breaks::<PnCounter>(Mistake::SumMerge, &ADD_REMOVE, &broken_laws);
+    let broken_laws = [MergeIdempotent, MergeMonotone, MergeIsUnion, DeltaEqualsApply, MinimalDeltaSuffices];
+    assert_mistake_breaks::<PnCounter>(Mistake::SumMerge, &ADD_REMOVE, &broken_laws.map(|law| LAWS[law as usize].0));
 }
 
 #[test]
@@ -68,12 +62,9 @@ fn topological_orders_and_choice_sequences_are_enumerated_completely() {
     assert_eq!(topological_orders(&[0, 0, 0], usize::MAX).len(), 6);
     assert_eq!(topological_orders(&[0, 0, 1], usize::MAX), [[0, 1, 2], [0, 2, 1], [1, 0, 2]]);
     let mut choices = ChoiceEnumerator::default();
-    let mut sequences = Vec::new();
-    loop {
+    let mut sequences = vec![(choices.choose(2), choices.choose(3))];
+    while choices.advance() {
         sequences.push((choices.choose(2), choices.choose(3)));
-        if !choices.advance() {
-            break;
-        }
     }
     assert_eq!(sequences, [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (1, 2)]);
 }

@@ -3,15 +3,14 @@
 //! may still subtract. Increments create rights, and replicas can transfer rights to each other. A replica with too few rights
 //! refuses a decrement even if the counter's value is high enough.
 
-use super::super::dot::{Dot, Origin};
-use super::super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use super::super::{Crdt, CrdtConfig, Dot, Origin, PrepareContext, PrepareResult, Request, Value};
 use super::{minimal_delta_entries, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 
-/// The counter's state, keyed by origin. An origin is a replica's id, which changes when the replica loses its disk.
+/// The counter's state, keyed by origin: a node id plus a generation, which increases when the node loses its disk.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct BoundedCounter {
     /// The paper's matrix `R`: the total rights transferred, keyed by `(from, to)`. The entry `(o, o)` counts the rights that `o`
@@ -32,15 +31,6 @@ pub enum Operation {
 }
 
 impl BoundedCounter {
-    /// The rights that `from` has transferred to `to`, or has created if `from == to`.
-    fn rights_transferred(&self, from: Origin, to: Origin) -> u64 {
-        self.transferred.get((from, to)).copied().unwrap_or(0)
-    }
-
-    fn rights_used(&self, origin: Origin) -> u64 {
-        self.used.get(origin).copied().unwrap_or(0)
-    }
-
     /// The rights that `origin` has left (the paper's `localRights`). For a remote origin, the result may be stale.
     pub fn available_rights(&self, config: &CrdtConfig, origin: Origin) -> u64 {
         // Only a node's first generation gets initial rights: after losing its disk, the node cannot know how many it had used.
@@ -50,15 +40,7 @@ impl BoundedCounter {
             rights += if to == origin { i128::from(*amount) } else { 0 };
             rights -= if from == origin && to != origin { i128::from(*amount) } else { 0 };
         }
-        u64::try_from(rights - i128::from(self.rights_used(origin))).unwrap_or(0)
-    }
-
-    /// The counter's value: initial rights plus created rights minus used rights.
-    fn current_value(&self, config: &CrdtConfig) -> i64 {
-        let created: i128 =
-            self.transferred.iter().filter(|((from, to), _)| from == to).map(|(_, amount)| i128::from(*amount)).sum();
-        let used: i128 = self.used.iter().map(|(_, amount)| i128::from(*amount)).sum();
-        saturate_to_i64(config.initial_sum() + created - used)
+        u64::try_from(rights - i128::from(self.used.get_or_default(origin))).unwrap_or(0)
     }
 
     /// The possible recipients of rights: every other replica, in its latest known generation.
@@ -80,19 +62,13 @@ impl BoundedCounter {
         if half_of_own_rights == 0 {
             return Err("the replica has no rights to transfer");
         }
-        let candidates: Vec<(u64, Origin)> = self
-            .recipients(config, own_origin)
-            .into_iter()
-            .map(|origin| (self.available_rights(config, origin), origin))
-            .collect();
-        let Some(fewest_rights) = candidates.iter().map(|(rights, _)| *rights).min() else {
-            return Err("there is no other replica");
-        };
+        let recipients = self.recipients(config, own_origin);
+        let rights_of = |origin: &Origin| self.available_rights(config, *origin);
+        let fewest_rights = recipients.iter().map(rights_of).min().ok_or("there is no other replica")?;
         if half_of_own_rights <= fewest_rights {
             return Err("no other replica has less than half as many rights");
         }
-        let poorest: Vec<Origin> =
-            candidates.into_iter().filter(|(rights, _)| *rights == fewest_rights).map(|(_, origin)| origin).collect();
+        let poorest: Vec<Origin> = recipients.into_iter().filter(|origin| rights_of(origin) == fewest_rights).collect();
         Ok(Operation::Transfer(poorest[(context.draw_below)(poorest.len() as u64) as usize], half_of_own_rights))
     }
 }
@@ -117,14 +93,14 @@ impl Crdt for BoundedCounter {
     fn delta(&self, _: &CrdtConfig, dot: Dot, operation: &Operation) -> BoundedCounter {
         let own_origin = dot.origin;
         let mut delta = BoundedCounter::default();
+        let mut transfer = |to, amount| {
+            delta.transferred.insert((own_origin, to), self.transferred.get_or_default((own_origin, to)).saturating_add(amount));
+        };
         match *operation {
-            Operation::Increment(amount) => {
-                let created = self.rights_transferred(own_origin, own_origin).saturating_add(amount);
-                delta.transferred.insert((own_origin, own_origin), created);
-            }
-            Operation::Decrement(amount) => delta.used.insert(own_origin, self.rights_used(own_origin).saturating_add(amount)),
-            Operation::Transfer(to, amount) => {
-                delta.transferred.insert((own_origin, to), self.rights_transferred(own_origin, to).saturating_add(amount))
+            Operation::Increment(amount) => transfer(own_origin, amount),
+            Operation::Transfer(to, amount) => transfer(to, amount),
+            Operation::Decrement(amount) => {
+                delta.used.insert(own_origin, self.used.get_or_default(own_origin).saturating_add(amount))
             }
         }
         delta
@@ -141,8 +117,11 @@ impl Crdt for BoundedCounter {
         (!transferred.is_empty() || !used.is_empty()).then_some(BoundedCounter { transferred, used })
     }
 
+    /// Initial rights plus created rights minus used rights.
     fn value(&self, config: &CrdtConfig) -> Value {
-        Value::Number(self.current_value(config))
+        let created = self.transferred.iter().filter(|((from, to), _)| from == to).map(|(_, amount)| i128::from(*amount));
+        let used = self.used.iter().map(|(_, amount)| i128::from(*amount));
+        Value::Number(saturate_to_i64(config.initial_sum() + created.sum::<i128>() - used.sum::<i128>()))
     }
 }
 

@@ -2,9 +2,8 @@
 //! the sum of the origin's increments and the sum of its decrements. An origin is a replica's id, which changes when the replica
 //! loses its disk. A G-Counter is a PN-Counter without decrements.
 
-use super::super::dot::{Dot, Origin};
-use super::super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
-use super::{minimal_delta_entries, prepare_subtraction, saturate_to_i64};
+use super::super::{Crdt, CrdtConfig, Dot, Mistake, Origin, PrepareContext, PrepareResult, Request, Value};
+use super::{minimal_delta_entries, saturate_to_i64, signed_subtraction};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 
@@ -26,7 +25,6 @@ impl Tally {
         i128::from(self.added) - i128::from(self.removed)
     }
 
-    /// The tally after adding `amount`, which may be negative.
     #[must_use]
     pub fn after_adding(&self, amount: i64) -> Tally {
         let magnitude = amount.unsigned_abs();
@@ -37,7 +35,6 @@ impl Tally {
         }
     }
 
-    /// [`Tally::value`] clamped to the range of `i64`.
     pub fn value_clamped(&self) -> i64 {
         saturate_to_i64(self.value())
     }
@@ -67,7 +64,7 @@ impl PnCounter {
 
     /// The tally of an origin, which is zero if the origin has not counted anything.
     pub fn tally(&self, origin: Origin) -> Tally {
-        self.tallies.get(origin).copied().unwrap_or_default()
+        self.tallies.get_or_default(origin)
     }
 }
 
@@ -78,7 +75,7 @@ impl Crdt for PnCounter {
     fn prepare(&self, config: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<i64> {
         match *request {
             Request::Add { amount, .. } => Ok(amount),
-            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.sum()),
+            Request::Remove { amount, .. } => signed_subtraction(config, amount, || self.sum()),
             _ => Err("a counter supports only additions and subtractions"),
         }
     }

@@ -1,10 +1,8 @@
 //! An account stored as a grow-only set of events with unique ids; the balance is the sum of their amounts. Merging is
 //! idempotent, but the log grows without bound and the balance can go negative.
 
-use super::super::dot::Dot;
-use super::super::lattice_map::{LatticeMap, MapSemantics};
-use super::super::{CrdtConfig, PrepareContext, PrepareResult, Request, Value};
-use super::{prepare_subtraction, saturate_to_i64};
+use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, PrepareResult, Request, Value};
+use super::{saturate_to_i64, signed_subtraction};
 
 pub type EventLog = LatticeMap<EventLogSemantics>;
 
@@ -22,10 +20,10 @@ impl MapSemantics for EventLogSemantics {
     /// The amount to add to the balance; negative for a withdrawal.
     type Operation = i64;
 
-    fn prepare(log: &EventLog, config: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<i64> {
+    fn prepare(log: &EventLog, config: &CrdtConfig, request: &Request, _wall_clock: i64) -> PrepareResult<i64> {
         match *request {
             Request::Add { amount, .. } => Ok(amount),
-            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || balance(log)),
+            Request::Remove { amount, .. } => signed_subtraction(config, amount, || balance(log)),
             _ => Err("an account supports only additions and subtractions"),
         }
     }
@@ -39,15 +37,7 @@ impl MapSemantics for EventLogSemantics {
         *ours
     }
 
-    fn piece_number(dot: Dot) -> u64 {
-        dot.to_u64()
-    }
-
     fn value(log: &EventLog, _: &CrdtConfig) -> Value {
         Value::Number(balance(log))
-    }
-
-    fn read(log: &EventLog, config: &CrdtConfig, _: u32) -> Value {
-        EventLogSemantics::value(log, config)
     }
 }

@@ -18,9 +18,9 @@ pub(super) fn saturate_to_i64(sum: i128) -> i64 {
     sum.clamp(i128::from(i64::MIN), i128::from(i64::MAX)) as i64
 }
 
-/// Returns `-amount`. If [`CrdtConfig::refuses_overdraft`] is set, refuses a subtraction that would make the local sum negative.
+/// The signed amount to add for a subtraction. With [`CrdtConfig::refuses_overdraft`], refuses to make the local sum negative.
 /// The check is local, so concurrent subtractions at several replicas can still overdraw the total.
-fn prepare_subtraction(config: &CrdtConfig, amount: i64, local_sum: impl FnOnce() -> i64) -> PrepareResult<i64> {
+fn signed_subtraction(config: &CrdtConfig, amount: i64, local_sum: impl FnOnce() -> i64) -> PrepareResult<i64> {
     // `local_sum` is a closure because computing the sum can be slow, and only the overdraft check needs it.
     let would_overdraw = config.refuses_overdraft && local_sum().saturating_sub(amount) < 0;
     if would_overdraw { Err("the sum would go below 0") } else { Ok(-amount) }
@@ -42,7 +42,7 @@ mod tests {
     use super::super::laws::RequestKind;
     use super::super::laws::tests::{ADD_REMOVE, assert_crdt_laws, assert_mistake_breaks};
     use super::super::tests::Step::{self, Exchange, OnReplica};
-    use super::super::tests::{TestReplica, add, exchange_states, remove, replicas_after, two_replicas};
+    use super::super::tests::{TestReplica, add, config_with, exchange_states, remove, replicas_after, two_replicas};
     use super::super::{Clock, Crdt, Mistake, Request, Value};
     use super::*;
     use quorate_engine::NodeId;
@@ -73,7 +73,7 @@ mod tests {
         let reset = |replica| OnReplica(replica, Request::Clear { key: 0 });
         let assert_final_value = |mistake, steps: Vec<Step>, expected| {
             let steps = [OnReplica(0, add(0, 5)), Exchange].into_iter().chain(steps);
-            let [_, replica] = replicas_after::<ResettableCounter>(&CrdtConfig { mistake, ..CrdtConfig::default() }, steps);
+            let [_, replica] = replicas_after::<ResettableCounter>(&config_with(mistake), steps);
             assert_eq!(replica.value(), Value::Number(expected), "{mistake:?}");
         };
         // With the mistake, merging by maximum restores the initial addition of 5: max(0, 5 + 1) = 6 and max(2, 5) = 5.
@@ -108,9 +108,8 @@ mod tests {
     #[test]
     fn only_read_modify_write_loses_concurrent_additions() {
         fn assert_merged_value<T: Crdt + Default>(expected: i64) {
-            let [replica, _] =
-                replicas_after::<T>(&CrdtConfig::default(), [OnReplica(0, add(0, 3)), OnReplica(1, add(0, 3)), Exchange]);
-            assert_eq!(replica.value(), Value::Number(expected));
+            let steps = [OnReplica(0, add(0, 3)), OnReplica(1, add(0, 3)), Exchange];
+            assert_eq!(replicas_after::<T>(&CrdtConfig::default(), steps)[0].value(), Value::Number(expected));
         }
         assert_merged_value::<EventLog>(6);
         assert_merged_value::<PnCounter>(6);
@@ -122,15 +121,13 @@ mod tests {
         let config = CrdtConfig { initial_rights: 10, replica_count: 2, ..CrdtConfig::default() };
         let mut replicas = two_replicas::<BoundedCounter>(&config);
         let rights = |replicas: &[TestReplica<BoundedCounter>; 2]| {
-            [0, 1].map(|node| replicas[0].state.available_rights(&config, Origin { node: NodeId(node), generation: 0 }))
+            [0, 1].map(|node| replicas[0].state.available_rights(&config, Origin::initial(NodeId(node))))
         };
         assert_eq!(replicas[0].value(), Value::Number(20));
         replicas[0].execute(remove(0, 8));
         assert_eq!(replicas[0].try_execute(remove(0, 8)).err(), Some("the replica has too few rights"));
-        assert_eq!(
-            replicas[1].try_execute(Request::TransferRights).err(),
-            Some("no other replica has less than half as many rights")
-        );
+        let refusal = replicas[1].try_execute(Request::TransferRights).err();
+        assert_eq!(refusal, Some("no other replica has less than half as many rights"));
         exchange_states(&mut replicas);
         replicas[1].execute(Request::TransferRights);
         exchange_states(&mut replicas);

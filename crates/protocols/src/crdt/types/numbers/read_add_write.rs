@@ -1,10 +1,9 @@
 //! A number in a last-writer-wins register that clients update by read-modify-write. Replicas converge, but one of two concurrent
 //! additions is lost. The type exists only as a contrast to real counters.
 
-use super::super::dot::Dot;
 use super::super::registers::Write;
-use super::super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
-use super::prepare_subtraction;
+use super::super::{Crdt, CrdtConfig, Dot, PrepareContext, PrepareResult, Request, Value};
+use super::signed_subtraction;
 use quorate_derive::Wire;
 
 /// Holds the write with the latest timestamp. The number is zero before the first write.
@@ -32,7 +31,7 @@ impl Crdt for ReadModifyWrite {
     fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         let amount = match *request {
             Request::Add { amount, .. } => amount,
-            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.current_value())?,
+            Request::Remove { amount, .. } => signed_subtraction(config, amount, || self.current_value())?,
             _ => return Err("a number supports only additions and subtractions"),
         };
         let latest_timestamp = self.latest.map_or(0, |write| write.timestamp);

@@ -1,14 +1,12 @@
-//! A counter with observed reset (Baquero, Almeida and Lerche 2016): a reset undoes the additions that it has observed, and
-//! concurrent additions survive.
+//! A counter with observed reset (Baquero, Almeida and Lerche 2016): a reset undoes only the additions that it has observed.
 //!
 //! The paper tags each addition with a unique id, and a reset drops the ids that it has observed. This implementation instead
 //! keeps two grow-only *tallies* (running totals) for each *origin* (replica id): everything that the origin has added, and the
 //! part that resets have undone. Concurrent resets merge by maximum, so no addition is undone twice, and the state does not grow
 //! with the number of resets. For comparison, the paper needs one tally per origin plus a causal context.
 
-use super::super::dot::{Dot, Origin};
-use super::super::{Crdt, CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
-use super::{Tally, minimal_delta_entries, prepare_subtraction, saturate_to_i64};
+use super::super::{Crdt, CrdtConfig, Dot, Mistake, Origin, PrepareContext, PrepareResult, Request, Value};
+use super::{Tally, minimal_delta_entries, saturate_to_i64, signed_subtraction};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 
@@ -42,7 +40,7 @@ impl Crdt for ResettableCounter {
     fn prepare(&self, config: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         match *request {
             Request::Add { amount, .. } => Ok(Operation::Add(amount)),
-            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.sum()).map(Operation::Add),
+            Request::Remove { amount, .. } => signed_subtraction(config, amount, || self.sum()).map(Operation::Add),
             Request::Clear { .. } => Ok(Operation::Reset(self.totals.iter().map(|(origin, tally)| (origin, *tally)).collect())),
             _ => Err("a counter supports only additions, subtractions and resets"),
         }
@@ -50,8 +48,8 @@ impl Crdt for ResettableCounter {
 
     fn apply(&mut self, config: &CrdtConfig, dot: Dot, operation: &Operation) {
         match operation {
-            Operation::Reset(observed_tallies) if config.mistake == Some(Mistake::ResetToZero) => {
-                observed_tallies.iter().for_each(|(origin, _)| self.totals.insert(*origin, Tally::default()));
+            Operation::Reset(observed) if config.mistake == Some(Mistake::ResetToZero) => {
+                observed.iter().for_each(|(origin, _)| self.totals.insert(*origin, Tally::default()));
             }
             _ => self.merge(config, &self.delta(config, dot, operation)),
         }
@@ -60,17 +58,15 @@ impl Crdt for ResettableCounter {
     fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &Operation) -> ResettableCounter {
         let mut delta = ResettableCounter::default();
         match operation {
-            // Each origin's additions are applied in order, so our copy of its tally is up to date, unless `ResetToZero`
-            // has zeroed the tally.
+            // Additions of one origin are applied in order, so our copy of its tally is current, unless `ResetToZero` zeroed it.
             Operation::Add(amount) => {
-                let tally = self.totals.get(dot.origin).copied().unwrap_or_default();
-                delta.totals.insert(dot.origin, tally.after_adding(*amount));
+                delta.totals.insert(dot.origin, self.totals.get_or_default(dot.origin).after_adding(*amount))
             }
-            Operation::Reset(observed_tallies) if config.mistake == Some(Mistake::ResetToZero) => {
-                observed_tallies.iter().for_each(|(origin, _)| delta.totals.insert(*origin, Tally::default()));
+            Operation::Reset(observed) if config.mistake == Some(Mistake::ResetToZero) => {
+                observed.iter().for_each(|(origin, _)| delta.totals.insert(*origin, Tally::default()));
             }
-            Operation::Reset(observed_tallies) => {
-                observed_tallies.iter().for_each(|(origin, tally)| delta.totals_at_reset.insert(*origin, *tally))
+            Operation::Reset(observed) => {
+                observed.iter().for_each(|(origin, tally)| delta.totals_at_reset.insert(*origin, *tally))
             }
         }
         delta

@@ -2,9 +2,7 @@
 //! highest timestamp wins. With wall clocks, a write from a node whose clock is behind can lose to an earlier write (Jepsen:
 //! Cassandra, 2013). With [`Winner::First`], the lowest timestamp wins instead.
 
-use super::super::dot::Dot;
-use super::super::lattice_map::{LatticeMap, MapSemantics};
-use super::super::{CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value, Winner};
+use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, Mistake, PrepareResult, Request, Value, Winner};
 use quorate_derive::Wire;
 
 /// One last-writer-wins register per key.
@@ -14,11 +12,9 @@ pub type LwwRegisters = LatticeMap<LwwSemantics>;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct LwwSemantics;
 
-/// A write. Writes are ordered by timestamp, with the dot (operation id) as tie-breaker; the derived `Ord` relies on the order of
-/// the fields.
+/// Writes are ordered by timestamp, with the dot as tie-breaker. The derived `Ord` relies on the order of the fields.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Write<V = u64> {
-    /// The timestamp, read from the writer's clock.
     pub timestamp: i64,
     pub dot: Dot,
     pub value: V,
@@ -28,7 +24,6 @@ pub struct Write<V = u64> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Operation {
     pub key: u32,
-    /// The timestamp, read from the writer's clock.
     pub timestamp: i64,
     pub value: u64,
 }
@@ -38,16 +33,11 @@ impl MapSemantics for LwwSemantics {
     type Payload = Write;
     type Operation = Operation;
 
-    fn prepare(
-        map: &LwwRegisters,
-        config: &CrdtConfig,
-        request: &Request,
-        context: &mut PrepareContext<'_>,
-    ) -> PrepareResult<Operation> {
+    fn prepare(map: &LwwRegisters, config: &CrdtConfig, request: &Request, wall_clock: i64) -> PrepareResult<Operation> {
         // Registers treat `Add` as a write.
         let Request::Add { key, value, .. } = *request else { return Err("a register supports only writes") };
         let latest_timestamp = map.entries.get(key).map_or(0, |write| write.timestamp);
-        Ok(Operation { key, timestamp: config.clock.next_timestamp(context.wall_clock, latest_timestamp), value })
+        Ok(Operation { key, timestamp: config.clock.next_timestamp(wall_clock, latest_timestamp), value })
     }
 
     fn updated_entries(_: &LwwRegisters, _: &CrdtConfig, dot: Dot, write: &Operation) -> Vec<(u32, Write)> {
@@ -56,7 +46,7 @@ impl MapSemantics for LwwSemantics {
 
     fn join(config: &CrdtConfig, ours: &Write, theirs: &Write) -> Write {
         let ordering = match config.mistake {
-            // This deliberate bug omits the tie-breaker, so on equal timestamps each replica keeps the write that arrived first.
+            // This mistake omits the tie-breaker, so on equal timestamps each replica keeps the write that arrived first.
             Some(Mistake::NoTieBreak) => theirs.timestamp.cmp(&ours.timestamp),
             _ => theirs.cmp(ours),
         };
@@ -64,13 +54,8 @@ impl MapSemantics for LwwSemantics {
         if theirs_wins { *theirs } else { *ours }
     }
 
-    fn piece_number(key: u32) -> u64 {
-        u64::from(key)
-    }
-
     fn value(map: &LwwRegisters, _: &CrdtConfig) -> Value {
-        let written = map.entries.iter().map(|(key, write)| (key, Value::Register(Some(write.value))));
-        Value::Entries(written.collect())
+        Value::Entries(map.entries.iter().map(|(key, write)| (key, Value::Register(Some(write.value)))).collect())
     }
 
     fn read(map: &LwwRegisters, _: &CrdtConfig, key: u32) -> Value {

@@ -11,7 +11,7 @@ mod tests {
     use super::super::laws::RequestKind;
     use super::super::laws::tests::{assert_crdt_laws, assert_mistake_breaks};
     use super::super::tests::Step::{Exchange, OnReplica};
-    use super::super::tests::{TestReplica, replicas_after, two_replicas, write};
+    use super::super::tests::{TestReplica, config_with, replicas_after, two_replicas, write};
     use super::super::{Clock, CrdtConfig, Mistake, Request, Value, Winner};
     use super::*;
 
@@ -72,8 +72,7 @@ mod tests {
     #[test]
     fn concurrent_writes_through_one_server_are_kept() {
         for (mistake, expected) in [(None, vec![10, 11]), (Some(Mistake::PerServerVersions), vec![11])] {
-            let config = CrdtConfig { mistake, ..CrdtConfig::default() };
-            let mut server = TestReplica::<MvRegisters>::new(0, &config);
+            let mut server = TestReplica::<MvRegisters>::new(0, &config_with(mistake));
             server.execute(Request::Write { key: 5, value: 10, replaced: vec![] });
             server.execute(Request::Write { key: 5, value: 11, replaced: vec![] });
             assert_eq!(server.read(5), Value::Siblings(expected.clone()));

@@ -6,14 +6,12 @@
 //! supersedes all values that the receiving replica has.
 
 use super::super::causal::{CausalSemantics, CausalStore, Change};
-use super::super::dot::Dot;
-use super::super::{CrdtConfig, Mistake, PrepareResult, Request, Value};
+use super::super::{CrdtConfig, Dot, Mistake, PrepareResult, Request, Value};
 
 /// One multi-value register per key.
 pub type MvRegisters = CausalStore<MultiValueSemantics>;
 
-/// Marker type for [`MvRegisters`]. Each dot (operation id) is a write that has not been superseded, and its payload is the
-/// written value.
+/// Marker type for [`MvRegisters`]. Each dot is a write that has not been superseded, and its payload is the written value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct MultiValueSemantics;
 
@@ -24,7 +22,7 @@ impl CausalSemantics for MultiValueSemantics {
         match request {
             Request::Add { key, value, .. } => Ok(store.prepare_replace(*key, Some(*value))),
             Request::Write { key, value, replaced } => {
-                // This deliberate bug models a version vector with one counter per server, which cannot express "this server's
+                // This mistake models a version vector with one counter per server, which cannot express "this server's
                 // second write, but not its first" (Preguiça et al. 2010, §2). A write then supersedes all earlier writes through
                 // the same server, including writes that its client has not read.
                 let uses_per_server_versions = config.mistake == Some(Mistake::PerServerVersions);
@@ -37,7 +35,7 @@ impl CausalSemantics for MultiValueSemantics {
         }
     }
 
-    fn read<'a>(payloads: impl Iterator<Item = &'a u64>) -> Value {
+    fn key_value<'a>(payloads: impl Iterator<Item = &'a u64>) -> Value {
         let mut values: Vec<u64> = payloads.copied().collect();
         values.sort_unstable();
         Value::Siblings(values)

@@ -22,7 +22,7 @@ mod tests {
     use super::super::laws::tests::{ADD_REMOVE, assert_crdt_laws, assert_mistake_breaks};
     use super::super::laws::{execute_in_all_orders, results_converge};
     use super::super::tests::Step::{Exchange, OnReplica};
-    use super::super::tests::{TestReplica, add, remove, replicas_after, two_replicas};
+    use super::super::tests::{TestReplica, add, config_with, remove, replicas_after, two_replicas};
     use super::super::{Crdt, CrdtConfig, Mistake, Value};
     use super::*;
     use quorate_engine::Wire;
@@ -43,12 +43,11 @@ mod tests {
         }
     }
 
-    /// Both replicas add Alice. Replica 0 adds Bob, and replica 1 removes Bob after observing the addition. Returns the final
-    /// value.
+    /// The final value after both replicas add Alice, replica 0 adds Bob, and replica 1 observes that and removes Bob.
     fn value_after_removing_bob<T: Crdt + Default>(mistake: Option<Mistake>) -> Value {
         let additions = [OnReplica(0, add(ALICE, 1)), OnReplica(1, add(ALICE, 1)), OnReplica(0, add(BOB, 1)), Exchange];
         let steps = additions.into_iter().chain([OnReplica(1, remove(BOB, 1)), Exchange]);
-        replicas_after::<T>(&CrdtConfig { mistake, ..CrdtConfig::default() }, steps)[0].value()
+        replicas_after::<T>(&config_with(mistake), steps)[0].value()
     }
 
     #[test]
@@ -83,7 +82,7 @@ mod tests {
     #[test]
     fn early_tombstone_removal_brings_an_element_back() {
         for (mistake, should_reappear) in [(None, false), (Some(Mistake::EarlyTombstoneRemoval), true)] {
-            let [mut first, mut outdated] = two_replicas::<TombstoneSet>(&CrdtConfig { mistake, ..CrdtConfig::default() });
+            let [mut first, mut outdated] = two_replicas::<TombstoneSet>(&config_with(mistake));
             first.execute(add(ALICE, 1));
             outdated.merge(&first);
             first.execute(remove(ALICE, 1));

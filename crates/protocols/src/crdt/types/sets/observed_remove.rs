@@ -1,10 +1,9 @@
-//! Observed-remove sets without tombstones (Bieniusa et al. 2012; Almeida, Shoker and Baquero 2018, §7.3). Each update is
-//! identified by a dot, a unique operation id. After a removal, only the addition's dot remains, in the causal context. An update
-//! replaces all dots of its element that the replica has observed, because only the latest concurrent updates decide membership.
+//! Observed-remove sets without tombstones (Bieniusa et al. 2012; Almeida, Shoker and Baquero 2018, §7.3). An update replaces
+//! all dots (operation ids) that the replica has observed for its element, because only the latest concurrent updates decide
+//! membership. In the add-wins set, a removal leaves no entry: the causal context alone remembers the addition's dot.
 
 use super::super::causal::{CausalSemantics, CausalStore, Change};
-use super::super::dot::Dot;
-use super::super::{CrdtConfig, PrepareResult, Request, Value};
+use super::super::{CrdtConfig, Dot, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 
 /// A set in which an addition wins over concurrent removals.
@@ -25,17 +24,16 @@ impl CausalSemantics for AddWinsSemantics {
         }
     }
 
-    fn read<'a>(mut payloads: impl Iterator<Item = &'a ()>) -> Value {
+    fn key_value<'a>(mut payloads: impl Iterator<Item = &'a ()>) -> Value {
         Value::IsPresent(payloads.next().is_some())
     }
 
-    fn value(values: impl Iterator<Item = (u32, Value)>) -> Value {
+    fn store_value(values: impl Iterator<Item = (u32, Value)>) -> Value {
         present_elements(values)
     }
 }
 
-/// A set in which a removal wins over concurrent additions: an element is present if all of its latest concurrent updates are
-/// additions.
+/// A set in which a removal wins: an element is present if all of its latest concurrent updates are additions.
 pub type RemoveWinsSet = CausalStore<RemoveWinsSemantics>;
 
 /// Marker type for [`RemoveWinsSet`]. Each dot is an addition or a removal that no later update has superseded.
@@ -59,12 +57,12 @@ impl CausalSemantics for RemoveWinsSemantics {
         }
     }
 
-    fn read<'a>(payloads: impl Iterator<Item = &'a ElementUpdate>) -> Value {
+    fn key_value<'a>(payloads: impl Iterator<Item = &'a ElementUpdate>) -> Value {
         let mut updates = payloads.peekable();
         Value::IsPresent(updates.peek().is_some() && updates.all(|update| *update == ElementUpdate::Addition))
     }
 
-    fn value(values: impl Iterator<Item = (u32, Value)>) -> Value {
+    fn store_value(values: impl Iterator<Item = (u32, Value)>) -> Value {
         present_elements(values)
     }
 }

@@ -1,9 +1,7 @@
 //! The observed-remove set with tombstones (Shapiro et al. 2011, specification 15). Every addition creates a unique tag, and a
 //! removal turns the tags that it observes into tombstones. A tombstone keeps its tag removed when an old state is merged again.
 
-use super::super::dot::Dot;
-use super::super::lattice_map::{LatticeMap, MapSemantics};
-use super::super::{CrdtConfig, Mistake, PrepareContext, PrepareResult, Request, Value};
+use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, Mistake, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 
 /// A set in which an addition wins over concurrent removals.
@@ -24,25 +22,23 @@ pub enum Operation {
 /// Under [`Mistake::EarlyTombstoneRemoval`], a replica discards its tombstones after this many further operations of its own.
 const TOMBSTONE_LIFETIME: u32 = 4;
 
-/// The tags of an element that were not removed.
 fn live_tags(set: &TombstoneSet, element: u32) -> impl Iterator<Item = Dot> {
     set.entries.entries_of(element).filter(|(_, removal)| removal.is_none()).map(|(tag, _)| tag)
 }
 
-/// Yields `(element, tag, removal)` for every tag, sorted by element. `removal` is the dot of the removing operation, if any.
-pub fn all_tags(set: &TombstoneSet) -> impl Iterator<Item = (u32, Dot, Option<Dot>)> {
-    set.entries.iter().map(|((element, tag), removal)| (element, tag, *removal))
+/// Yields `(element, tag)` for every tag, sorted by element. The tag is `None` if it was removed.
+pub fn all_tags(set: &TombstoneSet) -> impl Iterator<Item = (u32, Option<Dot>)> {
+    set.entries.iter().map(|((element, tag), removal)| (element, removal.is_none().then_some(tag)))
 }
 
 impl MapSemantics for TombstoneSetSemantics {
     /// `(element, tag)`.
     type Key = (u32, Dot);
-    /// `None` for a live tag; for a tombstone, the dot of the removal. Concurrent removals resolve to the greatest dot, so that
-    /// replicas converge.
+    /// `None` for a live tag, else the dot of the removal. Concurrent removals resolve to the greatest dot, so replicas converge.
     type Payload = Option<Dot>;
     type Operation = Operation;
 
-    fn prepare(set: &TombstoneSet, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
+    fn prepare(set: &TombstoneSet, _: &CrdtConfig, request: &Request, _wall_clock: i64) -> PrepareResult<Operation> {
         match *request {
             Request::Add { key, .. } => Ok(Operation::Add(key)),
             Request::Remove { key, .. } => Ok(Operation::Remove(key, live_tags(set, key).collect())),
@@ -64,22 +60,17 @@ impl MapSemantics for TombstoneSetSemantics {
 
     fn after_apply(set: &mut TombstoneSet, config: &CrdtConfig, dot: Dot, operation: &Operation) {
         match (config.mistake, operation) {
-            // This deliberate bug deletes the tags and leaves no tombstones.
+            // This mistake deletes the tags and leaves no tombstones.
             (Some(Mistake::MissingTombstone), Operation::Remove(element, tags)) => {
-                set.entries.remove_all(tags.iter().map(|tag| (*element, *tag)));
+                tags.iter().for_each(|tag| set.entries.remove((*element, *tag)));
             }
             (Some(Mistake::EarlyTombstoneRemoval), _) => discard_old_tombstones(set, dot),
             _ => {}
         }
     }
 
-    fn piece_number((element, _): (u32, Dot)) -> u64 {
-        u64::from(element)
-    }
-
     fn value(set: &TombstoneSet, _: &CrdtConfig) -> Value {
-        let mut elements: Vec<u32> =
-            set.entries.iter().filter(|(_, removal)| removal.is_none()).map(|((element, _), _)| element).collect();
+        let mut elements: Vec<u32> = all_tags(set).filter_map(|(element, live_tag)| live_tag.and(Some(element))).collect();
         elements.dedup();
         Value::Elements(elements)
     }
@@ -95,5 +86,5 @@ fn discard_old_tombstones(set: &mut TombstoneSet, latest_dot: Dot) {
     let is_old = |removal: &Dot| removal.origin == latest_dot.origin && removal.number + TOMBSTONE_LIFETIME <= latest_dot.number;
     let old_tombstones: Vec<(u32, Dot)> =
         set.entries.iter().filter(|(_, removal)| removal.as_ref().is_some_and(is_old)).map(|(key, _)| key).collect();
-    set.entries.remove_all(old_tombstones);
+    old_tombstones.into_iter().for_each(|key| set.entries.remove(key));
 }

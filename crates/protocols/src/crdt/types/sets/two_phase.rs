@@ -1,11 +1,8 @@
 //! The grow-only set and the two-phase set (Shapiro et al. 2011, specifications 11 and 12).
 
-use super::super::dot::Dot;
-use super::super::lattice_map::{LatticeMap, MapSemantics};
-use super::super::{CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, PrepareResult, Request, Value};
 use quorate_derive::Wire;
 
-/// A set to which elements are only added.
 pub type GrowSet = LatticeMap<GrowSetSemantics>;
 
 /// Marker type for [`GrowSet`]. An element is present if the map has an entry for it; entries carry no payload.
@@ -18,7 +15,7 @@ impl MapSemantics for GrowSetSemantics {
     /// The element to add.
     type Operation = u32;
 
-    fn prepare(_: &GrowSet, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<u32> {
+    fn prepare(_: &GrowSet, _: &CrdtConfig, request: &Request, _wall_clock: i64) -> PrepareResult<u32> {
         match *request {
             Request::Add { key, .. } => Ok(key),
             Request::Remove { .. } => Err("a grow-only set does not support removals"),
@@ -31,10 +28,6 @@ impl MapSemantics for GrowSetSemantics {
     }
 
     fn join(_: &CrdtConfig, (): &(), (): &()) {}
-
-    fn piece_number(element: u32) -> u64 {
-        u64::from(element)
-    }
 
     fn value(set: &GrowSet, _: &CrdtConfig) -> Value {
         Value::Elements(set.entries.iter().map(|(element, ())| element).collect())
@@ -64,11 +57,10 @@ impl MapSemantics for TwoPhaseSetSemantics {
     type Payload = bool;
     type Operation = Operation;
 
-    fn prepare(set: &TwoPhaseSet, _: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
+    fn prepare(set: &TwoPhaseSet, _: &CrdtConfig, request: &Request, _wall_clock: i64) -> PrepareResult<Operation> {
         match *request {
             Request::Add { key, .. } => Ok(Operation { element: key, is_removal: false }),
-            // The paper's precondition: only present elements can be removed. Removing an element that was never added would
-            // prevent every later addition.
+            // The paper's precondition: the element must be present. Otherwise the removal would prevent every later addition.
             Request::Remove { key, .. } if set.entries.get(key) == Some(&false) => {
                 Ok(Operation { element: key, is_removal: true })
             }
@@ -83,10 +75,6 @@ impl MapSemantics for TwoPhaseSetSemantics {
 
     fn join(_: &CrdtConfig, ours: &bool, theirs: &bool) -> bool {
         *ours || *theirs
-    }
-
-    fn piece_number(element: u32) -> u64 {
-        u64::from(element)
     }
 
     fn value(set: &TwoPhaseSet, _: &CrdtConfig) -> Value {

@@ -1,5 +1,5 @@
 //! The replicated state of a text: the inserted *runs* (strings) of characters and the deleted spans. This state is independent
-//! of the order in which operations arrive. `order.rs` derives the document order from it. A *dot* is the id of an operation.
+//! of the order in which operations arrive. `order.rs` derives the document order from it.
 
 use crate::crdt::types::dot::Dot;
 use quorate_derive::Wire;
@@ -20,7 +20,6 @@ pub struct CharacterId {
 pub enum Side {
     /// Before the parent. Only the Fugue algorithm creates left children.
     Left,
-    /// After the parent.
     Right,
 }
 
@@ -60,9 +59,8 @@ pub(super) struct Content {
 }
 
 impl CharacterId {
-    /// Less than or equal to every id.
+    // The bounds of all ids, for range queries.
     pub(super) const MIN: CharacterId = CharacterId { dot: Dot::MIN, offset: 0 };
-    /// Greater than or equal to every id.
     pub(super) const MAX: CharacterId = CharacterId { dot: Dot::MAX, offset: u32::MAX };
 
     /// The id of the character `count` positions after this one in the same operation.
@@ -113,10 +111,6 @@ impl Span {
 impl Content {
     pub(super) fn is_empty(&self) -> bool {
         self.inserted.is_empty() && self.deleted.is_empty()
-    }
-
-    pub(super) fn latest_timestamp(&self) -> u64 {
-        self.inserted.values().map(|insertion| insertion.timestamp).max().unwrap_or(0)
     }
 
     /// All deleted characters, as maximal spans.

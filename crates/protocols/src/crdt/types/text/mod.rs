@@ -1,11 +1,9 @@
 //! A replicated text (Attiya, Burckhardt, Gotsman, Morrison, Yang and Zawirski 2016). Every character has an id and a parent
 //! character, which together determine the document order. Two ordering algorithms are available: RGA, the replicated growable
 //! array (Roh et al. 2011), and Fugue (Weidner and Kleppmann 2023). If two users type backwards at the same position, RGA
-//! interleaves their text and Fugue does not. Deleted characters remain as tombstones, because other characters may have them as
-//! parents.
+//! interleaves their text and Fugue does not. Deleted characters remain as tombstones, because they may be parents of others.
 //!
-//! A text, and in particular a delta, may contain characters whose parents have not arrived. Such characters stay invisible until
-//! their parents arrive.
+//! A text, and in particular a delta, may contain characters whose parents have not arrived. They stay invisible until then.
 
 mod content;
 mod order;
@@ -14,8 +12,7 @@ mod sequence;
 #[cfg(test)]
 mod tests;
 
-use super::dot::Dot;
-use super::{Crdt, CrdtConfig, PrepareContext, PrepareResult, Request, Value};
+use super::{Crdt, CrdtConfig, Dot, PrepareContext, PrepareResult, Request, TextEdit, Value};
 use content::Content;
 pub use content::{CharacterId, Insertion, Run, Side, Span};
 use order::CharacterOrder;
@@ -54,7 +51,6 @@ impl Text {
         self.order.visible_count()
     }
 
-    /// The visible characters with their ids.
     pub fn characters(&self) -> impl Iterator<Item = (CharacterId, char)> {
         self.order.characters()
     }
@@ -81,7 +77,7 @@ impl Text {
         for (timestamp, dot) in std::mem::take(&mut self.unplaced) {
             let insertion = &self.content.inserted[&dot];
             let mut parents = insertion.runs.iter().filter_map(|run| run.parent);
-            if !parents.all(|parent| parent.dot == dot || self.order.contains(parent)) {
+            if !parents.all(|parent| parent.dot == dot || self.order.find_fragment(parent).is_some()) {
                 self.unplaced.insert((timestamp, dot));
                 continue;
             }
@@ -99,7 +95,6 @@ impl Text {
         }
     }
 
-    /// Adds the insertions and deletions of another text.
     fn merge_content(&mut self, config: &CrdtConfig, other: &Content) {
         other.inserted.iter().for_each(|(dot, insertion)| self.store_insertion(*dot, insertion));
         self.place_insertions(config);
@@ -110,8 +105,18 @@ impl Text {
 impl Crdt for Text {
     type Operation = Change;
 
+    /// `Add` inserts a letter at a random position, `Remove` deletes a random character, and `Clear` deletes the whole text.
     fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Change> {
-        prepare::prepare_change(self, config, request, context)
+        let anywhere = |deleted, inserted| [TextEdit { place: None, deleted, inserted }];
+        let edits: &[TextEdit] = match request {
+            Request::Edit(edits) => edits,
+            Request::Add { value, .. } => &anywhere(0, char::from(b'a' + (value % 26) as u8).to_string()),
+            Request::Remove { .. } if self.length() == 0 => return Err("the text is empty"),
+            Request::Remove { .. } => &anywhere(1, String::new()),
+            Request::Clear { .. } => return Ok(Change { inserted: None, deleted: self.order.visible_spans(0, self.length()) }),
+            _ => return Err("a text supports only edits"),
+        };
+        prepare::prepare_edits(self, config, edits, context)
     }
 
     fn apply(&mut self, config: &CrdtConfig, dot: Dot, change: &Change) {
@@ -158,11 +163,10 @@ impl Crdt for Text {
 
     fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> Text {
         let content = self.content.restricted_to(&|dot| is_wanted(content::dot_hash(dot)));
-        // Computing the document order needs a `CrdtConfig`, which is not available here. The insertions stay unplaced until the
-        // next merge.
+        // The insertions stay unplaced until the next merge, because computing the document order needs a `CrdtConfig`.
         Text {
             unplaced: content.inserted.iter().map(|(dot, inserted)| (inserted.timestamp, *dot)).collect(),
-            latest_timestamp: content.latest_timestamp(),
+            latest_timestamp: content.inserted.values().map(|insertion| insertion.timestamp).max().unwrap_or(0),
             content_digest: content.hash_sum(),
             content,
             order: CharacterOrder::default(),

@@ -32,11 +32,6 @@ impl CharacterOrder {
         self.sequence.visible_count()
     }
 
-    /// Whether the character is placed in the order.
-    pub(super) fn contains(&self, character: CharacterId) -> bool {
-        self.find_fragment(character).is_some()
-    }
-
     /// Computes `digest` from scratch. The hash 0 stands for the start and the end of the text.
     pub(super) fn recompute_digest(&self) -> u64 {
         let hashes = self.sequence.iter().flat_map(|index| character_ids(self.sequence.fragment(index))).map(CharacterId::hash);
@@ -46,10 +41,8 @@ impl CharacterOrder {
 
     /// The visible characters with their ids.
     pub(super) fn characters(&self) -> impl Iterator<Item = (CharacterId, char)> {
-        let fragments = self.sequence.iter().filter(|index| self.sequence.fragment(*index).is_visible);
-        fragments.flat_map(|index| {
-            character_ids(self.sequence.fragment(index)).zip(self.sequence.characters_of(index).iter().copied())
-        })
+        let visible = self.sequence.iter().map(|index| self.sequence.fragment(index)).filter(|fragment| fragment.is_visible);
+        visible.flat_map(|fragment| character_ids(fragment).zip(self.sequence.characters_of(fragment).iter().copied()))
     }
 
     /// The ids of the `length` visible characters that start at `position`. The range must lie within the text.
@@ -115,11 +108,8 @@ impl CharacterOrder {
     /// Returns the fragment after which RGA inserts the run. Starts at the parent, and skips all fragments with greater ids.
     fn find_rga_position(&mut self, timestamp: u64, first: CharacterId, run: &Run) -> Option<u32> {
         let mut previous_fragment = self.split_after(run.parent);
-        while let Some(next) = self.sequence.after(previous_fragment) {
-            let fragment = self.sequence.fragment(next);
-            if (fragment.timestamp, fragment.first) < (timestamp, first) {
-                break;
-            }
+        let is_greater = |fragment: &Fragment| (fragment.timestamp, fragment.first) >= (timestamp, first);
+        while let Some(next) = self.sequence.after(previous_fragment).filter(|next| is_greater(self.sequence.fragment(*next))) {
             previous_fragment = Some(next);
         }
         previous_fragment
@@ -144,7 +134,7 @@ impl CharacterOrder {
 
     /// The last character, in document order, of the subtree rooted at `last`, which must end a run.
     fn last_descendant(&self, mut last: CharacterId) -> CharacterId {
-        while let Some((_, last_of_child)) = self.children_of(Some(last), Side::Right).next_back() {
+        while let Some([_, last_of_child]) = self.children_of(Some(last), Side::Right).next_back() {
             last = last_of_child;
         }
         last
@@ -152,20 +142,16 @@ impl CharacterOrder {
 
     /// The first character, in document order, of the subtree rooted at `first`.
     fn first_descendant(&self, mut first: CharacterId) -> CharacterId {
-        while let Some((first_of_child, _)) = self.children_of(Some(first), Side::Left).next() {
+        while let Some([first_of_child, _]) = self.children_of(Some(first), Side::Left).next() {
             first = first_of_child;
         }
         first
     }
 
     /// The first and last character of each child run on one side of `parent`, in ascending id order.
-    fn children_of(
-        &self,
-        parent: Option<CharacterId>,
-        side: Side,
-    ) -> impl DoubleEndedIterator<Item = (CharacterId, CharacterId)> {
+    fn children_of(&self, parent: Option<CharacterId>, side: Side) -> impl DoubleEndedIterator<Item = [CharacterId; 2]> {
         let children = self.children.range((parent, side, CharacterId::MIN)..=(parent, side, CharacterId::MAX));
-        children.map(|((_, _, first), last)| (*first, *last))
+        children.map(|((_, _, first), last)| [*first, *last])
     }
 
     /// Marks a span as deleted. Characters that are not placed yet are ignored.
@@ -186,10 +172,8 @@ impl CharacterOrder {
             if last_of_fragment >= last {
                 return;
             }
-            match self.fragment_by_first_id.range(first.offset_by(1)..=last).next() {
-                Some((_, next)) => index = *next,
-                None => return,
-            }
+            let Some((_, next)) = self.fragment_by_first_id.range(first.offset_by(1)..=last).next() else { return };
+            index = *next;
         }
     }
 
@@ -204,8 +188,7 @@ impl CharacterOrder {
         Some(index)
     }
 
-    /// Ensures that `character` starts its fragment, splitting the fragment if necessary. Returns the index of the preceding
-    /// fragment.
+    /// Ensures that `character` starts its fragment, splitting the fragment if necessary. Returns the preceding fragment.
     fn split_before(&mut self, character: CharacterId) -> Option<u32> {
         let index = self.find_fragment(character).expect("a character is placed before its fragment is split");
         let fragment = self.sequence.fragment(index);
@@ -222,7 +205,8 @@ impl CharacterOrder {
         self.fragment_by_first_id.insert(self.sequence.fragment(tail).first, tail);
     }
 
-    fn find_fragment(&self, character: CharacterId) -> Option<u32> {
+    /// `None` if the character is not placed yet.
+    pub(super) fn find_fragment(&self, character: CharacterId) -> Option<u32> {
         let (_, index) = self.fragment_by_first_id.range(..=character).next_back()?;
         let fragment = self.sequence.fragment(*index);
         (fragment.first.dot == character.dot && character <= fragment.last()).then_some(*index)
@@ -236,12 +220,10 @@ impl CharacterOrder {
             self.digest = self.digest.wrapping_sub(mix(left_hash, right_hash));
         }
         let mut previous_hash = left_hash;
-        for character in character_ids(self.sequence.fragment(index)) {
-            let hash = character.hash();
+        for hash in character_ids(self.sequence.fragment(index)).map(CharacterId::hash).chain([right_hash]) {
             self.digest = self.digest.wrapping_add(mix(previous_hash, hash));
             previous_hash = hash;
         }
-        self.digest = self.digest.wrapping_add(mix(previous_hash, right_hash));
     }
 }
 

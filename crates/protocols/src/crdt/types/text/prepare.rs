@@ -1,35 +1,12 @@
-//! Turns text requests into operations. Requests refer to visible positions, which concurrent edits shift, so operations refer to
-//! stable character ids instead.
+//! Turns edits into operations. Edits refer to visible positions, which concurrent edits shift; operations use character ids.
 
 use super::content::{CharacterId, Insertion, Run, Span};
 use super::{Change, Text};
-use crate::crdt::types::{CrdtConfig, PrepareContext, PrepareResult, Request, TextEdit};
+use crate::crdt::types::{CrdtConfig, PrepareContext, PrepareResult, TextEdit};
 use std::borrow::Cow;
 
-/// Turns a request into an operation. `Add` inserts a letter at a random position, `Remove` deletes a random character, and
-/// `Clear` deletes the whole text.
-pub(super) fn prepare_change(
-    text: &Text,
-    config: &CrdtConfig,
-    request: &Request,
-    context: &mut PrepareContext<'_>,
-) -> PrepareResult<Change> {
-    let mut edit_at_random_position =
-        |deleted, inserted| prepare_edits(text, config, &[TextEdit { place: None, deleted, inserted }], context);
-    match request {
-        Request::Edit(edits) => prepare_edits(text, config, edits, context),
-        Request::Add { value, .. } => edit_at_random_position(0, char::from(b'a' + (value % 26) as u8).to_string()),
-        Request::Remove { .. } if text.length() == 0 => Err("the text is empty"),
-        Request::Remove { .. } => edit_at_random_position(1, String::new()),
-        Request::Clear { .. } => Ok(Change { inserted: None, deleted: text.order.visible_spans(0, text.length()) }),
-        Request::Move { .. } | Request::Write { .. } | Request::TransferRights | Request::Read { .. } => {
-            Err("a text supports only edits")
-        }
-    }
-}
-
 /// Prepares several edits, each of which applies to the result of the previous one.
-fn prepare_edits(
+pub(super) fn prepare_edits(
     text: &Text,
     config: &CrdtConfig,
     edits: &[TextEdit],

@@ -24,7 +24,6 @@ pub(super) struct Fragment {
     pub(super) timestamp: u64,
     /// At least 1.
     pub(super) length: u32,
-    /// False once the characters are deleted.
     pub(super) is_visible: bool,
     /// Whether the fragment contains the last character of its run.
     pub(super) ends_run: bool,
@@ -38,7 +37,6 @@ pub(super) struct Fragment {
 }
 
 impl Fragment {
-    /// The id of the last character.
     pub(super) fn last(&self) -> CharacterId {
         self.first.offset_by(self.length - 1)
     }
@@ -72,15 +70,11 @@ impl Sequence {
         &self.fragments[index as usize]
     }
 
-    pub(super) fn characters_of(&self, index: u32) -> &[char] {
-        let Fragment { start, length, .. } = self.fragments[index as usize];
-        &self.characters[start as usize..][..length as usize]
+    pub(super) fn characters_of(&self, fragment: &Fragment) -> &[char] {
+        &self.characters[fragment.start as usize..][..fragment.length as usize]
     }
 
     /// The fragment that contains the visible character at a position, and the character's offset in the fragment.
-    ///
-    /// # Panics
-    /// If the position is beyond the last visible character.
     pub(super) fn find_visible(&self, position: u32) -> (u32, u32) {
         assert!(position < self.visible_count(), "position {position} is outside a text of {} characters", self.visible_count());
         let (mut index, mut remaining) = (self.root, position);
@@ -121,7 +115,7 @@ impl Sequence {
             if parent == NO_FRAGMENT {
                 return None;
             }
-            if self.fragment(parent).children[1 - side] == index {
+            if self.side_of(index, parent) != side {
                 return Some(parent);
             }
             index = parent;
@@ -133,8 +127,7 @@ impl Sequence {
         std::iter::successors(self.after(None), |index| self.after(Some(*index)))
     }
 
-    /// Inserts visible characters after `previous_fragment`, or at the beginning if that is `None`. Returns the new fragment's
-    /// index.
+    /// Inserts visible characters after `previous_fragment`, or at the beginning if that is `None`. Returns the new fragment.
     pub(super) fn insert(&mut self, previous_fragment: Option<u32>, first: CharacterId, timestamp: u64, text: &str) -> u32 {
         let start = self.characters.len() as u32;
         self.characters.extend(text.chars());

@@ -1,14 +1,13 @@
 //! Compares the text CRDT with a slow oracle that follows the papers' definitions, and tests known examples of interleaving.
 
 use super::*;
-use crate::crdt::types::dot::Origin;
 use crate::crdt::types::laws::tests::{differing_pieces, random_choices};
-use crate::crdt::types::{Mistake, TextEdit, TextOrder};
+use crate::crdt::types::{Mistake, Origin, TextEdit, TextOrder};
 use quorate_engine::{NodeId, Wire};
 
 const TEXT_ORDERS: [TextOrder; 2] = [TextOrder::Rga, TextOrder::Fugue];
 
-fn config_with(order: TextOrder) -> CrdtConfig {
+fn config_ordered_by(order: TextOrder) -> CrdtConfig {
     CrdtConfig { text_order: order, ..CrdtConfig::default() }
 }
 
@@ -44,30 +43,23 @@ fn tree_nodes(text: &Text) -> Vec<TreeNode> {
     nodes
 }
 
-/// Appends the descendants on one side of `parent` to `visited`, in document order.
-fn visit_descendants(
-    order: TextOrder,
-    nodes: &[TreeNode],
-    parent: Option<CharacterId>,
-    side: Side,
-    visited: &mut Vec<(CharacterId, char)>,
-) {
+/// The descendants on one side of `parent`, in document order.
+fn descendants(order: TextOrder, nodes: &[TreeNode], parent: Option<CharacterId>, side: Side) -> Vec<(CharacterId, char)> {
     let mut children: Vec<&TreeNode> = nodes.iter().filter(|node| (node.parent, node.side) == (parent, side)).collect();
     match order {
         TextOrder::Rga => children.sort_by_key(|node| std::cmp::Reverse((node.timestamp, node.id))),
         TextOrder::Fugue => children.sort_by_key(|node| node.id),
     }
-    for node in children {
-        visit_descendants(order, nodes, Some(node.id), Side::Left, visited);
-        visited.push((node.id, node.character));
-        visit_descendants(order, nodes, Some(node.id), Side::Right, visited);
-    }
+    let subtree = |node: &TreeNode| {
+        let [left, right] = [Side::Left, Side::Right].map(|side| descendants(order, nodes, Some(node.id), side));
+        [left, vec![(node.id, node.character)], right].concat()
+    };
+    children.into_iter().flat_map(subtree).collect()
 }
 
 /// The visible characters in the order that the papers define.
 fn oracle_characters(order: TextOrder, text: &Text) -> Vec<(CharacterId, char)> {
-    let mut visited = Vec::new();
-    visit_descendants(order, &tree_nodes(text), None, Side::Right, &mut visited);
+    let mut visited = descendants(order, &tree_nodes(text), None, Side::Right);
     let deleted: Vec<Span> = text.content.deleted_spans().collect();
     let is_deleted = |id: CharacterId| {
         deleted.iter().any(|span| span.first <= id && id.dot == span.first.dot && id < span.first.offset_by(span.length))
@@ -94,12 +86,10 @@ impl EditingSession {
 
     /// Prepares and applies edits at a replica, and logs them.
     fn edit(&mut self, replica: usize, edits: Vec<TextEdit>) {
-        let dot = Origin { node: NodeId(replica as u32), generation: 0 }.dot(self.applied_counts[replica][replica] + 1);
-        let request = Request::Edit(edits);
+        let dot = Origin::initial(NodeId(replica as u32)).dot(self.applied_counts[replica][replica] + 1);
         let text = &mut self.replicas[replica];
-        let change = text
-            .prepare(&self.config, &request, &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 })
-            .expect("the edits lie within the text");
+        let mut context = PrepareContext { dot, wall_clock: 0, draw_below: &mut |_| 0 };
+        let change = text.prepare(&self.config, &Request::Edit(edits), &mut context).expect("the edits lie within the text");
         let counts_before = self.applied_counts[replica].clone();
         text.apply(&self.config, dot, &change);
         self.applied_counts[replica][replica] += 1;
@@ -120,9 +110,7 @@ impl EditingSession {
     fn deliver_all(&mut self) {
         let count = self.replicas.len();
         for _ in 0..self.log.len() {
-            for pair in 0..count * count {
-                self.deliver(pair / count, pair % count);
-            }
+            (0..count * count).for_each(|pair| self.deliver(pair / count, pair % count));
         }
     }
 
@@ -166,7 +154,7 @@ fn assert_same(a: &Text, b: &Text, case: &str) {
 #[test]
 fn all_replication_styles_match_the_oracle() {
     for (order, seed) in TEXT_ORDERS.into_iter().flat_map(|order| (0..150).map(move |seed| (order, seed))) {
-        let config = &config_with(order);
+        let config = &config_ordered_by(order);
         let mut session = EditingSession::random(config.clone(), seed);
         let case = format!("{order:?}, seed {seed}");
         // Build the reference text by applying all operations. Merging an operation's delta must have the same effect.
@@ -218,7 +206,7 @@ fn all_replication_styles_match_the_oracle() {
 #[test]
 fn only_rga_interleaves_text_that_is_typed_backwards() {
     let assert_merged_text = |order, backwards: bool, expected: &str| {
-        let mut session = EditingSession::new(config_with(order), 2);
+        let mut session = EditingSession::new(config_ordered_by(order), 2);
         session.edit(0, vec![edit(0, 0, "()")]);
         session.deliver_all();
         for (replica, text) in [(0, "milk"), (1, "eggs")] {
@@ -229,11 +217,8 @@ fn only_rga_interleaves_text_that_is_typed_backwards() {
             }
         }
         session.deliver_all();
-        assert_eq!(
-            session.replicas.iter().map(visible_text).collect::<Vec<_>>(),
-            [expected; 2],
-            "{order:?}, backwards {backwards}"
-        );
+        let texts: Vec<String> = session.replicas.iter().map(visible_text).collect();
+        assert_eq!(texts, [expected; 2], "{order:?}, backwards {backwards}");
     };
     assert_merged_text(TextOrder::Rga, false, "(eggsmilk)");
     assert_merged_text(TextOrder::Rga, true, "(emgiglsk)");
@@ -245,7 +230,7 @@ fn only_rga_interleaves_text_that_is_typed_backwards() {
 fn edits_outside_the_text_are_refused() {
     let mut session = EditingSession::new(CrdtConfig::default(), 1);
     session.edit(0, vec![edit(0, 0, "abc")]);
-    let dot = Origin { node: NodeId(0), generation: 0 }.dot(2);
+    let dot = Origin::initial(NodeId(0)).dot(2);
     let mut bounds = Vec::new();
     let mut prepare = |place: Option<u32>, deleted| {
         let request = Request::Edit(vec![TextEdit { place, deleted, inserted: "x".to_string() }]);
@@ -253,11 +238,8 @@ fn edits_outside_the_text_are_refused() {
             bounds.push(bound);
             bound - 1
         };
-        session.replicas[0].prepare(
-            &session.config,
-            &request,
-            &mut PrepareContext { dot, wall_clock: 0, draw_below: &mut choose },
-        )
+        let mut context = PrepareContext { dot, wall_clock: 0, draw_below: &mut choose };
+        session.replicas[0].prepare(&session.config, &request, &mut context)
     };
     assert_eq!(prepare(Some(4), 0), Err("the position is beyond the end of the text"));
     assert_eq!(prepare(Some(2), 2), Err("the deletion extends beyond the end of the text"));

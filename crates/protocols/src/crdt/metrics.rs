@@ -1,0 +1,46 @@
+//! The metrics of the data types: their names, and which types report them.
+
+use crate::epidemic::gossip::ROUNDS_METRIC;
+use crate::registry::MetricInfo;
+
+pub(super) const STATE_BYTES: &str = "crdt.state_bytes";
+pub(super) const REFUSED_REQUESTS: &str = "crdt.refused";
+pub(super) const LOST_WITH_DISKS: &str = "crdt.gone_with_disks";
+pub(super) const SETS_COMPARED: &str = "crdt.sets_compared";
+pub(super) const MISSING_SUM: &str = "crdt.missing";
+pub(super) const MINIMUM_SUM: &str = "crdt.least_sum";
+pub(super) const DISCARDED_WRITES: &str = "crdt.unseen_losers";
+pub(super) const CONCURRENT_RUNS: &str = "text.concurrent_runs";
+pub(super) const INTERLEAVED_RUNS: &str = "text.interleaved";
+
+pub(super) const COMMON: &[MetricInfo] = &[
+    MetricInfo::count(ROUNDS_METRIC, "gossip rounds until the last update reached every live replica"),
+    MetricInfo::bytes(STATE_BYTES, "mean encoded size of the live replicas' states at the end"),
+    MetricInfo::count(REFUSED_REQUESTS, "requests that a replica refused because its current state did not allow them"),
+    MetricInfo::count(LOST_WITH_DISKS, "acknowledged operations that were lost because their only copy was on a lost disk"),
+    MetricInfo::count(SETS_COMPARED, "distinct sets of applied operations on which strong convergence was checked"),
+];
+
+pub(super) const OF_SUMS: &[MetricInfo] = &[
+    MetricInfo::count(
+        MISSING_SUM,
+        "amount lost: the sum of all acknowledged updates minus the final value at the first live replica",
+    ),
+    MetricInfo::count(
+        MINIMUM_SUM,
+        "lowest global value of the counter, including its initial value; a negative value is an overdraft",
+    ),
+];
+
+pub(super) const OF_LAST_WRITER: &[MetricInfo] = &[MetricInfo::count(
+    DISCARDED_WRITES,
+    "concurrent writes that last-writer-wins discarded: for each key, all but one of the latest concurrent writes",
+)];
+
+pub(super) const OF_TEXT: &[MetricInfo] = &[
+    MetricInfo::count(CONCURRENT_RUNS, "pairs of passages that two users typed concurrently at the same position"),
+    MetricInfo::count(
+        INTERLEAVED_RUNS,
+        "pairs of passages that two users typed concurrently at the same position and that ended up interleaved",
+    ),
+];
