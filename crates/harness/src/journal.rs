@@ -6,7 +6,7 @@ use quorate_engine::{Actor, Context};
 use std::collections::VecDeque;
 
 /// Tracks how much of a node's log is durable. All counts are absolute: they include every record ever appended.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Journal {
     /// Number of appended records. Invariant: `durable <= forcing <= appended`.
     appended: u64,

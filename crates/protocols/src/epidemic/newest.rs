@@ -43,7 +43,7 @@ pub const NEWEST_WINS: &str = "newest-wins";
 /// The durability property: a node keeps an entry until it gets a newer entry, even across restarts.
 pub const NO_FORGETTING: &str = "no-forgetting";
 
-/// A monitor that tracks each node's latest entry for each key, based on the facts (events) that the nodes report.
+/// A monitor that tracks each node's latest entry for each key.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct LatestEntries {
     latest: BTreeMap<(NodeId, u32), Entry>,

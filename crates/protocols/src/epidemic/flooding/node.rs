@@ -6,7 +6,7 @@ use quorate::journal::{Journal, SyncQueue};
 use quorate::objects::broadcast::{Request, Response};
 use quorate::prelude::*;
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Node {
     /// The durable entries, by id.
     delivered: BTreeMap<Update, Entry>,
@@ -16,12 +16,18 @@ pub(super) struct Node {
     logged: BTreeSet<Update>,
     /// Number of entries that clients have submitted to this node.
     own_entry_count: u32,
-    /// Maps (neighbour, entry id) to whether the entry is due for retransmission. An entry becomes due once it has stayed
-    /// unacknowledged for one timer tick.
-    unacknowledged: BTreeMap<(NodeId, Update), bool>,
+    /// The entries that each neighbour has yet to acknowledge.
+    unacknowledged: BTreeMap<(NodeId, Update), Retransmission>,
     journal: Journal,
     /// Received entries that wait for the log to become durable.
     waiting: SyncQueue<(Entry, Sender)>,
+}
+
+/// An entry is retransmitted once it has stayed unacknowledged for a full timer interval.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Retransmission {
+    AfterNextTick,
+    Due,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -66,16 +72,16 @@ impl Node {
         for neighbour in ctx.neighbours().iter() {
             if !matches!(sender, Sender::Neighbour { node, .. } if node == neighbour) {
                 ctx.send(neighbour, Message::Flood { entry, is_retry: false });
-                self.expect_ack(ctx, neighbour, entry.id, false);
+                self.expect_ack(ctx, neighbour, entry.id, Retransmission::AfterNextTick);
             }
         }
     }
 
-    fn expect_ack(&mut self, ctx: &mut Ctx<'_>, neighbour: NodeId, id: Update, is_due: bool) {
+    fn expect_ack(&mut self, ctx: &mut Ctx<'_>, neighbour: NodeId, id: Update, retransmission: Retransmission) {
         if self.unacknowledged.is_empty() && ctx.options().mistake != Some(Mistake::NoResend) {
             ctx.set_timer(Resend, ctx.options().resend_interval);
         }
-        self.unacknowledged.insert((neighbour, id), is_due);
+        self.unacknowledged.insert((neighbour, id), retransmission);
     }
 }
 
@@ -90,15 +96,7 @@ impl Actor for Node {
     type Monitor = ();
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
-        Node {
-            delivered: BTreeMap::new(),
-            digest: 0,
-            logged: BTreeSet::new(),
-            own_entry_count: 0,
-            unacknowledged: BTreeMap::new(),
-            journal: Journal::recovered(0),
-            waiting: SyncQueue::default(),
-        }
+        Node::default()
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Entry]) {
@@ -111,7 +109,7 @@ impl Actor for Node {
             self.deliver(ctx, *entry);
             if ctx.options().mistake != Some(Mistake::NoResume) {
                 for neighbour in ctx.neighbours().iter() {
-                    self.expect_ack(ctx, neighbour, entry.id, true);
+                    self.expect_ack(ctx, neighbour, entry.id, Retransmission::Due);
                 }
             }
         }
@@ -145,8 +143,8 @@ impl Actor for Node {
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
-        for ((neighbour, id), is_due) in &mut self.unacknowledged {
-            if std::mem::replace(is_due, true) {
+        for ((neighbour, id), retransmission) in &mut self.unacknowledged {
+            if std::mem::replace(retransmission, Retransmission::Due) == Retransmission::Due {
                 ctx.send(*neighbour, Message::Flood { entry: self.delivered[id], is_retry: true });
             }
         }

@@ -17,7 +17,7 @@ pub(super) type Ctx<'a> = Context<'a, Replica>;
 /// The maximum number of peers that a replica contacts in one round.
 pub const FANOUT_MAX: usize = 32;
 
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Replica {
     /// `None` stands for an empty store and avoids an allocation.
     state: Option<SharedContent<Store>>,
@@ -35,8 +35,12 @@ struct PendingWrite {
     waiting: VecDeque<WriteRequest>,
 }
 
-/// A client's write: `(operation, key, value)`.
-type WriteRequest = (OpId, u32, u64);
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct WriteRequest {
+    operation: OpId,
+    key: u32,
+    value: u64,
+}
 
 impl Replica {
     pub fn store(&self) -> &Store {
@@ -98,8 +102,8 @@ impl Replica {
     }
 
     /// Logs a write and forces it to disk. The write takes effect only when it is durable.
-    fn start_write(&mut self, ctx: &mut Ctx<'_>, (operation, key, value): WriteRequest, waiting: VecDeque<WriteRequest>) {
-        let write = self.store().prepare_write(ctx, operation, key, value);
+    fn start_write(&mut self, ctx: &mut Ctx<'_>, request: WriteRequest, waiting: VecDeque<WriteRequest>) {
+        let write = self.store().prepare_write(ctx, request.operation, request.key, request.value);
         ctx.append(write);
         ctx.sync();
         self.pending_write = Some(Box::new(PendingWrite { write, waiting }));
@@ -117,16 +121,12 @@ impl Actor for Replica {
     type Monitor = OverwriteMonitor;
 
     fn summary(&self) -> StateSummary {
-        let entries = self.store().entries().count() as u64;
-        StateSummary {
-            role: "",
-            is_highlighted: false,
-            values: [("entries", entries), ("updates", u64::from(self.write_count)), ("", 0)],
-        }
+        let values = [("entries", self.store().entries().count() as u64), ("updates", u64::from(self.write_count)), ("", 0)];
+        StateSummary { role: "", is_highlighted: false, values }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Replica {
-        Replica { state: None, round_start_state: None, write_count: 0, pending_write: None }
+        Replica::default()
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Write]) {
@@ -176,8 +176,8 @@ impl Actor for Replica {
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         match (request, &mut self.pending_write) {
             (Request::Read(key), _) => ctx.reply(operation, Response::Value(self.store().get(key).map(|entry| entry.value))),
-            (Request::Write(key, value), Some(pending)) => pending.waiting.push_back((operation, key, value)),
-            (Request::Write(key, value), None) => self.start_write(ctx, (operation, key, value), VecDeque::new()),
+            (Request::Write(key, value), Some(pending)) => pending.waiting.push_back(WriteRequest { operation, key, value }),
+            (Request::Write(key, value), None) => self.start_write(ctx, WriteRequest { operation, key, value }, VecDeque::new()),
         }
     }
 

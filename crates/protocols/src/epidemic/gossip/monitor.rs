@@ -1,5 +1,5 @@
-//! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. The monitor reads the
-//! facts (events) that replicas report. Replicas that merely lack a write are caught by the check `converges`.
+//! Detects lost updates in gossip: once write B has overwritten write A, no replica may replace B with A. Replicas that merely
+//! lack a write are caught by the check `converges`.
 
 use super::Options;
 use super::actor::Replica;
@@ -7,12 +7,8 @@ use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// A local write took effect.
-    Wrote {
-        update: Update,
-        /// The write that the key held on this replica before, if any.
-        overwritten: Option<Update>,
-    },
+    /// A local write took effect. `overwritten` is the write that the key held on this replica before.
+    Wrote { update: Update, overwritten: Option<Update> },
     /// A replica resolved a conflict between two writes to one key, and discarded one of them.
     Replaced { old: Update, new: Update },
 }
@@ -59,16 +55,14 @@ impl Monitor<Replica> for OverwriteMonitor {
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match *fact {
-            Fact::Wrote { update, overwritten } => {
-                self.record_write(update, overwritten);
-                Ok(())
+            Fact::Wrote { update, overwritten } => self.record_write(update, overwritten),
+            Fact::Replaced { old, new } if self.has_overwritten(old, new) => {
+                let evidence = format!("{node} restored {new} in place of {old}, which had overwritten it");
+                return Err(PropertyViolation { property: NO_LOST_UPDATE, evidence });
             }
-            Fact::Replaced { old, new } if self.has_overwritten(old, new) => Err(PropertyViolation {
-                property: NO_LOST_UPDATE,
-                evidence: format!("{node} restored {new} in place of {old}, which had overwritten it"),
-            }),
-            Fact::Replaced { .. } => Ok(()),
+            Fact::Replaced { .. } => {}
         }
+        Ok(())
     }
 }
 

@@ -34,18 +34,15 @@ pub(crate) fn describe_spreading(mode: Mode, fanout: usize, nodes: u32, converge
     let last = last_update(convergence);
     let holders = last.map_or(0, |update| update.holders);
     let first_shown = convergence.updates.len().saturating_sub(UPDATES_SHOWN_MAX);
-    let updates: Vec<Value> = convergence.updates[first_shown..]
-        .iter()
-        .map(|update| {
-            json!({
-                "update": update.update.to_string(),
-                "operation": update.operation.0,
-                "superseded": update.superseded,
-                "rounds": rounds_to_reach_all(update, convergence.live),
-                "round_by_round": round_by_round(update, nodes),
-            })
+    let describe_update = |update: &UpdateCoverage| {
+        json!({
+            "update": update.update.to_string(),
+            "operation": update.operation.0,
+            "superseded": update.superseded,
+            "rounds": rounds_to_reach_all(update, convergence.live),
+            "round_by_round": round_by_round(update, nodes),
         })
-        .collect();
+    };
     json!({
         "gossip_protocol": mode.name().replace('-', "_"),
         "network_size": nodes,
@@ -59,7 +56,7 @@ pub(crate) fn describe_spreading(mode: Mode, fanout: usize, nodes: u32, converge
             "nodes_total": nodes,
         },
         "round_by_round": last.map_or_else(Vec::new, |update| round_by_round(update, nodes)),
-        "updates": updates,
+        "updates": convergence.updates[first_shown..].iter().map(describe_update).collect::<Vec<Value>>(),
         "propagation_guarantee": convergence.since.map(|_| "probabilistic_eventual_consistency"),
     })
 }
@@ -84,9 +81,8 @@ fn round_by_round(update: &UpdateCoverage, nodes: u32) -> Vec<Value> {
 /// ⌈log_growth(nodes)⌉: the number of rounds until all nodes have an update, if the number of nodes that have it multiplies by
 /// `growth` in each round.
 fn theoretical_rounds(nodes: u64, growth: u64) -> u32 {
-    (0..)
-        .find(|&rounds| growth.checked_pow(rounds).is_none_or(|holders| holders >= nodes))
-        .expect("the growth factor must exceed 1")
+    let reaches_all = |rounds: &u32| growth.checked_pow(*rounds).is_none_or(|holders| holders >= nodes);
+    (0..).find(reaches_all).expect("the growth factor must exceed 1")
 }
 
 /// Evaluates [`REGISTER_CHECK`]: every final value was written, and no acknowledged write had overwritten it.
@@ -102,38 +98,25 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
         Request::Write(_, value) => Some(value),
         Request::Read(_) => None,
     };
+    let overwritten_value = |fact: &Fact| match fact {
+        Fact::Wrote { update, overwritten: Some(old) } => Some((*operations.get(update)?, written_value(old)?)),
+        _ => None,
+    };
     // Maps each operation's index to the value that its write overwrote.
-    let overwritten_values: BTreeMap<usize, u64> = run
-        .facts
-        .iter()
-        .filter_map(|(_, _, fact)| match fact {
-            Fact::Wrote { update, overwritten: Some(overwritten) } => {
-                Some((*operations.get(update)?, written_value(overwritten)?))
-            }
-            _ => None,
-        })
-        .collect();
-    let writes: Vec<register::Write> = run
-        .exchanges
-        .iter()
-        .zip(&outcome.operations)
-        .enumerate()
-        .filter_map(|(index, ((request, _), operation))| {
-            let Request::Write(key, value) = *request else { return None };
-            let acknowledged = match operation.status {
-                OperationStatus::Ok => true,
-                OperationStatus::Unknown => false,
-                OperationStatus::Refused | OperationStatus::Unsent => return None,
-            };
-            Some(register::Write { key, value, previous: overwritten_values.get(&index).copied(), acknowledged })
-        })
-        .collect();
-    let final_values: Vec<register::FinalValue> = run
-        .live()
-        .flat_map(|(node, replica)| {
-            replica.store().entries().map(move |(key, entry)| register::FinalValue { replica: node, key, value: entry.value })
-        })
-        .collect();
+    let overwritten_values: BTreeMap<usize, u64> = run.facts.iter().filter_map(|(_, _, fact)| overwritten_value(fact)).collect();
+    let mut writes = Vec::new();
+    for (index, ((request, _), operation)) in run.exchanges.iter().zip(&outcome.operations).enumerate() {
+        if let (Request::Write(key, value), OperationStatus::Ok | OperationStatus::Unknown) = (*request, operation.status) {
+            let acknowledged = operation.status == OperationStatus::Ok;
+            writes.push(register::Write { key, value, previous: overwritten_values.get(&index).copied(), acknowledged });
+        }
+    }
+    let mut final_values = Vec::new();
+    for (replica, actor) in run.live() {
+        for (key, entry) in actor.store().entries() {
+            final_values.push(register::FinalValue { replica, key, value: entry.value });
+        }
+    }
     register::judge(&writes, &final_values, outcome.convergence.states <= 1)
 }
 
@@ -143,10 +126,8 @@ mod tests {
 
     #[test]
     fn theoretical_rounds_are_rounded_up_logarithms() {
-        assert_eq!(theoretical_rounds(100, 2), 7);
-        assert_eq!(theoretical_rounds(100, 4), 4);
-        assert_eq!(theoretical_rounds(1, 2), 0);
-        assert_eq!(theoretical_rounds(2, 2), 1);
-        assert_eq!(theoretical_rounds(u64::from(u32::MAX), 2), 32);
+        for (nodes, growth, rounds) in [(100, 2, 7), (100, 4, 4), (1, 2, 0), (2, 2, 1), (u64::from(u32::MAX), 2, 32)] {
+            assert_eq!(theoretical_rounds(nodes, growth), rounds, "{nodes} nodes, growth {growth}");
+        }
     }
 }

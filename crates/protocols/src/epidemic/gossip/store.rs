@@ -1,5 +1,5 @@
 //! A last-writer-wins key-value store. Each entry has a version, which consists of a timestamp and the write's id as tie-breaker.
-//! The store also reports its changes: to the engine's convergence tracking (applied and superseded updates), and to the monitor (`fact`).
+//! The store also reports its changes to the engine's convergence tracking and to the monitor.
 
 use super::actor::Ctx;
 use super::monitor::Fact;
@@ -137,9 +137,7 @@ impl Store {
     /// Returns a corrupted copy for a byzantine node to send: one value is increased and, half of the time, its timestamp too.
     /// Returns `None` if the store is empty.
     pub(super) fn forged(&self, random: u64) -> Option<Store> {
-        let entry_index =
-            usize::try_from(random % self.entries.len().max(1) as u64).expect("the index is below the number of entries");
-        let (key, entry) = self.entries().nth(entry_index)?;
+        let (key, entry) = self.entries().nth(random.checked_rem(self.entries.len() as u64)? as usize)?;
         let remaining_random = random / self.entries.len() as u64;
         let value = entry.value.wrapping_add(1 + remaining_random % 1024);
         let timestamp = entry.timestamp.saturating_add(i64::from(remaining_random & 1024 != 0));

@@ -1,5 +1,5 @@
-//! The facts (events) that nodes report about rumors, and the monitor that checks them. A node that misses a rumor violates no
-//! property; the metric `rumor.residue` measures how often that happens.
+//! The facts that nodes report about rumors, and the monitor that checks them. A node that misses a rumor violates no property;
+//! the metric `rumor.residue` measures how often that happens.
 
 use super::node::Node;
 use super::options::Options;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 type Ctx<'a> = Context<'a, Node>;
 
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Node {
     /// The newest durable rumor of each key.
     known: Sorted<u32, Entry>,
@@ -39,6 +39,13 @@ struct HotRumor {
     had_necessary_contact: bool,
     /// Whether a recipient in this cycle knew the rumor already. Without feedback, every contact counts as unnecessary.
     had_unnecessary_contact: bool,
+}
+
+/// With `start = "spread"`: whether the next cycle follows a full interval after the current one, or gets a new random offset.
+#[derive(Clone, Copy, PartialEq)]
+enum CyclePhase {
+    Kept,
+    New,
 }
 
 impl Node {
@@ -81,7 +88,7 @@ impl Node {
             self.durable_records += 1;
             self.become_infective(ctx, logged);
         }
-        self.schedule_cycle(ctx, false);
+        self.schedule_cycle(ctx, CyclePhase::New);
     }
 
     /// Accepts a rumor and starts to spread it: the node becomes infective.
@@ -116,13 +123,12 @@ impl Node {
         let is_new = self.is_newer(options, &rumor);
         let was_necessary = is_new || options.judged_state == JudgedState::CycleStart && self.is_fresh(&rumor);
         let mut counter = Counter::MAX;
-        if options.mode == Mode::PushPull && !was_necessary {
-            // Minimization: if both nodes know the rumor, only the node with the smaller counter counts the contact. If the
-            // counters are equal, both nodes count it.
-            if let Some(stats) = self.hot_rumor(rumor.key, rumor.update) {
-                counter = stats.counter;
-                stats.had_unnecessary_contact |= counter <= their_counter;
-            }
+        // Minimization: if both nodes know the rumor, only the node with the smaller counter counts the contact. If the counters
+        // are equal, both nodes count it.
+        let minimizes = options.mode == Mode::PushPull && !was_necessary;
+        if minimizes && let Some(stats) = self.hot_rumor(rumor.key, rumor.update) {
+            counter = stats.counter;
+            stats.had_unnecessary_contact |= counter <= their_counter;
         }
         if options.uses_feedback {
             ctx.send(from, Message::Feedback { key: rumor.key, update: rumor.update, was_necessary, counter });
@@ -198,9 +204,8 @@ impl Node {
         }
     }
 
-    /// Sets the timer for the next cycle, unless the node only pushes and has nothing to spread. `is_cycle_start` is true when
-    /// called from the cycle timer, in which case the next cycle is a full interval away.
-    fn schedule_cycle(&mut self, ctx: &mut Ctx<'_>, is_cycle_start: bool) {
+    /// Sets the timer for the next cycle, unless the node only pushes and has nothing to spread.
+    fn schedule_cycle(&mut self, ctx: &mut Ctx<'_>, phase: CyclePhase) {
         let options = ctx.options();
         if self.is_cycle_scheduled || options.mode == Mode::Push && self.hot_rumors.is_empty() {
             return;
@@ -212,7 +217,7 @@ impl Node {
                 let time_into_cycle = ctx.elapsed_clock() % options.interval;
                 ctx.set_timer(Cycle, options.interval - time_into_cycle);
             }
-            Start::Spread if is_cycle_start => ctx.set_timer(Cycle, options.interval),
+            Start::Spread if phase == CyclePhase::Kept => ctx.set_timer(Cycle, options.interval),
             Start::Spread => ctx.set_timer_within(Cycle, 0, options.interval - 1),
         }
     }
@@ -235,22 +240,12 @@ impl Actor for Node {
             (false, false) => "infective",
             (false, true) => "removed",
         };
-        StateSummary {
-            role,
-            is_highlighted: false,
-            values: [("rumors", self.known.len() as u64), ("spreads", self.hot_rumors.len() as u64), ("", 0)],
-        }
+        let values = [("rumors", self.known.len() as u64), ("spreads", self.hot_rumors.len() as u64), ("", 0)];
+        StateSummary { role, is_highlighted: false, values }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
-        Node {
-            known: Sorted::default(),
-            hot_rumors: BTreeMap::new(),
-            pending_writes: VecDeque::new(),
-            durable_records: 0,
-            own_write_count: 0,
-            is_cycle_scheduled: false,
-        }
+        Node::default()
     }
 
     /// Restores the rumors from the log. The counters are lost, so the node spreads all rumors again.
@@ -265,14 +260,14 @@ impl Actor for Node {
             ctx.fact(Fact::Restarted { known: self.known().copied().collect(), disk_is_new: ctx.disk_is_new() });
         }
         ctx.report_digest(self.known.wire_digest());
-        self.schedule_cycle(ctx, false);
+        self.schedule_cycle(ctx, CyclePhase::New);
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Cycle) {
         self.is_cycle_scheduled = false;
         self.evaluate_contacts(ctx);
         self.contact_random_node(ctx);
-        self.schedule_cycle(ctx, true);
+        self.schedule_cycle(ctx, CyclePhase::Kept);
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {

@@ -8,18 +8,18 @@ pub struct Options {
     /// The direction in which rumors travel.
     #[option(default = Mode::Push)]
     pub mode: Mode,
-    /// Recipients report whether they already knew a rumor, and only contacts with such recipients count towards k. If false
-    /// (blind), every contact counts.
+    /// If true, only unnecessary contacts (the recipient already knew the rumor) count towards the limit k. If false (blind), all
+    /// contacts count.
     #[option(name = "feedback", default = true)]
     pub uses_feedback: bool,
-    /// When a node stops spreading a rumor. At most one contact per cycle counts towards k; if several nodes pull in one cycle,
-    /// the cycle counts only if all of them already knew the rumor.
+    /// The rule by which a node stops spreading a rumor.
     #[option(default = Removal::Counter)]
     pub removal: Removal,
-    /// Number of counted contacts after which a node stops spreading a rumor.
+    /// Number of counted contacts after which a node stops spreading a rumor; with removal = "coin", the mean number. At most one
+    /// contact per cycle counts; if several nodes pull in one cycle, it counts only if all of them already knew the rumor.
     #[option(default = 1, range = 1..=1_000_000)]
     pub k: u32,
-    /// At which moment a recipient must already know a rumor for the contact to count as unnecessary. The paper leaves this open.
+    /// A contact is unnecessary if the recipient already knew the rumor. Sets when that is tested, which the paper leaves open.
     #[option(name = "judged", default = JudgedState::CycleStart)]
     pub judged_state: JudgedState,
     /// A contact with a node that lacked the rumor resets the counter, so a node stops only after k unnecessary contacts in a
@@ -40,7 +40,7 @@ pub struct Options {
 pub enum Mode {
     /// In each cycle, a node sends the rumors that it is spreading to one random node.
     Push,
-    /// In each cycle, every node asks one random node for rumors; this never stops.
+    /// In each cycle, every node asks one random node for rumors, even when no rumor is spreading.
     Pull,
     /// Push and pull; if both nodes know the rumor, only the smaller of their counters is incremented (minimization).
     PushPull,
@@ -56,7 +56,7 @@ pub enum Removal {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub enum JudgedState {
-    /// At the start of the recipient's cycle; the recipient passes on newer rumors only in its next cycle.
+    /// At the start of the recipient's cycle; a rumor received during a cycle is passed on from the next cycle.
     // If two nodes send the same new rumor to a third one in one cycle, both contacts were necessary.
     CycleStart,
     /// When the message arrives.

@@ -82,7 +82,7 @@ impl RumorSpread {
     }
 }
 
-/// Reconstructs the spread of each rumor from the facts (events) that the nodes reported.
+/// Reconstructs the spread of each rumor from the facts.
 fn collect_spreads(run: &RunView<'_, Node>) -> BTreeMap<Update, RumorSpread> {
     let interval = run.options.interval;
     let mut spreads: BTreeMap<Update, RumorSpread> = BTreeMap::new();
@@ -120,20 +120,17 @@ fn build_evidence(
     let mut by_write_time: Vec<(&Update, &RumorSpread)> = spreads.iter().collect();
     by_write_time.sort_by_key(|(update, spread)| (spread.written_at, **update));
     let first_shown = by_write_time.len().saturating_sub(RUMORS_SHOWN_MAX);
-    let rumors: Vec<Value> = by_write_time[first_shown..]
-        .iter()
-        .map(|(update, spread)| {
-            json!({
-                "rumor": update.to_string(),
-                "heard_by": spread.heard.len(),
-                "residue": spread.residue(nodes),
-                "t_last": spread.t_last(),
-                "t_ave": spread.t_ave(),
-                "replaced": replaced.contains(update),
-                "heard_by_cycle": spread.heard_count_by_cycle,
-            })
+    let describe_rumor = |(update, spread): &(&Update, &RumorSpread)| {
+        json!({
+            "rumor": update.to_string(),
+            "heard_by": spread.heard.len(),
+            "residue": spread.residue(nodes),
+            "t_last": spread.t_last(),
+            "t_ave": spread.t_ave(),
+            "replaced": replaced.contains(*update),
+            "heard_by_cycle": spread.heard_count_by_cycle,
         })
-        .collect();
+    };
     json!({
         "mode": options.mode.name().replace('-', "_"),
         "loses_interest": format!("{}, {}", if options.uses_feedback { "feedback" } else { "blind" }, options.removal.name()),
@@ -142,7 +139,7 @@ fn build_evidence(
         "resets": options.resets_counter,
         "traffic": traffic,
         "residue_by_traffic": traffic.map(predicted_residue),
-        "rumors": rumors,
+        "rumors": by_write_time[first_shown..].iter().map(describe_rumor).collect::<Vec<Value>>(),
     })
 }
 
@@ -155,14 +152,12 @@ fn predicted_residue(traffic: f64) -> f64 {
 
 /// Checks that every rumor that a node holds or has heard was written by a client.
 fn check_no_invention(run: &RunView<'_, Node>, report: &Report) -> Verdict {
-    let operations = run.exchanges.iter().zip(&report.outcome.operations);
-    let writes: Vec<register::Write> = operations
-        .filter_map(|((request, _), operation)| {
-            let Request::Write(key, value) = *request else { return None };
-            let may_have_written = matches!(operation.status, OperationStatus::Ok | OperationStatus::Unknown);
-            may_have_written.then_some(register::Write { key, value, previous: None, acknowledged: false })
-        })
-        .collect();
+    let mut writes = Vec::new();
+    for ((request, _), operation) in run.exchanges.iter().zip(&report.outcome.operations) {
+        if let (Request::Write(key, value), OperationStatus::Ok | OperationStatus::Unknown) = (*request, operation.status) {
+            writes.push(register::Write { key, value, previous: None, acknowledged: false });
+        }
+    }
     let current = run.live().flat_map(|(node, replica)| replica.known().map(move |rumor| (node, *rumor)));
     let heard = run.facts.iter().filter_map(|(_, node, fact)| match fact {
         Fact::Heard(rumor) if run.byzantine_nodes.binary_search(node).is_err() => Some((node.0, *rumor)),
@@ -176,7 +171,6 @@ fn check_no_invention(run: &RunView<'_, Node>, report: &Report) -> Verdict {
 
 /// Checks that every live node still has the rumors that it has heard, or newer ones.
 fn check_no_forgetting(run: &RunView<'_, Node>) -> Verdict {
-    let mut forgotten =
-        run.live().filter_map(|(node, replica)| run.monitor.describe_forgotten(NodeId(node), |key| replica.get(key)));
-    forgotten.next().map_or(Verdict::Ok, Verdict::Violation)
+    let forgotten = run.live().find_map(|(node, replica)| run.monitor.describe_forgotten(NodeId(node), |key| replica.get(key)));
+    forgotten.map_or(Verdict::Ok, Verdict::Violation)
 }
