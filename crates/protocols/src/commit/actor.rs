@@ -1,11 +1,19 @@
 //! The trait that the actors of all commit protocols implement. It provides write-ahead logging: an actor defers a task, such as
 //! sending a vote, until the log records that the task depends on are durable.
 
-use crate::commit::{CommitMonitor, Committed, CommonOptions, Fact, Part, Store, Transaction, TxId};
+use crate::commit::{CommitMonitor, Committed, CommonOptions, Fact, Part, Store, Timer, Transaction, TxId};
 use crate::replication::journal::{Journal, SyncQueue};
+use quorate_engine::trace::StateSummary;
 use quorate_engine::{Actor, Context, NodeId};
 
-pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Committed, Monitor = CommitMonitor> {
+/// Summarises a node for traces. `role` is empty unless the node is in doubt about a transaction.
+pub(super) fn summarize(role: &'static str, locked: usize, (label, count): (&'static str, usize)) -> StateSummary {
+    StateSummary { role, is_highlighted: !role.is_empty(), values: [("locked", locked as u64), (label, count as u64), ("", 0)] }
+}
+
+pub trait CommitActor:
+    Actor<Timer = Timer, Fact = Fact, Request = Transaction, Response = Committed, Monitor = CommitMonitor>
+{
     /// An action that must wait until the log is durable.
     type Task;
 
@@ -14,8 +22,7 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
     /// Whether all records appended during a forced write are batched into the next forced write.
     fn group_commit(options: &Self::Options) -> bool;
 
-    /// The log, and the queue of tasks that wait for it to become durable.
-    fn log(&mut self) -> (&mut Journal, &mut SyncQueue<Self::Task>);
+    fn journal_and_tasks(&mut self) -> (&mut Journal, &mut SyncQueue<Self::Task>);
 
     /// Runs a task whose records have become durable.
     fn run_task(&mut self, ctx: &mut Context<'_, Self>, task: Self::Task);
@@ -27,7 +34,7 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
 
     /// Runs `task` as soon as every record appended so far is durable.
     fn when_durable(&mut self, ctx: &mut Context<'_, Self>, task: Self::Task) {
-        let (journal, tasks) = self.log();
+        let (journal, tasks) = self.journal_and_tasks();
         if journal.is_durable() {
             return self.run_task(ctx, task);
         }
@@ -37,13 +44,13 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
 
     /// Called when the first `upto` records are durable. Runs the tasks that waited for them.
     fn handle_synced(&mut self, ctx: &mut Context<'_, Self>, upto: u64) {
-        self.log().0.synced(upto);
+        self.journal_and_tasks().0.synced(upto);
         loop {
-            let (journal, tasks) = self.log();
+            let (journal, tasks) = self.journal_and_tasks();
             let Some(task) = tasks.pop_durable(journal) else { break };
             self.run_task(ctx, task);
         }
-        let (journal, tasks) = self.log();
+        let (journal, tasks) = self.journal_and_tasks();
         if !tasks.is_empty() {
             journal.force(ctx);
         }
@@ -51,9 +58,6 @@ pub trait CommitActor: Actor<Fact = Fact, Request = Transaction, Response = Comm
 
     /// Sends a message. If `to` is this node, the message bypasses the network and is handled before the call returns.
     fn send_or_handle(&mut self, ctx: &mut Context<'_, Self>, to: NodeId, message: Self::Message) {
-        match to == ctx.node() {
-            true => self.message(ctx, to, message),
-            false => ctx.send(to, message),
-        }
+        if to == ctx.node() { self.message(ctx, to, message) } else { ctx.send(to, message) }
     }
 }

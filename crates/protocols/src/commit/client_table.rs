@@ -1,7 +1,9 @@
 //! Tracks the client operations that a node has received. The table deduplicates repeated requests and decides whether to retry
 //! an aborted transaction.
 
-use crate::commit::{AbortReason, CommitActor, Committed, Fact, Reads, RetryOptions, Transaction, TxId};
+use crate::commit::{
+    AbortReason, CommitActor, Committed, Decision, Fact, Reads, RetryOptions, TimerId, TimerQueue, Transaction, TxId,
+};
 use quorate::prelude::*;
 use quorate_engine::NodeSet;
 
@@ -11,6 +13,7 @@ pub struct ClientTable {
     /// Responses to committed operations, cached for repeated requests.
     cached_responses: BTreeMap<OpId, Committed>,
     attempt_numbers: UniqueNumbers,
+    retry: RetryOptions,
 }
 
 /// An operation whose client is waiting for a response.
@@ -23,6 +26,10 @@ struct OpenOperation {
 }
 
 impl ClientTable {
+    pub fn new(retry: RetryOptions) -> ClientTable {
+        ClientTable { retry, ..ClientTable::default() }
+    }
+
     /// Returns whether the operation is already open or committed on this node. If it has committed, resends the cached response.
     pub fn handle_duplicate<A: CommitActor>(&self, ctx: &mut Context<'_, A>, operation: OpId) -> bool {
         if let Some(response) = self.cached_responses.get(&operation) {
@@ -53,50 +60,46 @@ impl ClientTable {
 
     /// Sends the client the combined read results of its committed transaction.
     pub fn reply<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId, reads: &Reads) {
-        if let Some(open) = self.open_operations.remove(&operation) {
-            let participant_count = A::common(ctx.options()).participant_count;
-            // A crash may lose the read results while the decision survives. The client then gets no response.
-            if let Some(response) = open.transaction.merge_reads(participant_count, reads).map(Committed) {
-                self.cached_responses.insert(operation, response.clone());
-                ctx.reply(operation, response);
-            }
-        }
-    }
-
-    fn refuse<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, operation: OpId) {
-        if self.open_operations.remove(&operation).is_some() {
-            ctx.refuse(operation);
-        }
+        let Some(open) = self.open_operations.remove(&operation) else { return };
+        // A crash may lose the read results while the decision survives. The client then gets no response.
+        let Some(values) = open.transaction.merge_reads(A::common(ctx.options()).participant_count, reads) else { return };
+        self.cached_responses.insert(operation, Committed(values.clone()));
+        ctx.reply(operation, Committed(values));
     }
 
     /// Tells the client that `tx` was aborted. Ignores a duplicate abort that arrives after a newer attempt has started.
     pub fn refuse_aborted<A: CommitActor>(&mut self, ctx: &mut Context<'_, A>, tx: TxId) {
         if self.open_operations.get(&tx.operation).is_some_and(|open| open.latest_attempt == Some(tx)) {
-            self.refuse(ctx, tx.operation);
+            self.open_operations.remove(&tx.operation);
+            ctx.refuse(tx.operation);
         }
     }
 
-    /// Handles an abort. Returns the delay after which to retry, or `None` if the operation is over. Only conflicts are retried,
-    /// at most `options.retries` times.
-    pub fn handle_abort<A: CommitActor>(
+    /// Answers the client of a decided transaction, or schedules a retry. Only conflicts are retried.
+    pub fn finish<A: CommitActor>(
         &mut self,
         ctx: &mut Context<'_, A>,
-        options: &RetryOptions,
-        operation: OpId,
-        abort_reason: Option<AbortReason>,
-    ) -> Option<Nanos> {
-        let open = self.open_operations.get_mut(&operation)?;
-        match abort_reason {
+        timers: &mut TimerQueue,
+        tx: TxId,
+        decision: Decision,
+        reads: &Reads,
+    ) {
+        let Some(open) = self.open_operations.get_mut(&tx.operation) else { return };
+        match decision {
+            Decision::Commit => self.reply(ctx, tx.operation, reads),
             // Another transaction is executing the same operation and will answer the client.
-            Some(AbortReason::DuplicateOperation) => _ = self.open_operations.remove(&operation),
-            Some(AbortReason::Conflict) if open.retries < options.retries => {
-                let wait = options.backoff_after(options.backoff, open.retries);
+            Decision::Abort(Some(AbortReason::DuplicateOperation)) => _ = self.open_operations.remove(&tx.operation),
+            Decision::CONFLICT if open.retries < self.retry.retries => {
+                let wait = self.retry.backoff_after(self.retry.backoff, open.retries);
                 open.retries += 1;
                 // Add jitter (50% to 100% of the back-off), so that the same transactions do not collide again.
-                return Some(wait / 2 + wait / 16 * ctx.choose(9));
+                let delay = wait / 2 + wait / 16 * ctx.choose(9);
+                timers.set(ctx, TimerId::Retry(tx.operation), delay);
             }
-            _ => self.refuse(ctx, operation),
+            Decision::Abort(_) => {
+                self.open_operations.remove(&tx.operation);
+                ctx.refuse(tx.operation);
+            }
         }
-        None
     }
 }

@@ -18,13 +18,14 @@ pub mod transaction;
 pub mod two_phase;
 
 pub use actor::CommitActor;
+use actor::summarize;
 pub use client_table::ClientTable;
 use monitor::AGREEMENT;
 pub use monitor::{CommitMonitor, Fact};
 pub use options::{CommonOptions, RetryOptions};
 pub use resource::ResourceManager;
 pub use store::{LockOutcome, LockPolicy, Store, WaitPolicy};
-pub use timers::{Timer, TimerQueue};
+pub use timers::{Timer, TimerId, TimerQueue};
 pub use transaction::{
     AbortReason, Action, Committed, Decision, Object, Part, Reads, Transaction, TxId, Value, Work, participant_of,
 };

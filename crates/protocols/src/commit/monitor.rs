@@ -1,5 +1,5 @@
 //! Checks the conditions of atomic commitment, AC1 to AC4 (Bernstein, Hadzilacos and Goodman, "Concurrency Control and Recovery
-//! in Database Systems", 1987, §7.3). The input is a stream of facts: events that the nodes report about themselves during a run.
+//! in Database Systems", 1987, §7.3), on the facts that the nodes report.
 
 use crate::commit::{CommitActor, TxId};
 use quorate::prelude::*;
@@ -130,28 +130,26 @@ impl CommitMonitor {
             return Ok(());
         }
         let transaction = self.open_transactions.entry(tx).or_default();
-        let previous_vote = transaction.votes.insert(node, yes);
-        match previous_vote {
-            Some(false) if yes && transaction.lost_no_votes.remove(&node) => {
-                transaction.accept_revised_vote(node);
-                Ok(())
-            }
+        match transaction.votes.insert(node, yes) {
+            Some(false) if yes && transaction.lost_no_votes.remove(&node) => transaction.accept_revised_vote(node),
             Some(previous_vote) if previous_vote != yes => {
                 let [old, new] = [previous_vote, yes].map(|vote| if vote { "yes" } else { "no" });
-                violation(IRREVOCABILITY, format!("{node} voted {old} on {tx} and now votes {new}"))
+                return violation(IRREVOCABILITY, format!("{node} voted {old} on {tx} and now votes {new}"));
             }
-            _ => Ok(()),
+            _ => {}
         }
+        Ok(())
     }
 
     /// Checks a decision against the votes and all earlier decisions. `is_applied` is set if the node has also applied the
     /// decision.
     fn check_decision(&mut self, is_failure_free: bool, node: NodeId, tx: TxId, commit: bool, is_applied: bool) -> CheckResult {
-        if let Some(outcome) = self.finished_transactions.get(&tx) {
-            return match *outcome == commit {
-                true => Ok(()),
-                false => violation(AGREEMENT, format!("{node} decides to {} {tx}, unlike all others", decision_name(commit))),
-            };
+        match self.finished_transactions.get(&tx) {
+            Some(outcome) if *outcome == commit => return Ok(()),
+            Some(_) => {
+                return violation(AGREEMENT, format!("{node} decides to {} {tx}, unlike all others", decision_name(commit)));
+            }
+            None => {}
         }
         let transaction = self.open_transactions.entry(tx).or_default();
         // A transaction without voters is read-only, so nodes may safely disagree on its outcome after a restart.
@@ -197,23 +195,19 @@ impl<A: CommitActor> Monitor<A> for CommitMonitor {
 
     fn fact(&mut self, options: &A::Options, node: NodeId, fact: &Fact) -> CheckResult {
         let is_failure_free = A::common(options).is_failure_free;
-        match fact {
-            Fact::Began { tx, participants } => {
-                self.open_transactions.entry(*tx).or_default().participants = participants.clone();
+        match *fact {
+            Fact::Began { tx, ref participants } => {
+                self.open_transactions.entry(tx).or_default().participants = participants.clone()
             }
-            Fact::Suspected(tx) => {
-                self.open_transactions.entry(*tx).and_modify(|transaction| transaction.was_node_suspected = true);
-            }
+            Fact::Suspected(tx) => _ = self.open_transactions.entry(tx).and_modify(|open| open.was_node_suspected = true),
             Fact::Restarted => self.handle_restart(node),
-            Fact::Voted { tx, yes } => return self.check_vote(node, *tx, *yes),
+            Fact::Voted { tx, yes } => return self.check_vote(node, tx, yes),
             Fact::Recovered { tx, commit } => {
-                if let Some(transaction) = self.open_transactions.get_mut(tx) {
-                    transaction.lost_no_votes.remove(&node);
-                }
-                return self.check_decision(is_failure_free, node, *tx, *commit, false);
+                self.open_transactions.entry(tx).and_modify(|open| _ = open.lost_no_votes.remove(&node));
+                return self.check_decision(is_failure_free, node, tx, commit, false);
             }
-            Fact::Decided { tx, commit } => return self.check_decision(is_failure_free, node, *tx, *commit, false),
-            Fact::Applied { tx, commit } => return self.check_decision(is_failure_free, node, *tx, *commit, true),
+            Fact::Decided { tx, commit } => return self.check_decision(is_failure_free, node, tx, commit, false),
+            Fact::Applied { tx, commit } => return self.check_decision(is_failure_free, node, tx, commit, true),
             // AC1 to AC4 do not apply to heuristic decisions. The metric `commit.damaged` counts the wrong ones.
             Fact::Locked(_) | Fact::Precommitted(_) | Fact::Guessed { .. } | Fact::GuessedWrong(_) => {}
         }
@@ -224,7 +218,6 @@ impl<A: CommitActor> Monitor<A> for CommitMonitor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::OpId;
 
     const TX: TxId = TxId { operation: OpId(0), origin: NodeId(0), attempt: 1 };
 

@@ -37,8 +37,8 @@ impl CommonOptions {
             self.participant_count = nodes;
         }
         self.nodes = nodes;
-        self.is_failure_free =
-            job.setup.faults.is_empty() && job.setup.network.links.iter().all(|link| link.loss == Probability::never());
+        let is_lossless = job.setup.network.links.iter().all(|link| link.loss == Probability::never());
+        self.is_failure_free = is_lossless && job.setup.faults.is_empty();
         Ok(())
     }
 
@@ -48,17 +48,16 @@ impl CommonOptions {
 
     /// Picks the coordinator of an operation: a node that stores no keys if the cluster has any, otherwise the contacted node.
     pub(super) fn coordinator(&self, contacted: NodeId, operation: OpId) -> NodeId {
-        match self.nodes - self.participant_count {
-            coordinator_count if coordinator_count > 0 && self.stores_keys(contacted) => {
-                NodeId(self.participant_count + operation.0 % coordinator_count)
-            }
-            _ => contacted,
+        let coordinator_count = self.nodes - self.participant_count;
+        if coordinator_count == 0 || !self.stores_keys(contacted) {
+            return contacted;
         }
+        NodeId(self.participant_count + operation.0 % coordinator_count)
     }
 }
 
 /// The number of retries and the exponential back-off between them.
-#[derive(Clone, Debug, Options)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Options)]
 pub struct RetryOptions {
     /// How many times a coordinator retries a transaction that was aborted by a timeout or a conflict.
     #[option(default = 3, range = 0..=16)]

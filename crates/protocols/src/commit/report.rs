@@ -94,7 +94,7 @@ struct Timeline {
     ended: Option<(Nanos, u16)>,
 }
 
-/// The costs of all transactions, computed from the recorded facts (the events that the nodes reported).
+/// The costs of all transactions, computed from the recorded facts.
 #[derive(Default)]
 struct Costs {
     transactions: BTreeMap<TxId, Timeline>,
@@ -112,6 +112,7 @@ impl Costs {
         let mut costs = Costs::default();
         let mut locked_since: BTreeMap<(TxId, NodeId), Nanos> = BTreeMap::new();
         for ((time, node, fact), depth) in run.facts.iter().zip(run.depths) {
+            let elapsed = |since: Nanos| time.0 - since;
             match *fact {
                 Fact::Began { tx, .. } => costs.transactions.entry(tx).or_default().began = Some((time.0, *depth)),
                 Fact::Locked(tx) => _ = locked_since.insert((tx, *node), time.0),
@@ -125,15 +126,13 @@ impl Costs {
                     let timeline = costs.transactions.entry(tx).or_default();
                     timeline.commit.get_or_insert(commit);
                     if let Some(voted_at) = costs.in_doubt_since.remove(&(tx, *node)) {
-                        costs.in_doubt_durations.push(time.0 - voted_at);
+                        costs.in_doubt_durations.push(elapsed(voted_at));
                         let (last_time, max_depth) = timeline.ended.unwrap_or_default();
                         timeline.ended = Some((last_time.max(time.0), max_depth.max(*depth)));
                     }
-                    costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since));
+                    costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed));
                 }
-                Fact::Guessed { tx, .. } => {
-                    costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(|since| time.0 - since))
-                }
+                Fact::Guessed { tx, .. } => costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed)),
                 Fact::GuessedWrong(_) => costs.wrong_guesses += 1,
                 Fact::Voted { .. } | Fact::Precommitted(_) | Fact::Suspected(_) | Fact::Restarted | Fact::Recovered { .. } => {}
             }
@@ -185,15 +184,13 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     let began_depth = |timeline: &Timeline| timeline.began.map(|(_, depth)| depth);
     let mean_seconds = |times: &[Nanos]| mean(times.iter().map(|nanos| seconds(*nanos)));
     let ongoing_in_doubt_durations = costs.in_doubt_since.values().map(|since| end.saturating_sub(*since));
-    let mut metrics = vec![
-        (DECIDED_TRANSACTIONS, decided as f64),
-        (COMMITTED_TRANSACTIONS, committed as f64),
-        (UNDECIDED, undecided_parts.len() as f64),
-        (LOCKED_KEYS, locked_keys as f64),
-        (WRONG_GUESSES, costs.wrong_guesses as f64),
-        (UNSERVED_OPERATIONS, count_unserved(run, report, |_, _| true)),
-    ];
     let optional_metrics = [
+        (DECIDED_TRANSACTIONS, Some(decided as f64)),
+        (COMMITTED_TRANSACTIONS, Some(committed as f64)),
+        (UNDECIDED, Some(undecided_parts.len() as f64)),
+        (LOCKED_KEYS, Some(locked_keys as f64)),
+        (WRONG_GUESSES, Some(costs.wrong_guesses as f64)),
+        (UNSERVED_OPERATIONS, Some(count_unserved(run, report, |_, _| true))),
         (ABORT_RATE, per_transaction((decided - committed) as u64)),
         (MESSAGES_PER_TRANSACTION, per_transaction(messages)),
         (FORCED_WRITES, per_transaction(ledger.forced_writes)),
@@ -205,7 +202,7 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         (IN_DOUBT_TIME_MAX, ongoing_in_doubt_durations.chain(costs.in_doubt_durations.iter().copied()).max().map(seconds)),
         (LOCK_TIME, mean_seconds(&costs.lock_durations)),
     ];
-    metrics.extend(optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))));
+    let metrics: Vec<_> = optional_metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
     report.evidence = run.with_evidence(|| {
         let by_kind = ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
         let describe_undecided = |(node, (tx, _, stage)): &(u32, (TxId, &[Part], &str))| {
@@ -262,11 +259,9 @@ fn check_money<A: CommitActor>(run: &RunView<'_, A>, undecided_writes: usize, co
         return Verdict::NotJudged(format!("heuristic decisions were wrong ({WRONG_GUESSES} = {})", costs.wrong_guesses));
     }
     let balance_change: i64 = run.replicas.iter().flatten().map(|node| node.store().balance_change()).sum();
-    let comparison = if balance_change > 0 { "more" } else { "less" };
-    match balance_change.abs() {
-        0 => Verdict::Ok,
-        difference => Verdict::Violation(format!(
-            "all transactions are decided, but the accounts hold {difference} {comparison} than at the start"
-        )),
+    if balance_change == 0 {
+        return Verdict::Ok;
     }
+    let (difference, comparison) = (balance_change.abs(), if balance_change > 0 { "more" } else { "less" });
+    Verdict::Violation(format!("all transactions are decided, but the accounts hold {difference} {comparison} than at the start"))
 }

@@ -63,6 +63,12 @@ pub enum LockOutcome {
     Refused(AbortReason),
 }
 
+impl Default for Store {
+    fn default() -> Store {
+        Store::new(Object::Kv, 0, LockPolicy::WaitDie)
+    }
+}
+
 impl Store {
     pub fn new(object: Object, balance: i64, policy: LockPolicy) -> Store {
         let initial_value = object.initial_value(balance);
@@ -106,8 +112,7 @@ impl Store {
             !holders.is_empty()
         });
         let mut granted = Vec::new();
-        for waiting_tx in self.waiting.keys().copied().collect::<Vec<TxId>>() {
-            let parts = self.waiting[&waiting_tx].clone();
+        for (waiting_tx, parts) in self.waiting.clone() {
             if self.blocking_transactions(waiting_tx, &parts).is_empty() {
                 self.waiting.remove(&waiting_tx);
                 self.take_locks(waiting_tx, &parts);
@@ -126,18 +131,10 @@ impl Store {
     /// Normally older waiters have precedence. Under wait-die the younger ones do, because they were queued first: if an older
     /// transaction overtook them, they would wait for it, which could deadlock.
     fn blocking_transactions(&self, tx: TxId, parts: &[Part]) -> BTreeSet<TxId> {
-        let mut blockers = BTreeSet::new();
-        for part in parts {
-            if let Some(Lock { is_exclusive, holders }) = self.locks.get(&part.key)
-                && (*is_exclusive || part.is_write())
-            {
-                blockers.extend(holders.iter().filter(|holder| **holder != tx));
-            }
-        }
-        let has_precedence =
-            |waiting_tx: &TxId| if self.policy == LockPolicy::WaitDie { *waiting_tx > tx } else { *waiting_tx < tx };
-        blockers.extend(self.conflicting_waiters(parts).filter(has_precedence));
-        blockers
+        let conflicting_lock = |part: &Part| self.locks.get(&part.key).filter(|lock| lock.is_exclusive || part.is_write());
+        let holders = parts.iter().filter_map(conflicting_lock).flat_map(|lock| lock.holders.iter().copied());
+        let has_precedence = |waiter: &TxId| if self.policy == LockPolicy::WaitDie { *waiter > tx } else { *waiter < tx };
+        holders.filter(|holder| *holder != tx).chain(self.conflicting_waiters(parts).filter(has_precedence)).collect()
     }
 
     /// Transactions that wait for a lock that conflicts with one of these parts.
@@ -196,7 +193,7 @@ impl Store {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::{NodeId, OpId};
+    const CONFLICT: LockOutcome = LockOutcome::Refused(AbortReason::Conflict);
 
     /// Builds a transaction id. A lower operation number means an older transaction.
     fn tx(operation: u32) -> TxId {
@@ -216,7 +213,7 @@ mod tests {
         let mut store = Store::new(Object::Bank, 100, LockPolicy::WaitDie);
         assert_eq!(store.request_locks(tx(1), &[read(0)]), LockOutcome::Granted);
         assert_eq!(store.request_locks(tx(2), &[read(0)]), LockOutcome::Granted);
-        assert_eq!(store.request_locks(tx(3), &[add(0, 1)]), LockOutcome::Refused(AbortReason::Conflict), "the younger aborts");
+        assert_eq!(store.request_locks(tx(3), &[add(0, 1)]), CONFLICT, "the younger aborts");
         assert_eq!(store.request_locks(tx(0), &[add(0, 1)]), LockOutcome::Waits(vec![]), "the older waits");
         assert_eq!(store.release(tx(1)), []);
         assert_eq!(store.release(tx(2)), [tx(0)]);
@@ -226,7 +223,7 @@ mod tests {
     fn optimistic_transactions_abort_instead_of_waiting() {
         let mut store = Store::new(Object::Bank, 100, LockPolicy::Optimistic);
         assert_eq!(store.request_locks(tx(2), &[add(0, 1)]), LockOutcome::Granted);
-        assert_eq!(store.request_locks(tx(1), &[read(0)]), LockOutcome::Refused(AbortReason::Conflict));
+        assert_eq!(store.request_locks(tx(1), &[read(0)]), CONFLICT);
     }
 
     #[test]
@@ -235,11 +232,7 @@ mod tests {
         assert_eq!(store.request_locks(tx(6), &[add(0, 1)]), LockOutcome::Granted);
         assert_eq!(store.request_locks(tx(5), &[add(0, 1), add(1, 1)]), LockOutcome::Waits(vec![]));
         assert_eq!(store.request_locks(tx(3), &[add(1, 1)]), LockOutcome::Waits(vec![]), "account 1 is free, but 5 waits for it");
-        assert_eq!(
-            store.request_locks(tx(4), &[add(1, 1)]),
-            LockOutcome::Refused(AbortReason::Conflict),
-            "4 would have to wait for the older 3"
-        );
+        assert_eq!(store.request_locks(tx(4), &[add(1, 1)]), CONFLICT, "4 would have to wait for the older 3");
         assert_eq!(store.release(tx(6)), [tx(5)]);
         assert_eq!(store.release(tx(5)), [tx(3)]);
     }

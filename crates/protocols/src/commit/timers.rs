@@ -1,5 +1,6 @@
 //! Multiplexes any number of logical timers, such as one timeout per transaction, onto a single engine timer.
 
+use crate::commit::TxId;
 use quorate::prelude::*;
 
 /// The single engine timer that drives a node's [`TimerQueue`].
@@ -9,22 +10,37 @@ pub enum Timer {
     Deadline,
 }
 
-/// The pending logical timers of one node, identified by `T`. Deadlines are in ns on the node's elapsed (monotonic) clock.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct TimerQueue<T: Ord> {
-    by_deadline: BTreeSet<(u64, T)>,
-    deadlines: BTreeMap<T, u64>,
+/// The logical timers of all commit protocols. Each protocol sets only some. Timers with equal deadlines fire in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum TimerId {
+    /// The coordinator has timed out waiting for votes, for precommits, or for another node's decision.
+    CoordinatorTimeout(TxId),
+    /// Paxos Commit: the leader has timed out waiting for votes or acceptors, and starts a higher ballot.
+    BallotTimeout(TxId),
+    /// Two-phase commit: the coordinator has timed out waiting for acknowledgements.
+    ResendDecision(TxId),
+    /// A participant has timed out waiting for the decision, and asks for it.
+    DecisionTimeout(TxId),
+    /// Three-phase commit: the leader of a termination attempt has timed out waiting for responses.
+    AttemptTimeout(TxId),
+    /// A participant votes no if it is still waiting for locks.
+    LockTimeout(TxId),
+    /// Two-phase commit: a participant stops waiting for the decision and guesses it.
+    DecideHeuristically(TxId),
+    /// The back-off has elapsed, and the node retries the aborted operation.
+    Retry(OpId),
 }
 
-impl<T: Ord> Default for TimerQueue<T> {
-    fn default() -> TimerQueue<T> {
-        TimerQueue { by_deadline: BTreeSet::new(), deadlines: BTreeMap::new() }
-    }
+/// The pending logical timers of one node. Deadlines are in ns on the node's elapsed (monotonic) clock.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub struct TimerQueue {
+    by_deadline: BTreeSet<(Nanos, TimerId)>,
+    deadlines: BTreeMap<TimerId, Nanos>,
 }
 
-impl<T: Ord + Copy> TimerQueue<T> {
+impl TimerQueue {
     /// Schedules `timer` to fire after `delay`, replacing any earlier setting.
-    pub fn set<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: T, delay: Nanos) {
+    pub fn set<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId, delay: Nanos) {
         let deadline = ctx.elapsed_clock().saturating_add(delay);
         if let Some(previous_deadline) = self.deadlines.insert(timer, deadline) {
             self.by_deadline.remove(&(previous_deadline, timer));
@@ -33,15 +49,21 @@ impl<T: Ord + Copy> TimerQueue<T> {
         self.arm(ctx);
     }
 
-    pub fn cancel<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: T) {
+    pub fn cancel<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId) {
         if let Some(deadline) = self.deadlines.remove(&timer) {
             self.by_deadline.remove(&(deadline, timer));
             self.arm(ctx);
         }
     }
 
+    pub fn cancel_participant_timers<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, tx: TxId) {
+        for timer in [TimerId::DecisionTimeout(tx), TimerId::DecideHeuristically(tx), TimerId::LockTimeout(tx)] {
+            self.cancel(ctx, timer);
+        }
+    }
+
     /// Removes and returns the timers with the earliest deadline. Call this when the engine timer fires.
-    pub fn take_due<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>) -> Vec<T> {
+    pub fn take_due<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>) -> Vec<TimerId> {
         let earliest = self.by_deadline.first().map(|(deadline, _)| *deadline);
         let mut expired = Vec::new();
         while let Some(&(deadline, timer)) = self.by_deadline.first()
@@ -57,12 +79,8 @@ impl<T: Ord + Copy> TimerQueue<T> {
 
     /// Sets the engine timer to the earliest deadline.
     fn arm<A: Actor<Timer = Timer>>(&self, ctx: &mut Context<'_, A>) {
-        match self.by_deadline.first() {
-            Some((deadline, _)) => {
-                let now = ctx.elapsed_clock();
-                ctx.set_timer(Timer::Deadline, deadline.saturating_sub(now));
-            }
-            None => ctx.cancel_timer(Timer::Deadline),
-        }
+        let Some((deadline, _)) = self.by_deadline.first() else { return ctx.cancel_timer(Timer::Deadline) };
+        let now = ctx.elapsed_clock();
+        ctx.set_timer(Timer::Deadline, deadline.saturating_sub(now));
     }
 }

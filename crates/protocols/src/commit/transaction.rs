@@ -111,6 +111,21 @@ pub enum Decision {
 }
 
 impl Decision {
+    /// An abort after which the operation may be retried.
+    pub const CONFLICT: Decision = Decision::abort(AbortReason::Conflict);
+
+    pub const fn abort(abort_reason: AbortReason) -> Decision {
+        Decision::Abort(Some(abort_reason))
+    }
+
+    pub fn is_commit(self) -> bool {
+        self == Decision::Commit
+    }
+
+    pub fn abort_reason(self) -> Option<AbortReason> {
+        if let Decision::Abort(abort_reason) = self { abort_reason } else { None }
+    }
+
     pub fn without_reason(commit: bool) -> Decision {
         if commit { Decision::Commit } else { Decision::Abort(None) }
     }
@@ -135,6 +150,12 @@ pub struct Work {
     pub expected_reads: Vec<Value>,
     /// All participants, in ascending order.
     pub participants: Vec<NodeId>,
+}
+
+impl Work {
+    pub fn new(parts: Vec<Part>, participants: Vec<NodeId>) -> Work {
+        Work { parts, expected_reads: Vec::new(), participants }
+    }
 }
 
 /// Each participant's read results, in the order of its reads.
@@ -171,9 +192,6 @@ impl Object {
 
     /// Builds the transaction for a scenario's operation. Writes store `number + 1`, so that all written values are unique. In a
     /// bank, the first updated account pays what the others receive, and a single update transfers money to the next account.
-    ///
-    /// # Errors
-    /// If the protocol does not support the operation.
     pub(super) fn request(self, number: u64, operation: &ClientOperation) -> Result<Transaction, String> {
         let steps = match operation {
             ClientOperation::Transaction(steps) => steps.as_slice(),
@@ -182,9 +200,7 @@ impl Object {
                 ClientOperation::Update { key: key.wrapping_add(1), amount: *amount },
             ][..],
             ClientOperation::Update { .. } | ClientOperation::Read { .. } => std::slice::from_ref(operation),
-            _ => {
-                return Err(format!("the protocol does not support {}; use reads, updates and transactions", operation.name()));
-            }
+            _ => return Err(format!("the protocol does not support {}; use reads, updates and transactions", operation.name())),
         };
         let mut parts: Vec<Part> = Vec::with_capacity(steps.len());
         for step in steps {
@@ -195,9 +211,7 @@ impl Object {
                     let earlier_writes = parts.iter().filter(|part| part.key == key && part.is_write()).count();
                     (key, Action::Write(number + 1 + earlier_writes as u64 * VALUE_STRIDE))
                 }
-                _ => {
-                    return Err(format!("a transaction may contain only reads and updates, not {}", step.name()));
-                }
+                _ => return Err(format!("a transaction may contain only reads and updates, not {}", step.name())),
             };
             parts.push(Part { key, action });
         }

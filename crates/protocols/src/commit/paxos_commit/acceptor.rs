@@ -9,6 +9,9 @@ use crate::consensus::paxos::acceptor::Acceptor;
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate_engine::NodeId;
 
+/// What a participant proposes for itself in ballot 0.
+const YES_VOTE: Proposal<Vote> = Proposal { ballot: Ballot { round: 0, proposer: 0 }, value: Vote::Prepared };
+
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct AcceptorState {
     pub(super) participants: Vec<NodeId>,
@@ -38,17 +41,15 @@ impl AcceptorState {
 
     /// Whether this acceptor has accepted `Prepared` from every participant in ballot 0.
     fn has_all_yes_votes(&self) -> bool {
-        let prepared = Proposal { ballot: Ballot::default(), value: Vote::Prepared };
-        self.participants.iter().all(|participant| self.acceptor.accepted_proposal(*participant) == Some(&prepared))
+        self.participants.iter().all(|participant| self.acceptor.accepted_proposal(*participant) == Some(&YES_VOTE))
     }
 }
 
 impl Node {
     /// Returns the acceptor state for `tx`, creating it on first use.
     fn acceptor_state(&mut self, tx: TxId, participants: &[NodeId]) -> &mut AcceptorState {
-        self.acceptor_states
-            .entry(tx)
-            .or_insert_with(|| AcceptorState { participants: participants.to_vec(), ..AcceptorState::default() })
+        let new_state = || AcceptorState { participants: participants.to_vec(), ..AcceptorState::default() };
+        self.acceptor_states.entry(tx).or_insert_with(new_state)
     }
 
     /// Handles a yes vote (phase 2a of ballot 0). All votes are batched into one log write (Gray and Lamport 2006, §4.2).
@@ -58,13 +59,12 @@ impl Node {
         if state.acceptor.accepted_proposal(from).is_some() {
             return;
         }
-        let proposal = Proposal { ballot: Ballot::default(), value: Vote::Prepared };
-        if !state.acceptor.accept(from, proposal.clone(), 0, None) {
+        if !state.acceptor.accept(from, YES_VOTE, 0, None) {
             // This acceptor has promised a higher ballot, so it must reject the vote, unless the planted mistake is enabled.
             if !ignores_promise {
                 return;
             }
-            state.acceptor.force_accept(from, proposal);
+            state.acceptor.force_accept(from, YES_VOTE);
         }
         state.reads.insert(from, values);
         if state.has_all_yes_votes() {
@@ -83,7 +83,7 @@ impl Node {
         let options = ctx.options();
         ctx.add_cause(tx.operation);
         if !options.faster {
-            return self.send_or_handle(ctx, options.leader(tx, 0), Message::Accepted(tx, Reads::new()));
+            return self.send_or_handle(ctx, options.first_leader(tx), Message::Accepted(tx, Reads::new()));
         }
         let (participants, reads) = (state.participants.clone(), state.reads.clone());
         self.stop_leading_first_ballot(ctx, tx);

@@ -4,9 +4,9 @@
 
 use super::acceptor::AcceptorState;
 use super::message::{Message, Proposals, Vote};
-use super::node::{Ctx, Node, TimerId};
+use super::node::{Ctx, Node};
 use super::options::Mistake;
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, Transaction, TxId, Value, Work};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, TimerId, Transaction, TxId, Value, Work};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use quorate::prelude::*;
 use std::collections::btree_map::Entry;
@@ -32,15 +32,15 @@ impl LeaderState {
 enum Stage {
     /// Ballot 0. Holds the acceptors that have accepted a yes vote from every participant.
     Voting(BTreeSet<NodeId>),
-    /// Phase 1 of a later ballot. Holds the proposals that came with the promise of each acceptor.
-    AwaitingPromises(Ballot, BTreeMap<NodeId, Proposals>),
-    /// Phase 2 of a later ballot. Holds the proposed votes, and the acceptors that have accepted them.
-    AwaitingAcceptances(Ballot, Vec<(NodeId, Vote)>, BTreeSet<NodeId>),
+    /// Phase 1 of a later ballot. Each acceptor's promise lists the proposals that it has accepted.
+    AwaitingPromises { ballot: Ballot, promises: BTreeMap<NodeId, Proposals> },
+    /// Phase 2 of a later ballot, in which the leader has proposed `votes`.
+    AwaitingAcceptances { ballot: Ballot, votes: Vec<(NodeId, Vote)>, accepted_by: BTreeSet<NodeId> },
 }
 
 /// Turns an outcome into a decision. An abort is reported as a conflict, so that the operation can be retried.
 fn commit_or_conflict(commit: bool) -> Decision {
-    if commit { Decision::Commit } else { Decision::Abort(Some(AbortReason::Conflict)) }
+    if commit { Decision::Commit } else { Decision::CONFLICT }
 }
 
 impl Node {
@@ -50,16 +50,12 @@ impl Node {
         let parts = request.by_participant(options.common.participant_count);
         let participants: Vec<NodeId> = parts.keys().copied().collect();
         // `Begin` may be a duplicate, or may arrive after a later ballot has determined the outcome.
-        let is_new = !self.leader_states.contains_key(&tx)
-            && !self.known_outcomes.contains_key(&tx)
-            && !self.acceptor_states.contains_key(&tx);
-        if is_new {
-            let stage = Stage::Voting(BTreeSet::new());
-            self.leader_states.insert(tx, LeaderState::new(participants.clone(), stage));
+        let is_known = self.leader_states.contains_key(&tx) || self.known_outcomes.contains_key(&tx);
+        if !is_known && !self.acceptor_states.contains_key(&tx) {
+            self.leader_states.insert(tx, LeaderState::new(participants.clone(), Stage::Voting(BTreeSet::new())));
             self.timers.set(ctx, TimerId::BallotTimeout(tx), options.prepare_timeout);
             for (node, parts) in parts.into_iter().filter(|(node, _)| *node != from) {
-                let work = Work { parts, participants: participants.clone(), ..Work::default() };
-                self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(work)));
+                self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(parts, participants.clone()))));
             }
         }
         self.handle_vote(ctx, from, tx, &participants, values);
@@ -68,9 +64,10 @@ impl Node {
     /// Handles a no vote. Only the participant can propose `Prepared` for its own instance, so aborting is safe without the
     /// acceptors.
     pub(super) fn handle_no_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, abort_reason: AbortReason) {
-        if self.leader_states.get(&tx).is_some_and(|state| matches!(state.stage, Stage::Voting(_))) {
-            self.decide(ctx, tx, Decision::Abort(Some(abort_reason)), Some(from));
-        }
+        let Some(LeaderState { stage: Stage::Voting(_), participants, .. }) = self.leader_states.get_mut(&tx) else { return };
+        // The sender has already aborted, so it needs no decision.
+        participants.retain(|node| *node != from);
+        self.decide(ctx, tx, Decision::abort(abort_reason));
     }
 
     /// Handles phase 2b of ballot 0: the acceptor `from` has accepted a yes vote from every participant.
@@ -78,7 +75,7 @@ impl Node {
         let Some(LeaderState { stage: Stage::Voting(acceptors), .. }) = self.leader_states.get_mut(&tx) else { return };
         acceptors.insert(from);
         if acceptors.len() >= ctx.options().quorum() {
-            self.decide(ctx, tx, Decision::Commit, None);
+            self.decide(ctx, tx, Decision::Commit);
         }
     }
 
@@ -91,23 +88,22 @@ impl Node {
         }
     }
 
-    /// Announces a decision to all participants except `no_voter`, which has already aborted.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision, no_voter: Option<NodeId>) {
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision) {
         let Some(state) = self.leader_states.remove(&tx) else { return };
         self.timers.cancel(ctx, TimerId::BallotTimeout(tx));
-        let commit = decision == Decision::Commit;
+        let commit = decision.is_commit();
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Decided { tx, commit });
         self.known_outcomes.insert(tx, commit);
         let is_recovery = !matches!(state.stage, Stage::Voting(_));
-        for node in state.participants.into_iter().filter(|node| Some(*node) != no_voter) {
+        for node in state.participants {
             self.send_decision(ctx, node, tx, decision, is_recovery);
         }
     }
 
     /// Sends a decision. The transaction's origin answers the client, so a commit sent there includes the read results.
     fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, decision: Decision, is_recovery: bool) {
-        let state = self.acceptor_states.get(&tx).filter(|_| to == tx.origin && decision == Decision::Commit);
+        let state = self.acceptor_states.get(&tx).filter(|_| to == tx.origin && decision.is_commit());
         let reads = state.map_or_else(Reads::new, |state| state.reads.clone());
         self.send_or_handle(ctx, to, Message::Decision { tx, decision, is_recovery, reads });
     }
@@ -119,7 +115,7 @@ impl Node {
             return self.send_decision(ctx, from, tx, commit_or_conflict(*commit), true);
         }
         if let Entry::Vacant(vacant) = self.leader_states.entry(tx) {
-            let stage = Stage::AwaitingPromises(Ballot::default(), BTreeMap::new());
+            let stage = Stage::AwaitingPromises { ballot: Ballot::default(), promises: BTreeMap::new() };
             vacant.insert(LeaderState::new(participants, stage));
             ctx.fact(Fact::Suspected(tx));
             self.start_ballot(ctx, tx);
@@ -130,7 +126,7 @@ impl Node {
     pub(super) fn handle_ballot_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         ctx.fact(Fact::Suspected(tx));
         match ctx.options().mistake == Some(Mistake::LeaderAbortsAlone) {
-            true => self.decide(ctx, tx, Decision::Abort(Some(AbortReason::Conflict)), None),
+            true => self.decide(ctx, tx, Decision::CONFLICT),
             false => self.start_ballot(ctx, tx),
         }
     }
@@ -141,25 +137,16 @@ impl Node {
         let options = ctx.options();
         let promised = self.acceptor_states.get(&tx).map_or(Ballot::default(), AcceptorState::promised_ballot);
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
-        let ballot = Ballot::above(state.round.max(promised.round), self.me, None);
+        let ballot = Ballot::above(state.round.max(promised.round), ctx.node(), None);
         state.round = ballot.round;
-        state.stage = Stage::AwaitingPromises(ballot, BTreeMap::new());
+        state.stage = Stage::AwaitingPromises { ballot, promises: BTreeMap::new() };
         let wait = options.retry.backoff_after(options.commit_timeout, state.ballots_started);
         state.ballots_started += 1;
         let participants = state.participants.clone();
         // Stagger the timeout by acceptor, so that two leaders do not keep preempting each other.
-        let acceptor_index = u64::from(options.acceptor_index(self.me).unwrap_or_default());
+        let acceptor_index = u64::from(options.acceptor_index(ctx.node()).unwrap_or_default());
         self.timers.set(ctx, TimerId::BallotTimeout(tx), wait + wait / u64::from(options.acceptor_count()) * acceptor_index);
-        self.handle_phase_1a(ctx, self.me, tx, ballot, &participants);
-    }
-
-    /// Sends phase 1a to the other acceptors. Called once the local acceptor has promised.
-    fn send_phase_1a(&mut self, ctx: Ctx<'_, '_>, tx: TxId, ballot: Ballot) {
-        let Some(state) = self.leader_states.get(&tx) else { return };
-        let participants = state.participants.clone();
-        for acceptor in ctx.options().acceptors().filter(|acceptor| *acceptor != self.me) {
-            ctx.send(acceptor, Message::Phase1a(tx, ballot, participants.clone()));
-        }
+        self.handle_phase_1a(ctx, ctx.node(), tx, ballot, &participants);
     }
 
     /// Handles a promise. Once a quorum has promised, proposes for each participant the vote accepted in the highest ballot, or
@@ -167,14 +154,17 @@ impl Node {
     pub(super) fn handle_phase_1b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot, accepted: Proposals) {
         let options = ctx.options();
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
-        let Stage::AwaitingPromises(current_ballot, promises) = &mut state.stage else { return };
+        let Stage::AwaitingPromises { ballot: current_ballot, promises } = &mut state.stage else { return };
         if *current_ballot != ballot {
             return;
         }
         promises.insert(from, accepted);
         if promises.len() < options.quorum() {
-            if from == self.me {
-                self.send_phase_1a(ctx, tx, ballot);
+            // Ask the other acceptors only once the local acceptor has promised.
+            if from == ctx.node() {
+                for acceptor in options.acceptors().filter(|acceptor| *acceptor != from) {
+                    ctx.send(acceptor, Message::Phase1a(tx, ballot, state.participants.clone()));
+                }
             }
             return;
         }
@@ -188,7 +178,7 @@ impl Node {
             (*participant, highest.map_or(Vote::Aborted, |proposal| proposal.value))
         };
         let votes: Vec<(NodeId, Vote)> = state.participants.iter().map(vote).collect();
-        state.stage = Stage::AwaitingAcceptances(ballot, votes.clone(), BTreeSet::new());
+        state.stage = Stage::AwaitingAcceptances { ballot, votes: votes.clone(), accepted_by: BTreeSet::new() };
         for acceptor in options.acceptors() {
             self.send_or_handle(ctx, acceptor, Message::Phase2a(tx, ballot, votes.clone()));
         }
@@ -197,14 +187,14 @@ impl Node {
     /// Handles phase 2b. Once a quorum has accepted, the votes are chosen, and the transaction commits if all are `Prepared`.
     pub(super) fn handle_phase_2b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot) {
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
-        let Stage::AwaitingAcceptances(current_ballot, votes, acceptors) = &mut state.stage else { return };
+        let Stage::AwaitingAcceptances { ballot: current_ballot, votes, accepted_by } = &mut state.stage else { return };
         if *current_ballot != ballot {
             return;
         }
-        acceptors.insert(from);
-        if acceptors.len() >= ctx.options().quorum() {
+        accepted_by.insert(from);
+        if accepted_by.len() >= ctx.options().quorum() {
             let commit = votes.iter().all(|(_, vote)| *vote == Vote::Prepared);
-            self.decide(ctx, tx, commit_or_conflict(commit), None);
+            self.decide(ctx, tx, commit_or_conflict(commit));
         }
     }
 }

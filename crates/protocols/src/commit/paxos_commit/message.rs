@@ -18,21 +18,12 @@ pub type Proposals = Vec<(NodeId, Proposal<Vote>)>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// BeginCommit: the participant that the client contacted votes yes, and asks the leader to prepare the other participants.
-    Begin {
-        tx: TxId,
-        transaction: Transaction,
-        /// The values that the participant has read.
-        values: Vec<Value>,
-    },
+    /// `values` are its read results.
+    Begin { tx: TxId, transaction: Transaction, values: Vec<Value> },
     /// The leader asks a participant to vote.
     Prepare(TxId, Box<Work>),
-    /// A yes vote: phase 2a of ballot 0 in the sender's instance.
-    Vote {
-        tx: TxId,
-        participants: Vec<NodeId>,
-        /// The values that the participant has read.
-        values: Vec<Value>,
-    },
+    /// A yes vote: phase 2a of ballot 0 in the sender's instance. `values` are the sender's read results.
+    Vote { tx: TxId, participants: Vec<NodeId>, values: Vec<Value> },
     /// A no vote, sent only to the leader.
     #[kind("refuse")]
     NoVote(TxId, AbortReason),

@@ -8,25 +8,13 @@ use super::options::Options;
 use super::participant::{ParticipantState, Stage};
 use crate::commit::{
     AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store, Timer,
-    TimerQueue, Transaction, TxId,
+    TimerId, TimerQueue, Transaction, TxId, summarize,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum TimerId {
-    /// The leader has timed out waiting for votes or acceptors, and starts a higher ballot.
-    BallotTimeout(TxId),
-    /// A prepared participant has timed out waiting for the decision, and asks for it.
-    DecisionTimeout(TxId),
-    /// A participant has timed out waiting for locks, and votes no.
-    LockTimeout(TxId),
-    /// The back-off has elapsed, and the node retries the aborted operation.
-    Retry(OpId),
-}
 
 /// Work that is deferred until the log is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -40,12 +28,11 @@ pub enum Task {
 }
 
 /// A node in up to three roles: participant, acceptor and leader.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Node {
-    pub(super) me: NodeId,
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
-    pub(super) timers: TimerQueue<TimerId>,
+    pub(super) timers: TimerQueue,
     pub(super) client_table: ClientTable,
     /// As a participant: the store and the outcomes of finished transactions.
     pub(super) resource: ResourceManager,
@@ -71,26 +58,13 @@ impl Actor for Node {
 
     fn summary(&self) -> StateSummary {
         let is_prepared = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
-        StateSummary {
-            role: if is_prepared { "prepared, locks held" } else { "" },
-            is_highlighted: is_prepared,
-            values: [("locked", self.participant_states.len() as u64), ("leads", self.leader_states.len() as u64), ("", 0)],
-        }
+        let role = if is_prepared { "prepared, locks held" } else { "" };
+        summarize(role, self.participant_states.len(), ("leads", self.leader_states.len()))
     }
 
-    fn new(node: NodeId, _: u32, options: &Options) -> Node {
-        Node {
-            me: node,
-            journal: Journal::recovered(0),
-            tasks: SyncQueue::default(),
-            timers: TimerQueue::default(),
-            client_table: ClientTable::default(),
-            resource: ResourceManager::new(&options.common, options.concurrency),
-            participant_states: BTreeMap::new(),
-            acceptor_states: BTreeMap::new(),
-            leader_states: BTreeMap::new(),
-            known_outcomes: BTreeMap::new(),
-        }
+    fn new(_: NodeId, _: u32, options: &Options) -> Node {
+        let resource = ResourceManager::new(&options.common, options.concurrency);
+        Node { resource, client_table: ClientTable::new(options.retry), ..Node::default() }
     }
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
@@ -105,9 +79,7 @@ impl Actor for Node {
                 }
             }
         }
-        for (tx, commit) in &self.resource.outcomes {
-            ctx.fact(Fact::Recovered { tx: *tx, commit: *commit });
-        }
+        self.resource.report_recovered(ctx);
         self.resume_in_doubt(ctx);
     }
 
@@ -117,10 +89,8 @@ impl Actor for Node {
             Message::Prepare(tx, work) => self.handle_prepare(ctx, tx, *work),
             Message::Vote { tx, participants, values } => self.handle_vote(ctx, from, tx, &participants, values),
             Message::NoVote(tx, abort_reason) => self.handle_no_vote(ctx, from, tx, abort_reason),
-            Message::Accepted(tx, reads) => match ctx.options().faster {
-                true => self.handle_accepted_as_participant(ctx, from, tx, reads),
-                false => self.handle_accepted(ctx, from, tx),
-            },
+            Message::Accepted(tx, reads) if ctx.options().faster => self.handle_accepted_as_participant(ctx, from, tx, reads),
+            Message::Accepted(tx, _) => self.handle_accepted(ctx, from, tx),
             Message::Decision { tx, decision, reads, .. } => self.handle_decision(ctx, tx, decision, reads),
             Message::Inquire(tx, participants) => self.handle_inquire(ctx, from, tx, participants),
             Message::Phase1a(tx, ballot, participants) => self.handle_phase_1a(ctx, from, tx, ballot, &participants),
@@ -139,12 +109,9 @@ impl Actor for Node {
             match timer {
                 TimerId::BallotTimeout(tx) => self.handle_ballot_timeout(ctx, tx),
                 TimerId::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
-                TimerId::LockTimeout(tx) => {
-                    if self.resource.store.stop_waiting(tx) {
-                        self.vote_no(ctx, tx, AbortReason::Conflict);
-                    }
-                }
+                TimerId::LockTimeout(tx) if self.resource.store.stop_waiting(tx) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 TimerId::Retry(operation) => self.start_transaction(ctx, operation),
+                _ => {} // A lock timeout after the wait has ended. This protocol sets no other timers.
             }
         }
     }
@@ -159,7 +126,7 @@ impl Actor for Node {
         }
         let parts = transaction.by_participant(ctx.options().common.participant_count);
         match parts.keys().next() {
-            Some(first) if !parts.contains_key(&self.me) => ctx.redirect(operation, *first),
+            Some(first) if !parts.contains_key(&ctx.node()) => ctx.redirect(operation, *first),
             _ => {
                 self.client_table.add(operation, transaction);
                 self.start_transaction(ctx, operation);
@@ -183,7 +150,7 @@ impl CommitActor for Node {
         options.group_commit
     }
 
-    fn log(&mut self) -> (&mut Journal, &mut SyncQueue<Task>) {
+    fn journal_and_tasks(&mut self) -> (&mut Journal, &mut SyncQueue<Task>) {
         (&mut self.journal, &mut self.tasks)
     }
 

@@ -82,14 +82,8 @@ impl Options {
         self.max_failures as usize + 1
     }
 
-    /// All acceptors in cyclic order, starting at `first_index`.
-    fn acceptors_from(&self, first_index: u32) -> impl Iterator<Item = NodeId> + use<> {
-        let (first_node, count) = (self.first_acceptor, self.acceptor_count());
-        (0..count).map(move |offset| NodeId(first_node + (first_index + offset) % count))
-    }
-
     pub(super) fn acceptors(&self) -> impl Iterator<Item = NodeId> + use<> {
-        self.acceptors_from(0)
+        (self.first_acceptor..self.first_acceptor + self.acceptor_count()).map(NodeId)
     }
 
     /// The index of `node` among the acceptors, or `None` if it is not an acceptor.
@@ -97,18 +91,19 @@ impl Options {
         node.0.checked_sub(self.first_acceptor).filter(|index| *index < self.acceptor_count())
     }
 
-    /// The acceptor index of the leader of ballot 0. Prefers the acceptor on the node that started the transaction (§4.2).
-    fn first_leader_index(&self, tx: TxId) -> u32 {
-        self.acceptor_index(tx.origin).unwrap_or(tx.operation.0 % self.acceptor_count())
+    /// The leader of ballot 0. Prefers the acceptor on the node that started the transaction (§4.2).
+    pub(super) fn first_leader(&self, tx: TxId) -> NodeId {
+        self.nth_leader(tx, 0)
     }
 
-    /// The leader of ballot 0 if `offset` is 0. Higher offsets give the fallback leaders, which participants try in turn.
-    pub(super) fn leader(&self, tx: TxId, offset: u32) -> NodeId {
-        NodeId(self.first_acceptor + (self.first_leader_index(tx) + offset) % self.acceptor_count())
+    /// The acceptor `n` places after the first leader, in cyclic order. Participants try these leaders in turn.
+    pub(super) fn nth_leader(&self, tx: TxId, n: u32) -> NodeId {
+        let first_index = self.acceptor_index(tx.origin).unwrap_or(tx.operation.0 % self.acceptor_count());
+        NodeId(self.first_acceptor + (first_index + n) % self.acceptor_count())
     }
 
     /// The acceptors that receive the votes of ballot 0: one quorum, including the leader (§4.2).
-    pub(super) fn active_acceptors(&self, tx: TxId) -> impl Iterator<Item = NodeId> + use<> {
-        self.acceptors_from(self.first_leader_index(tx)).take(self.quorum())
+    pub(super) fn active_acceptors(&self, tx: TxId) -> impl Iterator<Item = NodeId> {
+        (0..=self.max_failures).map(move |n| self.nth_leader(tx, n))
     }
 }

@@ -2,8 +2,8 @@
 //! decision. A transaction's *origin* is the participant that the client contacted, and its *parts* are its accesses to keys.
 
 use super::message::{Message, Record};
-use super::node::{Ctx, Node, Task, TimerId};
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockOutcome, Reads, TxId, Value, WaitPolicy, Work};
+use super::node::{Ctx, Node, Task};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockOutcome, Reads, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -53,8 +53,8 @@ impl Node {
         let participants: Vec<NodeId> = parts.keys().copied().collect();
         ctx.add_cause(operation);
         let tx = self.client_table.begin(ctx, operation, &participants);
-        let parts = parts.remove(&self.me).unwrap_or_default();
-        self.handle_prepare(ctx, tx, Work { parts, participants, ..Work::default() });
+        let parts = parts.remove(&ctx.node()).unwrap_or_default();
+        self.handle_prepare(ctx, tx, Work::new(parts, participants));
     }
 
     /// Handles `Prepare`: requests the locks for this node's parts. The vote follows once they are granted or refused.
@@ -86,25 +86,22 @@ impl Node {
             Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
         state.stage = Stage::Preparing;
-        let work = Box::new(state.work.clone());
-        self.journal.append(ctx, Record::Prepared(tx, work));
+        self.journal.append(ctx, Record::Prepared(tx, Box::new(state.work.clone())));
         self.when_durable(ctx, Task::VoteYes(tx));
     }
 
     /// Called once the yes vote is durable. Sends it to the acceptors. The transaction's origin sends `Begin` to the leader
     /// instead, which also starts the transaction there.
     pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
-            return;
-        };
+        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else { return };
         state.stage = Stage::Prepared;
         let (participants, values) = (state.work.participants.clone(), state.values_read.clone());
         let options = ctx.options();
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout);
-        let leader = options.leader(tx, 0);
-        let transaction = self.client_table.transaction(tx.operation).filter(|_| tx.origin == self.me).cloned();
+        let leader = options.first_leader(tx);
+        let transaction = self.client_table.transaction(tx.operation).filter(|_| tx.origin == ctx.node()).cloned();
         for acceptor in options.active_acceptors(tx) {
             let values = values.clone();
             let message = match &transaction {
@@ -118,22 +115,21 @@ impl Node {
     /// Aborts this node's part, and sends the no vote once the abort is durable.
     pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
         self.finish_part(ctx, tx, false);
-        if tx.origin != self.me {
+        if tx.origin != ctx.node() {
             return self.when_durable(ctx, Task::VoteNo(tx, abort_reason));
         }
         // This node is the origin and has not sent `Begin`, so no other node needs the vote.
         ctx.fact(Fact::Voted { tx, yes: false });
         ctx.fact(Fact::Applied { tx, commit: false });
-        self.retry_or_refuse(ctx, tx.operation, Some(abort_reason));
+        self.client_table.finish(ctx, &mut self.timers, tx, Decision::abort(abort_reason), &Reads::new());
     }
 
     /// Called once the abort is durable. Sends the no vote to the leader.
     pub(super) fn send_durable_no_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
-        let leader = ctx.options().leader(tx, 0);
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: false });
         ctx.fact(Fact::Applied { tx, commit: false });
-        self.send_or_handle(ctx, leader, Message::NoVote(tx, abort_reason));
+        self.send_or_handle(ctx, ctx.options().first_leader(tx), Message::NoVote(tx, abort_reason));
     }
 
     /// Handles phase 2b of ballot 0 in Faster Paxos Commit. A quorum of these messages proves that the transaction has committed.
@@ -148,11 +144,11 @@ impl Node {
 
     /// Handles a decision: applies it once, and answers the client if this node started the transaction.
     pub(super) fn handle_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision, reads: Reads) {
-        let commit = decision == Decision::Commit;
+        let commit = decision.is_commit();
         if self.leader_states.remove(&tx).is_some() {
             self.timers.cancel(ctx, TimerId::BallotTimeout(tx));
         }
-        if ctx.options().acceptor_index(self.me).is_some() {
+        if ctx.options().acceptor_index(ctx.node()).is_some() {
             self.known_outcomes.insert(tx, commit);
         }
         let is_participating = self.participant_states.contains_key(&tx);
@@ -166,17 +162,8 @@ impl Node {
             ctx.fact(Fact::Applied { tx, commit });
         }
         self.finish_part(ctx, tx, commit);
-        if is_participating && tx.origin == self.me {
-            match decision {
-                Decision::Commit => self.client_table.reply(ctx, tx.operation, &reads),
-                Decision::Abort(abort_reason) => self.retry_or_refuse(ctx, tx.operation, abort_reason),
-            }
-        }
-    }
-
-    fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, abort_reason: Option<AbortReason>) {
-        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, abort_reason) {
-            self.timers.set(ctx, TimerId::Retry(operation), wait);
+        if is_participating && tx.origin == ctx.node() {
+            self.client_table.finish(ctx, &mut self.timers, tx, decision, &reads);
         }
     }
 
@@ -184,9 +171,7 @@ impl Node {
     fn finish_part(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         self.record_outcome(tx, commit);
         self.journal.append(ctx, if commit { Record::Committed(tx) } else { Record::Aborted(tx) });
-        for timer in [TimerId::DecisionTimeout(tx), TimerId::LockTimeout(tx)] {
-            self.timers.cancel(ctx, timer);
-        }
+        self.timers.cancel_participant_timers(ctx, tx);
         for granted in self.resource.store.release(tx) {
             self.handle_locks_granted(ctx, granted);
         }
@@ -197,7 +182,7 @@ impl Node {
     pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         let options = ctx.options();
-        let acceptor = options.leader(tx, state.inquiries);
+        let acceptor = options.nth_leader(tx, state.inquiries);
         state.inquiries += 1;
         let (completed_cycles, participants) = (state.inquiries / options.acceptor_count(), state.work.participants.clone());
         self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.retry.backoff_after(options.commit_timeout, completed_cycles));

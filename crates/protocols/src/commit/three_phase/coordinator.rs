@@ -1,10 +1,10 @@
 //! The coordinator of three-phase commit collects votes, asks the participants to precommit, and decides. If participants time
-//! out on it, the termination protocol takes over and the coordinator steps down.
+//! out waiting for the coordinator, the termination protocol takes over and the coordinator steps down.
 
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
-use super::node::{Ctx, Node, Task, TimerId};
+use super::node::{Ctx, Node, Task};
 use super::options::Termination;
-use crate::commit::{AbortReason, CommitActor, Fact, Reads, TxId, Work};
+use crate::commit::{CommitActor, Decision, Fact, Reads, TimerId, TxId, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -28,8 +28,8 @@ pub(super) enum Stage {
     Voting,
     /// All participants have voted yes, and the coordinator waits for them to precommit.
     Precommitting,
-    /// The decision is being written to disk. Holds the reason for an abort, or `None` for a commit.
-    Deciding(Option<AbortReason>),
+    /// The decision is being written to disk.
+    Deciding(Decision),
     /// The termination protocol has taken over, and this node waits for its decision.
     SteppedDown,
 }
@@ -48,12 +48,11 @@ impl Node {
         let participants: Vec<NodeId> = parts.keys().copied().collect();
         ctx.add_cause(operation);
         let tx = self.client_table.begin(ctx, operation, &participants);
-        self.coordinator_states
-            .insert(tx, CoordinatorState { participants: participants.clone(), ..CoordinatorState::default() });
+        let state = CoordinatorState { participants: participants.clone(), ..CoordinatorState::default() };
+        self.coordinator_states.insert(tx, state);
         self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().prepare_timeout);
         for (node, parts) in parts {
-            let work = Work { parts, participants: participants.clone(), ..Work::default() };
-            self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(work)));
+            self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(parts, participants.clone()))));
         }
     }
 
@@ -63,7 +62,7 @@ impl Node {
             Vote::Yes(values) => _ = state.reads.insert(from, values),
             Vote::No(abort_reason) if state.stage == Stage::Voting => {
                 state.no_voter = Some(from);
-                return self.decide(ctx, tx, Some(abort_reason));
+                return self.decide(ctx, tx, Decision::abort(abort_reason));
             }
             Vote::No(_) => {}
         }
@@ -77,13 +76,13 @@ impl Node {
         }
     }
 
-    pub(super) fn handle_acknowledge(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
-        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
-        if state.stage == Stage::Precommitting {
-            state.precommitted.insert(from);
-            if state.precommitted.len() >= ctx.options().precommits_needed(state.participants.len()) {
-                self.decide(ctx, tx, None);
-            }
+    pub(super) fn handle_precommit_ack(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
+        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Precommitting) else {
+            return;
+        };
+        state.precommitted.insert(from);
+        if state.precommitted.len() >= ctx.options().precommits_needed(state.participants.len()) {
+            self.decide(ctx, tx, Decision::Commit);
         }
     }
 
@@ -93,24 +92,25 @@ impl Node {
         let participants = state.participants.clone();
         ctx.fact(Fact::Suspected(tx));
         match state.stage {
-            Stage::Voting => return self.decide(ctx, tx, Some(AbortReason::Conflict)),
+            Stage::Voting => return self.decide(ctx, tx, Decision::CONFLICT),
             Stage::Deciding(_) => return,
             Stage::Precommitting if ctx.options().termination == Termination::Skeen => {
                 // Skeen's rule treats silent participants as crashed, so one acknowledged precommit is enough to commit. With
                 // none, the coordinator steps down and leaves the decision to the termination protocol.
                 return match state.precommitted.is_empty() {
                     true => self.step_down_as_coordinator(ctx, tx),
-                    false => self.decide(ctx, tx, None),
+                    false => self.decide(ctx, tx, Decision::Commit),
                 };
             }
             Stage::Precommitting => {
+                // Resend the precommit. `Predecide` covers both precommit and preabort.
                 let precommitted = state.precommitted.clone();
                 for node in participants.into_iter().filter(|node| !precommitted.contains(node)) {
                     self.send_or_handle(ctx, node, Message::Predecide { tx, epoch: COORDINATOR_EPOCH, commit: true });
                 }
             }
             Stage::SteppedDown => {
-                let others: Vec<NodeId> = participants.iter().copied().filter(|node| *node != self.me).collect();
+                let others: Vec<NodeId> = participants.iter().copied().filter(|node| *node != ctx.node()).collect();
                 ctx.multicast(others, Message::Inquire(tx, participants));
             }
         }
@@ -119,12 +119,10 @@ impl Node {
 
     /// Restarts the coordinator's timeout with exponential back-off.
     fn restart_coordinator_timer(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        if let Some(state) = self.coordinator_states.get_mut(&tx) {
-            state.timeouts += 1;
-            let options = ctx.options();
-            let wait = options.retry.backoff_after(options.commit_timeout, state.timeouts);
-            self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), wait);
-        }
+        let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
+        state.timeouts += 1;
+        let wait = ctx.options().retry.backoff_after(ctx.options().commit_timeout, state.timeouts);
+        self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), wait);
     }
 
     /// Steps down as coordinator in favour of the termination protocol, and waits for its decision.
@@ -137,12 +135,11 @@ impl Node {
         }
     }
 
-    /// Decides to commit if `abort_reason` is `None`, and to abort otherwise.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: Option<AbortReason>) {
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision) {
         self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
-        state.stage = Stage::Deciding(abort_reason);
-        let commit = abort_reason.is_none();
+        state.stage = Stage::Deciding(decision);
+        let commit = decision.is_commit();
         self.journal.append(ctx, Record::Decision { tx, commit });
         match commit {
             true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
@@ -161,11 +158,11 @@ impl Node {
         // the members of that attempt are informed.
         let deciding_state = self.coordinator_states.get(&tx).filter(|state| matches!(state.stage, Stage::Deciding(_)));
         let receivers = deciding_state.map(CoordinatorState::decision_receivers);
-        let is_recovery = receivers.is_none();
+        let is_from_termination = receivers.is_none();
         self.highest_epochs.remove(&tx);
         let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
         for node in receivers.or(attempt_members).unwrap_or_default() {
-            self.send_or_handle(ctx, node, Message::Decision { tx, commit, is_recovery });
+            self.send_or_handle(ctx, node, Message::Decision { tx, commit, is_recovery: is_from_termination });
         }
         self.finish_as_coordinator(ctx, tx, commit);
     }
@@ -174,15 +171,11 @@ impl Node {
     pub(super) fn finish_as_coordinator(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let Some(state) = self.coordinator_states.remove(&tx) else { return };
         self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
-        if commit {
-            return self.client_table.reply(ctx, tx.operation, &state.reads);
-        }
-        let abort_reason = match state.stage {
-            Stage::Deciding(abort_reason) => abort_reason,
-            Stage::Voting | Stage::Precommitting | Stage::SteppedDown => Some(AbortReason::Conflict),
+        let decision = match state.stage {
+            _ if commit => Decision::Commit,
+            Stage::Deciding(own_decision) => Decision::Abort(own_decision.abort_reason()),
+            Stage::Voting | Stage::Precommitting | Stage::SteppedDown => Decision::CONFLICT,
         };
-        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, tx.operation, abort_reason) {
-            self.timers.set(ctx, TimerId::Retry(tx.operation), wait);
-        }
+        self.client_table.finish(ctx, &mut self.timers, tx, decision, &state.reads);
     }
 }

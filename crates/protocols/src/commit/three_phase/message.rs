@@ -72,16 +72,9 @@ pub enum Message {
     /// rejects lower epochs from then on.
     #[kind("ask", recovery)]
     StateRequest(TxId, Epoch, Vec<NodeId>),
-    /// The response to `StateRequest`.
+    /// The response to the `StateRequest` of `epoch`. If the sender's `highest` epoch exceeds it, the leader abandons its attempt.
     #[kind(recovery)]
-    State {
-        tx: TxId,
-        /// The epoch of the `StateRequest` that this message answers.
-        epoch: Epoch,
-        /// The highest epoch that the sender has adopted. If it exceeds `epoch`, the leader abandons its attempt.
-        highest: Epoch,
-        report: StateReport,
-    },
+    State { tx: TxId, epoch: Epoch, highest: Epoch, report: StateReport },
     /// Asks a participant to precommit (if `commit`) or to preabort. The coordinator also uses this to retransmit `Precommit`.
     #[kind("move", recovery)]
     Predecide { tx: TxId, epoch: Epoch, commit: bool },

@@ -7,7 +7,7 @@ use super::participant::{ParticipantState, Stage};
 use super::termination::TerminationAttempt;
 use crate::commit::{
     AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, Part, ResourceManager, Store, Timer,
-    TimerQueue, Transaction, TxId,
+    TimerId, TimerQueue, Transaction, TxId, summarize,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -15,54 +15,34 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum TimerId {
-    /// The coordinator has timed out waiting for votes, for precommits, or for another node's decision.
-    CoordinatorTimeout(TxId),
-    /// A participant that voted yes has timed out waiting for the decision.
-    DecisionTimeout(TxId),
-    /// The leader of a termination attempt has timed out waiting for responses.
-    AttemptTimeout(TxId),
-    /// A participant has timed out waiting for locks, and votes no.
-    LockTimeout(TxId),
-    /// The back-off has elapsed, and the coordinator retries the aborted operation.
-    Retry(OpId),
-}
-
 /// Work that is deferred until the log is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
+    /// Send the yes vote.
     VoteYes(TxId),
+    /// Send the no vote.
     VoteNo(TxId, AbortReason),
     /// Answer a `Prepare` with a no vote, because this node has already aborted the transaction.
     RepeatNoVote(TxId),
     /// Confirm to `to` that this node has precommitted or preaborted.
-    ConfirmPredecision {
-        to: NodeId,
-        tx: TxId,
-        epoch: Epoch,
-        commit: bool,
-    },
-    AnnounceDecision {
-        tx: TxId,
-        commit: bool,
-    },
-    /// Send the given node the decision or, if it is unknown, this node's state.
-    SendState(TxId, NodeId, Epoch),
+    ConfirmPredecision { to: NodeId, tx: TxId, epoch: Epoch, commit: bool },
+    /// Announce the decision of this coordinator or termination attempt.
+    AnnounceDecision { tx: TxId, commit: bool },
+    /// Send `to` the decision, or this node's state if there is no decision yet.
+    SendState { to: NodeId, tx: TxId, epoch: Epoch },
 }
 
 /// A node in up to three roles: participant, coordinator, and leader of termination attempts.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Node {
-    pub(super) me: NodeId,
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
-    pub(super) timers: TimerQueue<TimerId>,
+    pub(super) timers: TimerQueue,
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
     pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
-    /// The highest epoch that this node has seen for each transaction. Volatile: a restarted node may safely follow an older
-    /// attempt, because the state that it reports is still true.
+    /// The highest epoch that this node has seen for each transaction. Not logged: after a restart the node may answer an older
+    /// termination attempt, which is safe because it reports only durable state.
     pub(super) highest_epochs: BTreeMap<TxId, Epoch>,
     /// The termination attempts that this node leads.
     pub(super) attempts: BTreeMap<TxId, TerminationAttempt>,
@@ -94,42 +74,20 @@ impl Actor for Node {
         } else {
             ""
         };
-        StateSummary {
-            role,
-            is_highlighted: !role.is_empty(),
-            values: [
-                ("locked", self.participant_states.len() as u64),
-                ("coordinates", self.coordinator_states.len() as u64),
-                ("", 0),
-            ],
-        }
+        summarize(role, self.participant_states.len(), ("coordinates", self.coordinator_states.len()))
     }
 
-    fn new(node: NodeId, _: u32, options: &Options) -> Node {
-        Node {
-            me: node,
-            journal: Journal::recovered(0),
-            tasks: SyncQueue::default(),
-            timers: TimerQueue::default(),
-            resource: ResourceManager::new(&options.common, options.concurrency),
-            participant_states: BTreeMap::new(),
-            highest_epochs: BTreeMap::new(),
-            attempts: BTreeMap::new(),
-            coordinator_states: BTreeMap::new(),
-            decisions: BTreeMap::new(),
-            client_table: ClientTable::default(),
-        }
+    fn new(_: NodeId, _: u32, options: &Options) -> Node {
+        let resource = ResourceManager::new(&options.common, options.concurrency);
+        Node { resource, client_table: ClientTable::new(options.retry), ..Node::default() }
     }
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
         records.iter().for_each(|record| self.replay_record(record));
-        for (tx, commit) in self.resource.outcomes.iter().chain(&self.decisions) {
-            ctx.fact(Fact::Recovered { tx: *tx, commit: *commit });
-        }
-        for tx in self.participant_states.keys() {
-            ctx.fact(Fact::Voted { tx: *tx, yes: true });
-        }
+        self.resource.report_recovered(ctx);
+        self.decisions.iter().for_each(|(&tx, &commit)| ctx.fact(Fact::Recovered { tx, commit }));
+        self.participant_states.keys().for_each(|&tx| ctx.fact(Fact::Voted { tx, yes: true }));
         self.resume_in_doubt(ctx);
     }
 
@@ -138,7 +96,7 @@ impl Actor for Node {
             Message::Prepare(tx, work) => self.handle_prepare(ctx, tx, *work),
             Message::Vote(tx, vote) => self.handle_vote(ctx, from, tx, vote),
             Message::Precommit(tx) => self.handle_predecide(ctx, from, tx, COORDINATOR_EPOCH, true),
-            Message::Acknowledge(tx) => self.handle_acknowledge(ctx, from, tx),
+            Message::Acknowledge(tx) => self.handle_precommit_ack(ctx, from, tx),
             Message::Decision { tx, commit, .. } => self.handle_decision(ctx, from, tx, commit),
             Message::StateRequest(tx, epoch, participants) => self.handle_state_request(ctx, from, tx, epoch, &participants),
             Message::State { tx, epoch, highest, report } => self.handle_state_report(ctx, from, tx, epoch, highest, report),
@@ -146,9 +104,7 @@ impl Actor for Node {
             Message::Predecided { tx, epoch, commit } => self.handle_predecided(ctx, from, tx, epoch, commit),
             Message::Inquire(tx, participants) => self.handle_inquire(ctx, from, tx, participants),
             // The coordinator is up, so the participant need not take over yet.
-            Message::StillVoting(tx) => {
-                _ = self.participant_states.entry(tx).and_modify(|state| state.awaits_coordinator = false)
-            }
+            Message::StillVoting(tx) => _ = self.participant_states.entry(tx).and_modify(|state| state.has_open_inquiry = false),
         }
     }
 
@@ -158,12 +114,9 @@ impl Actor for Node {
                 TimerId::CoordinatorTimeout(tx) => self.handle_coordinator_timeout(ctx, tx),
                 TimerId::DecisionTimeout(tx) => self.handle_decision_timeout(ctx, tx),
                 TimerId::AttemptTimeout(tx) => self.handle_attempt_timeout(ctx, tx),
-                TimerId::LockTimeout(tx) => {
-                    if self.resource.store.stop_waiting(tx) {
-                        self.vote_no(ctx, tx, AbortReason::Conflict);
-                    }
-                }
+                TimerId::LockTimeout(tx) if self.resource.store.stop_waiting(tx) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 TimerId::Retry(operation) => self.start_transaction(ctx, operation),
+                _ => {} // A lock timeout after the wait has ended. This protocol sets no other timers.
             }
         }
     }
@@ -176,8 +129,8 @@ impl Actor for Node {
         if self.client_table.handle_duplicate(ctx, operation) {
             return;
         }
-        let coordinator = ctx.options().common.coordinator(self.me, operation);
-        if coordinator != self.me {
+        let coordinator = ctx.options().common.coordinator(ctx.node(), operation);
+        if coordinator != ctx.node() {
             return ctx.redirect(operation, coordinator);
         }
         self.client_table.add(operation, transaction);
@@ -200,7 +153,7 @@ impl CommitActor for Node {
         options.group_commit
     }
 
-    fn log(&mut self) -> (&mut Journal, &mut SyncQueue<Task>) {
+    fn journal_and_tasks(&mut self) -> (&mut Journal, &mut SyncQueue<Task>) {
         (&mut self.journal, &mut self.tasks)
     }
 
@@ -211,7 +164,7 @@ impl CommitActor for Node {
             Task::RepeatNoVote(tx) => self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::No(AbortReason::Conflict))),
             Task::ConfirmPredecision { to, tx, epoch, commit } => self.confirm_predecision(ctx, to, tx, epoch, commit),
             Task::AnnounceDecision { tx, commit } => self.announce_decision(ctx, tx, commit),
-            Task::SendState(tx, to, epoch) => self.send_state(ctx, to, tx, epoch),
+            Task::SendState { to, tx, epoch } => self.send_state(ctx, to, tx, epoch),
         }
     }
 
@@ -226,19 +179,16 @@ impl CommitActor for Node {
 
 impl Node {
     fn replay_record(&mut self, record: &Record) {
+        let mut set_stage = |tx: &TxId, stage| _ = self.participant_states.entry(*tx).and_modify(|state| state.stage = stage);
         match record {
             Record::Prepared(tx, work) => self.restore_prepared(*tx, (**work).clone()),
-            Record::Precommitted(tx) => self.restore_stage(*tx, Stage::Precommitted),
-            Record::Preaborted(tx) => self.restore_stage(*tx, Stage::Preaborted),
+            Record::Precommitted(tx) => set_stage(tx, Stage::Precommitted),
+            Record::Preaborted(tx) => set_stage(tx, Stage::Preaborted),
             Record::Decision { tx, commit } => _ = self.decisions.insert(*tx, *commit),
             Record::Applied { tx, commit } => {
                 let state = self.participant_states.remove(tx).unwrap_or_default();
                 self.resource.record_outcome(*tx, &state.work.parts, *commit);
             }
         }
-    }
-
-    fn restore_stage(&mut self, tx: TxId, stage: Stage) {
-        self.participant_states.entry(tx).and_modify(|state| state.stage = stage);
     }
 }

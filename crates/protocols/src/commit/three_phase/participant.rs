@@ -3,9 +3,9 @@
 
 use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, State, Vote};
-use super::node::{Ctx, Node, Task, TimerId};
+use super::node::{Ctx, Node, Task};
 use super::options::Mistake;
-use crate::commit::{AbortReason, CommitActor, Fact, LockOutcome, TxId, Value, WaitPolicy, Work};
+use crate::commit::{AbortReason, CommitActor, Fact, LockOutcome, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -18,7 +18,7 @@ pub(super) struct ParticipantState {
     /// Number of times that the node has asked for the decision, which determines the back-off.
     pub(super) inquiries: u32,
     /// Whether the coordinator has yet to answer this node's `Inquire`.
-    pub(super) awaits_coordinator: bool,
+    pub(super) has_open_inquiry: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
@@ -79,20 +79,19 @@ impl Node {
             None => {}
         }
         match self.participant_states.get(&tx).map(|state| state.stage) {
-            Some(Stage::Waiting | Stage::Preparing) => {}
-            Some(_) => self.send_yes(ctx, tx),
-            None => {
-                let outcome = self.resource.request_locks(tx, &work.parts);
-                self.participant_states.insert(tx, ParticipantState { work, ..ParticipantState::default() });
-                match outcome {
-                    LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
-                    LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
-                    LockOutcome::Waits(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
-                        self.timers.set(ctx, TimerId::LockTimeout(tx), ctx.options().lock_timeout);
-                    }
-                    LockOutcome::Waits(_) => {}
-                }
+            Some(Stage::Waiting | Stage::Preparing) => return,
+            Some(_) => return self.send_yes(ctx, tx),
+            None => {}
+        }
+        let outcome = self.resource.request_locks(tx, &work.parts);
+        self.participant_states.insert(tx, ParticipantState { work, ..ParticipantState::default() });
+        match outcome {
+            LockOutcome::Granted => self.handle_locks_granted(ctx, tx),
+            LockOutcome::Refused(abort_reason) => self.vote_no(ctx, tx, abort_reason),
+            LockOutcome::Waits(_) if ctx.options().concurrency == WaitPolicy::Timeout => {
+                self.timers.set(ctx, TimerId::LockTimeout(tx), ctx.options().lock_timeout);
             }
+            LockOutcome::Waits(_) => {}
         }
     }
 
@@ -103,21 +102,17 @@ impl Node {
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match self.resource.read_values(&state.work.parts, &[]) {
-            Err(abort_reason) => self.vote_no(ctx, tx, abort_reason),
-            Ok(values) => {
-                state.values_read = values;
-                state.stage = Stage::Preparing;
-                self.journal.append(ctx, Record::Prepared(tx, Box::new(state.work.clone())));
-                self.when_durable(ctx, Task::VoteYes(tx));
-            }
+            Ok(values) => state.values_read = values,
+            Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
+        state.stage = Stage::Preparing;
+        self.journal.append(ctx, Record::Prepared(tx, Box::new(state.work.clone())));
+        self.when_durable(ctx, Task::VoteYes(tx));
     }
 
     /// Called once the yes vote is durable. Sends it to the coordinator.
     pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
-            return;
-        };
+        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else { return };
         state.stage = Stage::Ready;
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
@@ -127,10 +122,8 @@ impl Node {
 
     /// Sends the yes vote, for the first time or again.
     fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        if let Some(state) = self.participant_states.get(&tx) {
-            let values = state.values_read.clone();
-            self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::Yes(values)));
-        }
+        let Some(state) = self.participant_states.get(&tx) else { return };
+        self.send_or_handle(ctx, tx.origin, Message::Vote(tx, Vote::Yes(state.values_read.clone())));
     }
 
     /// Aborts this node's part, and sends the no vote once the abort is durable.
@@ -203,17 +196,15 @@ impl Node {
         self.apply_decision(ctx, tx, commit);
         // A decision from another node also ends this node's role as coordinator. The exception is a coordinator that is still
         // writing its own decision: it finishes in `announce_decision`, once the write completes.
-        let state = self.coordinator_states.get(&tx).filter(|_| from != self.me && !self.is_deciding(tx));
+        let state = self.coordinator_states.get(&tx).filter(|_| from != ctx.node() && !self.is_deciding(tx));
         let receivers = state.map(CoordinatorState::decision_receivers);
         let was_coordinator = receivers.is_some();
         let attempt_members = self.attempts.remove(&tx).map(|attempt| attempt.members(tx));
         // The coordinator or the leader of a termination attempt forwards the decision, because other nodes may be waiting too.
-        let already_informed = [self.me, from];
-        for node in attempt_members.or(receivers).unwrap_or_default().into_iter().filter(|node| !already_informed.contains(node))
-        {
-            ctx.send(node, Message::Decision { tx, commit, is_recovery: true });
-        }
-        if tx.origin == self.me && from != self.me {
+        let informed = [ctx.node(), from];
+        let others = attempt_members.or(receivers).into_iter().flatten().filter(|node| !informed.contains(node));
+        others.for_each(|node| ctx.send(node, Message::Decision { tx, commit, is_recovery: true }));
+        if tx.origin == ctx.node() && from != ctx.node() {
             self.decisions.entry(tx).or_insert(commit);
         }
         if was_coordinator {
@@ -229,7 +220,7 @@ impl Node {
         let Some(state) = self.participant_states.get(&tx) else {
             // The transaction is unknown here. Record an abort, so that a late `Prepare` gets a no vote. A commit needs no
             // action, since it would have required this participant's vote.
-            if !commit && ctx.options().common.stores_keys(self.me) {
+            if !commit && ctx.options().common.stores_keys(ctx.node()) {
                 self.resource.outcomes.insert(tx, false);
                 self.journal.append(ctx, Record::Applied { tx, commit: false });
             }
@@ -248,9 +239,7 @@ impl Node {
             self.resource.allow_retry(tx);
         }
         self.highest_epochs.remove(&tx);
-        for timer in [TimerId::DecisionTimeout(tx), TimerId::LockTimeout(tx)] {
-            self.timers.cancel(ctx, timer);
-        }
+        self.timers.cancel_participant_timers(ctx, tx);
         for granted in self.resource.store.release(tx) {
             self.handle_locks_granted(ctx, granted);
         }

@@ -16,31 +16,24 @@ pub enum NextStep {
     Blocked,
 }
 
-fn count(states: &[State], wanted: State) -> usize {
-    states.iter().filter(|state| **state == wanted).count()
-}
-
 /// The rule of Skeen ("A quorum-based commit protocol", 1982, §4). A commit needs at least one precommitted participant, as proof
 /// that all voted yes.
 pub fn next_step_with_quorum(states: &[State], [commit_quorum, abort_quorum]: [usize; 2]) -> NextStep {
-    let [ready, precommitted, preaborted] =
-        [State::Ready, State::Precommitted, State::Preaborted].map(|state| count(states, state));
+    let count = |wanted: State| states.iter().filter(|state| **state == wanted).count();
+    let [ready, precommitted, preaborted] = [State::Ready, State::Precommitted, State::Preaborted].map(count);
     if precommitted > 0 && precommitted + ready >= commit_quorum {
         return NextStep::Precommit;
     }
-    match preaborted + ready >= abort_quorum {
-        true => NextStep::Preabort,
-        false => NextStep::Blocked,
-    }
+    if preaborted + ready >= abort_quorum { NextStep::Preabort } else { NextStep::Blocked }
 }
 
 /// The rule without quorums (Bernstein, Hadzilacos and Goodman 1987, §7.5, termination rules TR3 and TR4): if no responding
 /// participant has precommitted, no node can have committed, so abort. Otherwise, precommit the rest and commit.
 pub fn next_step_without_quorum(states: &[State]) -> NextStep {
-    match count(states, State::Precommitted) {
-        _ if states.is_empty() => NextStep::Blocked,
-        0 => NextStep::Abort,
-        _ => NextStep::Precommit,
+    match states {
+        [] => NextStep::Blocked,
+        _ if states.contains(&State::Precommitted) => NextStep::Precommit,
+        _ => NextStep::Abort,
     }
 }
 
@@ -71,11 +64,7 @@ mod tests {
                         } else if preaborted >= quorums[1] {
                             assert_eq!(step, NextStep::Preabort);
                         } else {
-                            assert_ne!(
-                                step,
-                                NextStep::Blocked,
-                                "{ready} ready, {precommitted} precommitted, {preaborted} preaborted"
-                            );
+                            assert_ne!(step, NextStep::Blocked, "{:?}", (ready, precommitted, preaborted));
                         }
                     }
                 }

@@ -10,11 +10,11 @@
 
 use super::coordinator;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, State, StateReport};
-use super::node::{Ctx, Node, Task, TimerId};
-use super::options::{Mistake, Options, Termination};
+use super::node::{Ctx, Node, Task};
+use super::options::{Mistake, Termination};
 use super::participant::Stage;
 use super::rules::{self, NextStep};
-use crate::commit::{AbortReason, CommitActor, Fact, TxId};
+use crate::commit::{AbortReason, CommitActor, Fact, TimerId, TxId};
 use quorate::prelude::*;
 
 /// The leader's state for one attempt to terminate a transaction.
@@ -30,15 +30,17 @@ pub(super) struct TerminationAttempt {
 enum Phase {
     /// The leader waits for the nodes to report their states.
     CollectingStates,
-    /// The leader waits for the ready participants to precommit (if `commit`) or to preabort.
-    AwaitingConfirmations {
-        commit: bool,
-        /// Participants that have reached the target state.
-        confirmed: BTreeSet<NodeId>,
-        unconfirmed: BTreeSet<NodeId>,
-    },
+    /// The leader waits for the `unconfirmed` participants to precommit (if `commit`) or to preabort.
+    AwaitingConfirmations { commit: bool, confirmed: BTreeSet<NodeId>, unconfirmed: BTreeSet<NodeId> },
     /// The decision is being written to disk.
     LoggingDecision,
+}
+
+/// What makes the leader check whether its attempt can proceed.
+#[derive(Clone, Copy, PartialEq)]
+enum Trigger {
+    Progress,
+    Timeout,
 }
 
 impl TerminationAttempt {
@@ -60,20 +62,24 @@ impl Node {
         self.coordinator_states.get(&tx).is_some_and(|state| matches!(state.stage, coordinator::Stage::Deciding(_)))
     }
 
+    fn highest_epoch(&self, tx: TxId) -> Epoch {
+        self.highest_epochs.get(&tx).copied().unwrap_or(COORDINATOR_EPOCH)
+    }
+
     /// Restarts the timeout for the decision, with back-off. It is staggered, so that participants do not start attempts at once.
     pub(super) fn restart_decision_timer(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get(&tx) else { return };
         let options = ctx.options();
         let wait = options.retry.backoff_after(options.commit_timeout, state.inquiries);
-        self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait.saturating_add(self.stagger_delay(options, tx)));
+        self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait.saturating_add(self.stagger_delay(ctx, tx)));
     }
 
     /// This participant's extra delay in ns, proportional to its rank among the participants.
-    fn stagger_delay(&self, options: &Options, tx: TxId) -> Nanos {
+    fn stagger_delay(&self, ctx: &Context<'_, Node>, tx: TxId) -> Nanos {
         let Some(state) = self.participant_states.get(&tx) else { return 0 };
         let participants = &state.work.participants;
-        let rank = participants.iter().filter(|node| **node < self.me).count() as u64;
-        options.commit_timeout / participants.len().max(1) as u64 * rank
+        let rank = participants.iter().filter(|node| **node < ctx.node()).count() as u64;
+        ctx.options().commit_timeout / participants.len().max(1) as u64 * rank
     }
 
     /// Called after a restart. Reacquires the locks of prepared transactions and schedules requests for their decisions.
@@ -84,7 +90,7 @@ impl Node {
             }
             match self.decisions.get(&tx) {
                 Some(commit) => self.apply_decision(ctx, tx, *commit),
-                None => self.timers.set(ctx, TimerId::DecisionTimeout(tx), self.stagger_delay(ctx.options(), tx)),
+                None => self.timers.set(ctx, TimerId::DecisionTimeout(tx), self.stagger_delay(ctx, tx)),
             }
         }
     }
@@ -108,10 +114,13 @@ impl Node {
             _ => return self.restart_decision_timer(ctx, tx),
         }
         // The coordinator may be alive and still waiting for a slow participant's vote, so ask it before starting an attempt.
-        let should_ask_coordinator_first =
-            has_stayed_up && state.stage == Stage::Ready && state.inquiries == 0 && !state.awaits_coordinator;
-        if should_ask_coordinator_first && options.termination != Termination::WaitForCoordinator {
-            state.awaits_coordinator = true;
+        let has_not_inquired = state.inquiries == 0 && !state.has_open_inquiry;
+        if has_stayed_up
+            && state.stage == Stage::Ready
+            && has_not_inquired
+            && options.termination != Termination::WaitForCoordinator
+        {
+            state.has_open_inquiry = true;
             self.restart_decision_timer(ctx, tx);
             return self.send_or_handle(ctx, tx.origin, Message::Inquire(tx, participants));
         }
@@ -127,13 +136,13 @@ impl Node {
     /// Handles `Inquire`: a participant in doubt asks for the decision.
     pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, participants: Vec<NodeId>) {
         if self.known_decision(tx).is_some() {
-            return self.when_durable(ctx, Task::SendState(tx, from, COORDINATOR_EPOCH));
+            return self.when_durable(ctx, Task::SendState { to: from, tx, epoch: COORDINATOR_EPOCH });
         }
         if self.coordinator_states.get(&tx).is_some_and(|state| state.stage == coordinator::Stage::Voting) {
             return self.send_or_handle(ctx, from, Message::StillVoting(tx));
         }
         let is_restarted_coordinator =
-            tx.origin == self.me && !self.coordinator_states.contains_key(&tx) && !self.attempts.contains_key(&tx);
+            tx.origin == ctx.node() && !self.coordinator_states.contains_key(&tx) && !self.attempts.contains_key(&tx);
         if is_restarted_coordinator && ctx.options().termination == Termination::WaitForCoordinator {
             self.start_attempt(ctx, tx, participants, true);
         }
@@ -141,15 +150,11 @@ impl Node {
 
     /// Starts a termination attempt with this node as the leader. See [`Epoch::leader_stayed_up`] for the last argument.
     fn start_attempt(&mut self, ctx: Ctx<'_, '_>, tx: TxId, participants: Vec<NodeId>, leader_stayed_up: bool) {
-        let highest_number = self.highest_epochs.get(&tx).map_or(0, |highest| highest.number);
-        let epoch = Epoch { leader_stayed_up, number: highest_number + 1, leader: self.me, restarts: ctx.restarts() };
+        let epoch =
+            Epoch { leader_stayed_up, number: self.highest_epoch(tx).number + 1, leader: ctx.node(), restarts: ctx.restarts() };
         self.highest_epochs.insert(tx, epoch);
-        let attempt = TerminationAttempt {
-            epoch,
-            participants: participants.clone(),
-            reports: BTreeMap::new(),
-            phase: Phase::CollectingStates,
-        };
+        let phase = Phase::CollectingStates;
+        let attempt = TerminationAttempt { epoch, participants: participants.clone(), reports: BTreeMap::new(), phase };
         let members = attempt.members(tx);
         self.attempts.insert(tx, attempt);
         ctx.fact(Fact::Suspected(tx));
@@ -162,7 +167,7 @@ impl Node {
     /// Joins the attempt with this epoch and returns `true`, unless this node has seen a higher epoch. With `skeen`, the node
     /// also refuses unless it and the leader have both crashed since they voted, or neither has.
     pub(super) fn try_join_attempt(&mut self, ctx: Ctx<'_, '_>, tx: TxId, epoch: Epoch) -> bool {
-        let highest = self.highest_epochs.get(&tx).copied().unwrap_or(COORDINATOR_EPOCH);
+        let highest = self.highest_epoch(tx);
         let Some(state) = self.participant_states.get(&tx) else { return false };
         let crash_status_differs = ctx.options().termination == Termination::Skeen && epoch.leader_stayed_up == state.has_crashed;
         if epoch < highest || epoch != COORDINATOR_EPOCH && crash_status_differs {
@@ -186,17 +191,17 @@ impl Node {
 
     /// Handles `StateRequest`: the leader of an attempt requests this node's state.
     pub(super) fn handle_state_request(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, epoch: Epoch, voters: &[NodeId]) {
-        if tx.origin == self.me && ctx.options().termination != Termination::WaitForCoordinator {
+        if tx.origin == ctx.node() && ctx.options().termination != Termination::WaitForCoordinator {
             self.step_down_as_coordinator(ctx, tx);
         }
-        if self.known_decision(tx).is_none() && voters.contains(&self.me) {
+        if self.known_decision(tx).is_none() && voters.contains(&ctx.node()) {
             match self.participant_states.get(&tx).map(|state| state.stage) {
                 // This node has not voted yet. It votes no, so that it can never vote yes later.
                 None | Some(Stage::Waiting) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 Some(_) => _ = self.try_join_attempt(ctx, tx, epoch),
             }
         }
-        self.when_durable(ctx, Task::SendState(tx, from, epoch));
+        self.when_durable(ctx, Task::SendState { to: from, tx, epoch });
     }
 
     /// Called once the log is durable. Sends the decision or, if it is unknown, this node's state.
@@ -214,8 +219,7 @@ impl Node {
             state: state.map_or(State::NotParticipant, |state| state.stage.reported_state()),
             has_crashed: state.is_some_and(|state| state.has_crashed),
         };
-        let highest = self.highest_epochs.get(&tx).copied().unwrap_or(COORDINATOR_EPOCH);
-        self.send_or_handle(ctx, to, Message::State { tx, epoch, highest, report });
+        self.send_or_handle(ctx, to, Message::State { tx, epoch, highest: self.highest_epoch(tx), report });
     }
 
     /// Sends a decision to a node that does not know it.
@@ -243,22 +247,22 @@ impl Node {
         }
         if attempt.epoch == epoch && attempt.phase == Phase::CollectingStates {
             attempt.reports.insert(from, report);
-            self.apply_termination_rule(ctx, tx, false);
+            self.apply_termination_rule(ctx, tx, Trigger::Progress);
         }
     }
 
     /// Handles the leader's timeout while waiting for states or confirmations.
     pub(super) fn handle_attempt_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         match self.attempts.get(&tx).map(|attempt| &attempt.phase) {
-            Some(Phase::CollectingStates) => self.apply_termination_rule(ctx, tx, true),
-            Some(Phase::AwaitingConfirmations { .. }) => self.decide_if_confirmed(ctx, tx, true),
+            Some(Phase::CollectingStates) => self.apply_termination_rule(ctx, tx, Trigger::Timeout),
+            Some(Phase::AwaitingConfirmations { .. }) => self.decide_if_confirmed(ctx, tx, Trigger::Timeout),
             Some(Phase::LoggingDecision) | None => {}
         }
     }
 
     /// Applies the termination rule if enough nodes have reported their states.
-    fn apply_termination_rule(&mut self, ctx: Ctx<'_, '_>, tx: TxId, has_timed_out: bool) {
-        let options = ctx.options();
+    fn apply_termination_rule(&mut self, ctx: Ctx<'_, '_>, tx: TxId, trigger: Trigger) {
+        let (options, has_timed_out) = (ctx.options(), trigger == Trigger::Timeout);
         let Some(attempt) = self.attempts.get(&tx) else { return };
         let (participants, leader_stayed_up) = (&attempt.participants, attempt.epoch.leader_stayed_up);
         let answers = participants.iter().filter_map(|node| Some((*node, *attempt.reports.get(node)?)));
@@ -310,7 +314,7 @@ impl Node {
         attempt.phase =
             Phase::AwaitingConfirmations { commit, confirmed: nodes_in(target_state).collect(), unconfirmed: ready.clone() };
         self.timers.set(ctx, TimerId::AttemptTimeout(tx), ctx.options().commit_timeout);
-        self.decide_if_confirmed(ctx, tx, false);
+        self.decide_if_confirmed(ctx, tx, Trigger::Progress);
         if self.attempts.get(&tx).is_some_and(|attempt| matches!(attempt.phase, Phase::AwaitingConfirmations { .. })) {
             for node in ready {
                 self.send_or_handle(ctx, node, Message::Predecide { tx, epoch, commit });
@@ -326,13 +330,13 @@ impl Node {
         {
             unconfirmed.remove(&from);
             confirmed.insert(from);
-            self.decide_if_confirmed(ctx, tx, false);
+            self.decide_if_confirmed(ctx, tx, Trigger::Progress);
         }
     }
 
     /// Decides if enough participants have confirmed the target state. Otherwise, a timeout abandons the attempt.
-    fn decide_if_confirmed(&mut self, ctx: Ctx<'_, '_>, tx: TxId, has_timed_out: bool) {
-        let options = ctx.options();
+    fn decide_if_confirmed(&mut self, ctx: Ctx<'_, '_>, tx: TxId, trigger: Trigger) {
+        let (options, has_timed_out) = (ctx.options(), trigger == Trigger::Timeout);
         let Some(attempt) = self.attempts.get(&tx) else { return };
         let Phase::AwaitingConfirmations { commit, confirmed, unconfirmed } = &attempt.phase else { return };
         let can_proceed = match options.termination {
@@ -341,20 +345,19 @@ impl Node {
             Termination::Skeen if attempt.epoch.leader_stayed_up => unconfirmed.is_empty() || has_timed_out,
             Termination::Skeen | Termination::WaitForCoordinator => unconfirmed.is_empty(),
         };
-        match (can_proceed, has_timed_out) {
-            (true, _) => self.log_decision(ctx, tx, *commit),
-            (false, true) => self.abandon_attempt(ctx, tx),
-            (false, false) => {}
+        if can_proceed {
+            self.log_decision(ctx, tx, *commit);
+        } else if has_timed_out {
+            self.abandon_attempt(ctx, tx);
         }
     }
 
     /// Logs the leader's decision, and announces it once it is durable.
     fn log_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         self.timers.cancel(ctx, TimerId::AttemptTimeout(tx));
-        if let Some(attempt) = self.attempts.get_mut(&tx) {
-            attempt.phase = Phase::LoggingDecision;
-            self.journal.append(ctx, Record::Decision { tx, commit });
-            self.when_durable(ctx, Task::AnnounceDecision { tx, commit });
-        }
+        let Some(attempt) = self.attempts.get_mut(&tx) else { return };
+        attempt.phase = Phase::LoggingDecision;
+        self.journal.append(ctx, Record::Decision { tx, commit });
+        self.when_durable(ctx, Task::AnnounceDecision { tx, commit });
     }
 }

@@ -3,9 +3,9 @@
 //! hands the transaction over with `Begin`.
 
 use super::message::{Message, Record, Vote};
-use super::node::{Ctx, Node, Task, TimerId};
+use super::node::{Ctx, Node, Task};
 use super::options::{Form, Mistake, Options, Presumption};
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockPolicy, Part, Reads, Transaction, TxId, Value, Work};
+use crate::commit::{AbortReason, CommitActor, Decision, Fact, LockPolicy, Part, Reads, TimerId, Transaction, TxId, Value, Work};
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -30,8 +30,8 @@ enum Stage {
     Collecting,
     /// The node waits for votes or, in the forms without a central coordinator, for the decision.
     Voting,
-    /// The decision is being written to disk. Holds the reason for an abort, or `None` for a commit.
-    Deciding(Option<AbortReason>),
+    /// The decision is being written to disk.
+    Deciding(Decision),
     /// The decision has been sent, and the coordinator waits for acknowledgements.
     Announced { retransmissions: u32, unacknowledged: BTreeSet<NodeId> },
 }
@@ -59,7 +59,7 @@ fn voters(options: &Options, parts: &BTreeMap<NodeId, Vec<Part>>) -> Vec<NodeId>
 fn work_for(options: &Options, parts: &BTreeMap<NodeId, Vec<Part>>, node: NodeId) -> Work {
     let lists_participants = options.cooperative || options.form != Form::Central;
     let participants = if lists_participants { voters(options, parts) } else { Vec::new() };
-    Work { parts: parts.get(&node).cloned().unwrap_or_default(), participants, ..Work::default() }
+    Work::new(parts.get(&node).cloned().unwrap_or_default(), participants)
 }
 
 impl Node {
@@ -70,7 +70,7 @@ impl Node {
         let parts = transaction.by_participant(options.common.participant_count);
         self.client_table.add(operation, transaction);
         let tx = self.client_table.begin(ctx, operation, &voters(options, &parts));
-        self.handle_prepare(ctx, tx, work_for(options, &parts, self.me), Reads::new());
+        self.handle_prepare(ctx, tx, work_for(options, &parts, ctx.node()), Reads::new());
     }
 
     /// Handles `Begin`: a participant has started a transaction and is ready to commit.
@@ -96,7 +96,7 @@ impl Node {
             // decision.
             state.done_participants = std::mem::take(&mut state.awaited);
             self.coordinator_states.insert(tx, state);
-            return self.decide(ctx, tx, Some(AbortReason::Conflict));
+            return self.decide(ctx, tx, Decision::CONFLICT);
         }
         self.coordinator_states.insert(tx, state);
         self.start_vote(ctx, tx);
@@ -112,7 +112,7 @@ impl Node {
         if !options.has_work_phase() {
             return self.start_vote(ctx, tx);
         }
-        self.timers.set(ctx, TimerId::VoteTimeout(tx), options.prepare_timeout);
+        self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), options.prepare_timeout);
         for node in parts.keys() {
             self.send_or_handle(ctx, *node, Message::Work(tx, Box::new(work_for(options, &parts, *node))));
         }
@@ -120,9 +120,7 @@ impl Node {
 
     /// Handles `WorkDone`: stores a participant's read results, and starts the vote once all have responded.
     pub(super) fn handle_work_done(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, values: Vec<Value>) {
-        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Working) else {
-            return;
-        };
+        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Working) else { return };
         if state.awaited.remove(&from) {
             state.reads.insert(from, values);
             if state.awaited.is_empty() {
@@ -137,8 +135,7 @@ impl Node {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         state.stage = Stage::Collecting;
         if ctx.options().presumption == Presumption::Commit {
-            let participants = state.parts.keys().copied().collect();
-            self.journal.append(ctx, Record::Collecting(tx, participants));
+            self.journal.append(ctx, Record::Collecting(tx, state.parts.keys().copied().collect()));
             return self.when_durable(ctx, Task::SendPrepares(tx));
         }
         self.send_prepares(ctx, tx);
@@ -146,21 +143,19 @@ impl Node {
 
     /// Sends `Prepare` to the participants that have not voted.
     pub(super) fn send_prepares(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Collecting) else {
-            return;
-        };
+        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Collecting) else { return };
         state.stage = Stage::Voting;
         let (parts, awaited) = (state.parts.clone(), state.awaited.clone());
         let options = ctx.options();
-        self.timers.set(ctx, TimerId::VoteTimeout(tx), options.prepare_timeout);
+        self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), options.prepare_timeout);
         match options.form {
             // The only participant is the transaction's origin, which has already voted with `Begin`.
-            Form::Central if awaited.is_empty() => self.decide(ctx, tx, None),
+            Form::Central if awaited.is_empty() => self.decide(ctx, tx, Decision::Commit),
             // The head of the chain receives the parts of all participants.
             Form::Linear => {
                 let participants: Vec<NodeId> = parts.keys().copied().collect();
                 let first = participants[0];
-                let work = Work { parts: parts.into_values().flatten().collect(), participants, ..Work::default() };
+                let work = Work::new(parts.into_values().flatten().collect(), participants);
                 self.send_or_handle(ctx, first, Message::Prepare(tx, Box::new(work), Reads::new()));
             }
             Form::Central | Form::Decentralised => {
@@ -197,21 +192,22 @@ impl Node {
             }
             Vote::No(abort_reason) => {
                 state.done_participants.insert(from);
-                return self.decide(ctx, tx, Some(abort_reason));
+                return self.decide(ctx, tx, Decision::abort(abort_reason));
             }
         }
         if state.awaited.is_empty() {
             // The option `cancel` borrows `InsufficientFunds` as its abort reason, because that reason is never retried.
-            self.decide(ctx, tx, ctx.options().always_abort.then_some(AbortReason::InsufficientFunds));
+            let decision =
+                if ctx.options().always_abort { Decision::abort(AbortReason::InsufficientFunds) } else { Decision::Commit };
+            self.decide(ctx, tx, decision);
         }
     }
 
-    /// Decides to commit if `abort_reason` is `None`, and to abort otherwise.
-    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: Option<AbortReason>) {
-        self.timers.cancel(ctx, TimerId::VoteTimeout(tx));
+    fn decide(&mut self, ctx: Ctx<'_, '_>, tx: TxId, decision: Decision) {
+        self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
-        state.stage = Stage::Deciding(abort_reason);
-        let (options, commit, originated_here) = (ctx.options(), abort_reason.is_none(), tx.origin == self.me);
+        state.stage = Stage::Deciding(decision);
+        let (options, commit, originated_here) = (ctx.options(), decision.is_commit(), tx.origin == ctx.node());
         if options.form == Form::Decentralised {
             return self.announce_decision(ctx, tx, commit);
         }
@@ -243,12 +239,12 @@ impl Node {
             return self.handle_linear_commit_durable(ctx, tx);
         }
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
-        let Stage::Deciding(abort_reason) = state.stage else { return };
+        let Stage::Deciding(own_decision) = state.stage else { return };
         let (receivers, reads) = (state.decision_receivers(commit), std::mem::take(&mut state.reads));
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Decided { tx, commit });
         self.decisions.insert(tx, commit);
-        let (is_central, originated_here) = (options.form == Form::Central, tx.origin == self.me);
+        let (is_central, originated_here) = (options.form == Form::Central, tx.origin == ctx.node());
         if is_central && options.acknowledges(commit) && !receivers.is_empty() {
             state.stage = Stage::Announced { retransmissions: 0, unacknowledged: receivers.iter().copied().collect() };
             self.timers.set(ctx, TimerId::ResendDecision(tx), options.commit_timeout);
@@ -259,7 +255,7 @@ impl Node {
                 self.decisions.remove(&tx);
             }
             if is_abort_for_other_origin {
-                self.remember_finished(tx);
+                self.remember_finished(ctx, tx);
             }
         }
         for node in receivers.into_iter().filter(|_| is_central) {
@@ -268,16 +264,8 @@ impl Node {
             self.send_or_handle(ctx, node, Message::Decision { tx, decision, is_recovery: false, reads: included_reads });
         }
         if originated_here {
-            match commit {
-                true => self.client_table.reply(ctx, tx.operation, &reads),
-                false => self.retry_or_refuse(ctx, tx.operation, abort_reason),
-            }
-        }
-    }
-
-    pub(super) fn retry_or_refuse(&mut self, ctx: Ctx<'_, '_>, operation: OpId, abort_reason: Option<AbortReason>) {
-        if let Some(wait) = self.client_table.handle_abort(ctx, &ctx.options().retry, operation, abort_reason) {
-            self.timers.set(ctx, TimerId::Retry(operation), wait);
+            let decision = if commit { Decision::Commit } else { Decision::Abort(own_decision.abort_reason()) };
+            self.client_table.finish(ctx, &mut self.timers, tx, decision, &reads);
         }
     }
 
@@ -287,24 +275,22 @@ impl Node {
         let Some(state) = self.coordinator_states.get(&tx) else { return };
         ctx.fact(Fact::Suspected(tx));
         if ctx.options().form == Form::Central {
-            return self.decide(ctx, tx, Some(AbortReason::Conflict));
+            return self.decide(ctx, tx, Decision::CONFLICT);
         }
         for node in state.parts.keys().copied().collect::<Vec<NodeId>>() {
             self.send_or_handle(ctx, node, Message::Inquire(tx));
         }
         if self.coordinator_states.contains_key(&tx) {
-            self.timers.set(ctx, TimerId::VoteTimeout(tx), ctx.options().commit_timeout);
+            self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().commit_timeout);
         }
     }
 
     /// Adopts a decision that a participant reports. This happens when a duplicate `Begin` has restarted a finished transaction.
     pub(super) fn adopt_known_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
-        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Voting) else {
-            return;
-        };
+        let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Voting) else { return };
         state.voted_yes = state.parts.keys().copied().collect();
         state.awaited.clear();
-        self.decide(ctx, tx, (!commit).then_some(AbortReason::DuplicateOperation));
+        self.decide(ctx, tx, if commit { Decision::Commit } else { Decision::abort(AbortReason::DuplicateOperation) });
     }
 
     /// Retransmits the decision to the participants that have not acknowledged it, with exponential back-off.
@@ -329,7 +315,7 @@ impl Node {
         if unacknowledged.is_empty() {
             self.coordinator_states.remove(&tx);
             self.decisions.remove(&tx);
-            self.remember_finished(tx);
+            self.remember_finished(ctx, tx);
             self.journal.append(ctx, Record::End(tx));
             self.timers.cancel(ctx, TimerId::ResendDecision(tx));
         }
@@ -337,8 +323,8 @@ impl Node {
 
     /// Marks a transaction of another origin as finished, so that a duplicate `Begin` cannot restart it. Also forgets the
     /// decisions of transactions that are now too old to be restarted (see [`super::finished`]).
-    pub(super) fn remember_finished(&mut self, tx: TxId) {
-        if tx.origin != self.me {
+    pub(super) fn remember_finished(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+        if tx.origin != ctx.node() {
             for expired in self.finished.insert(tx) {
                 self.decisions.remove(&expired);
             }
@@ -348,10 +334,10 @@ impl Node {
     /// Handles `Wound` (wound-wait): aborts `tx` in favour of an older transaction, unless `tx` is already decided.
     pub(super) fn handle_wound(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         match self.coordinator_states.get(&tx).map(|state| &state.stage) {
-            Some(Stage::Working | Stage::Collecting | Stage::Voting) => self.decide(ctx, tx, Some(AbortReason::Conflict)),
+            Some(Stage::Working | Stage::Collecting | Stage::Voting) => self.decide(ctx, tx, Decision::CONFLICT),
             Some(Stage::Deciding(_) | Stage::Announced { .. }) => {}
             // The `Wound` overtook the origin's `Begin`.
-            None if tx.origin != self.me && !self.finished.contains(&tx) && !self.decisions.contains_key(&tx) => {
+            None if tx.origin != ctx.node() && !self.finished.contains(&tx) && !self.decisions.contains_key(&tx) => {
                 self.wounded_transactions.insert(tx);
             }
             None => {}
@@ -379,7 +365,7 @@ impl Node {
                 // Under presumed commit, a forgotten transaction counts as committed, so the decision need not be kept.
                 self.decisions.remove(&tx);
             } else if !commit {
-                self.remember_finished(tx);
+                self.remember_finished(ctx, tx);
             }
         }
     }

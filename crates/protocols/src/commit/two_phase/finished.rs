@@ -24,8 +24,8 @@ impl FinishedTransactions {
         let recent = self.0.entry(tx.origin).or_default();
         recent.insert(tx.attempt, tx);
         let mut expired = Vec::new();
-        while let Some(oldest) =
-            recent.first_key_value().map(|(oldest, _)| *oldest).filter(|oldest| is_outside_window(recent, *oldest))
+        while let Some((&oldest, _)) = recent.first_key_value()
+            && is_outside_window(recent, oldest)
         {
             expired.extend(recent.remove(&oldest));
         }
@@ -41,7 +41,6 @@ fn is_outside_window(recent: &BTreeMap<u64, TxId>, attempt: u64) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_engine::OpId;
 
     #[test]
     fn finished_and_old_transactions_cannot_start() {
@@ -55,11 +54,8 @@ mod tests {
         assert!(finished.contains(&tx(0, 9)));
         assert_eq!(finished.insert(tx(0, 10 + WINDOW_TRANSACTIONS)), [tx(0, 10)]);
         assert!(finished.contains(&tx(0, 10)));
-        assert_eq!(
-            finished.insert(tx(1, 1)),
-            [tx(0, 9 + WINDOW_TRANSACTIONS), tx(0, 10 + WINDOW_TRANSACTIONS)],
-            "a restart expires all earlier transactions"
-        );
+        let earlier = [tx(0, 9 + WINDOW_TRANSACTIONS), tx(0, 10 + WINDOW_TRANSACTIONS)];
+        assert_eq!(finished.insert(tx(1, 1)), earlier, "a restart expires all earlier transactions");
         assert!(!finished.contains(&tx(1, 2)));
     }
 }

@@ -2,11 +2,16 @@
 //! participant decides. In both forms the coordinator only starts the transaction and answers the client.
 
 use super::message::{Message, Record, Vote};
-use super::node::{Ctx, Node, Task, TimerId};
+use super::node::{Ctx, Node, Task};
 use super::options::Form;
 use super::participant::Stage;
-use crate::commit::{AbortReason, CommitActor, Decision, Fact, Reads, TxId};
+use crate::commit::{CommitActor, Decision, Fact, Reads, TimerId, TxId};
 use quorate_engine::NodeId;
+
+/// Returns the predecessor of `node` in the chain, or `None` if `node` is first.
+pub(super) fn predecessor(node: NodeId, chain: &[NodeId]) -> Option<NodeId> {
+    chain.iter().copied().rfind(|other| *other < node)
+}
 
 impl Node {
     /// Logs the commit. Called on the last participant of the chain, whose yes vote decides the transaction.
@@ -19,7 +24,7 @@ impl Node {
     pub(super) fn handle_linear_commit_durable(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get(&tx) else { return };
         let mut reads = state.earlier_reads.clone();
-        reads.insert(self.me, state.values_read.clone());
+        reads.insert(ctx.node(), state.values_read.clone());
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         ctx.fact(Fact::Decided { tx, commit: true });
@@ -33,51 +38,39 @@ impl Node {
         let options = ctx.options();
         let coordinator = options.coordinator(tx);
         let state = self.participant_states.get(&tx);
-        let previous = state.map(|state| self.predecessor_in_chain(&state.work.participants, coordinator));
-        self.apply_decision(ctx, tx, decision == Decision::Commit);
+        let previous = state.map(|state| predecessor(ctx.node(), &state.work.participants).unwrap_or(coordinator));
+        self.apply_decision(ctx, tx, decision.is_commit());
         if options.form == Form::Linear
-            && let Some(previous) = previous.filter(|previous| *previous != self.me)
+            && let Some(previous) = previous.filter(|previous| *previous != ctx.node())
         {
             return self.send_or_handle(ctx, previous, Message::Decision { tx, decision, is_recovery: false, reads });
         }
-        if coordinator == self.me && self.coordinator_states.remove(&tx).is_some() {
-            self.timers.cancel(ctx, TimerId::VoteTimeout(tx));
-            match decision {
-                Decision::Commit => self.client_table.reply(ctx, tx.operation, &reads),
-                Decision::Abort(abort_reason) => {
-                    self.retry_or_refuse(ctx, tx.operation, abort_reason.or(Some(AbortReason::Conflict)))
-                }
-            }
+        if coordinator == ctx.node() && self.coordinator_states.remove(&tx).is_some() {
+            self.timers.cancel(ctx, TimerId::CoordinatorTimeout(tx));
+            // An abort without a reason counts as a conflict, so that the operation is retried.
+            let decision = if decision == Decision::Abort(None) { Decision::CONFLICT } else { decision };
+            self.client_table.finish(ctx, &mut self.timers, tx, decision, &reads);
         }
-    }
-
-    /// Returns this node's predecessor in the chain, or the coordinator if this node is first.
-    pub(super) fn predecessor_in_chain(&self, participants: &[NodeId], coordinator: NodeId) -> NodeId {
-        participants.iter().copied().rfind(|node| *node < self.me).unwrap_or(coordinator)
     }
 
     /// Handles a vote in the decentralised form: aborts on the first no, and commits on the last yes.
     pub(super) fn handle_peer_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, vote: &Vote) {
-        if self.resource.outcomes.contains_key(&tx) {
-            return;
-        }
-        if let Vote::No(_) = vote {
-            if self.participant_states.contains_key(&tx) {
-                self.apply_decision(ctx, tx, false);
+        match vote {
+            _ if self.resource.outcomes.contains_key(&tx) => {}
+            Vote::No(_) if self.participant_states.contains_key(&tx) => self.apply_decision(ctx, tx, false),
+            Vote::No(_) => {}
+            Vote::Yes(_) | Vote::ReadOnly(_) => {
+                self.peers_voted_yes.entry(tx).or_default().insert(from);
+                self.commit_if_unanimous(ctx, tx);
             }
-            return;
         }
-        self.peers_voted_yes.entry(tx).or_default().insert(from);
-        self.commit_if_unanimous(ctx, tx);
     }
 
     /// Commits in the decentralised form, if this participant's yes vote is on disk and all others have voted yes.
     pub(super) fn commit_if_unanimous(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        let Some(state) = self.participant_states.get(&tx).filter(|state| state.stage == Stage::Prepared) else {
-            return;
-        };
+        let Some(state) = self.participant_states.get(&tx).filter(|state| state.stage == Stage::Prepared) else { return };
         let has_voted = |node: &NodeId| self.peers_voted_yes.get(&tx).is_some_and(|peers| peers.contains(node));
-        if state.work.participants.iter().all(|node| *node == self.me || has_voted(node)) {
+        if state.work.participants.iter().all(|node| *node == ctx.node() || has_voted(node)) {
             ctx.fact(Fact::Decided { tx, commit: true });
             self.apply_decision(ctx, tx, true);
         }

@@ -2,17 +2,17 @@
 //! decision, answers such inquiries (cooperative termination), makes heuristic decisions, and resumes after a restart.
 
 use super::message::{Message, Record, Vote};
-use super::node::{Ctx, Node, Task, TimerId};
+use super::node::{Ctx, Node, Task};
 use super::options::{Form, Heuristic, Mistake, Presumption};
 use super::participant::Stage;
-use crate::commit::{AbortReason, CommitActor, Fact, TxId};
+use crate::commit::{AbortReason, CommitActor, Fact, TimerId, TxId};
 use quorate_engine::NodeId;
 
 impl Node {
     /// Asks for the decision after a timeout or a restart, with exponential back-off. A node that has not voted yet votes no
     /// instead.
     pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        let options = ctx.options();
+        let (options, me) = (ctx.options(), ctx.node());
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
         match state.stage {
             Stage::Prepared if options.mistake == Some(Mistake::UnilateralAbort) => return self.apply_decision(ctx, tx, false),
@@ -26,7 +26,7 @@ impl Node {
             Form::Decentralised => self.commit_if_unanimous(ctx, tx),
             // In linear 2PC the last participant decides. Its yes vote survived a crash but its commit record did not, so log the
             // commit again.
-            Form::Linear if state.work.participants.last() == Some(&self.me) => {
+            Form::Linear if state.work.participants.last() == Some(&me) => {
                 state.stage = Stage::Preparing;
                 return self.log_linear_commit(ctx, tx);
             }
@@ -37,22 +37,21 @@ impl Node {
         let participants = state.work.participants.clone();
         let wait = options.retry.backoff_after(options.commit_timeout, state.inquiries);
         self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait);
-        for node in participants.iter().filter(|node| **node != self.me) {
+        for node in participants.iter().filter(|node| **node != me) {
             ctx.send(*node, Message::Inquire(tx));
         }
         let coordinator = options.coordinator(tx);
         // Skip the coordinator if it does not decide in this form, or if it was just asked as a participant.
-        if options.form != Form::Central || coordinator != self.me && participants.contains(&coordinator) {
-            return;
+        if options.form == Form::Central && (coordinator == me || !participants.contains(&coordinator)) {
+            self.send_or_handle(ctx, coordinator, Message::Inquire(tx));
         }
-        self.send_or_handle(ctx, coordinator, Message::Inquire(tx));
     }
 
     /// Handles `Inquire`: sends the decision if this node knows it. A node that has not voted yet aborts the transaction.
     pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
         let options = ctx.options();
-        let is_coordinator = options.form == Form::Central && options.coordinator(tx) == self.me;
-        let coordinates_own_transaction = is_coordinator && tx.origin == self.me;
+        let is_coordinator = options.form == Form::Central && options.coordinator(tx) == ctx.node();
+        let coordinates_own_transaction = is_coordinator && tx.origin == ctx.node();
         // With presumed abort, a participant may lose its no vote in a crash and then vote yes. The no vote must therefore be
         // durable before another node acts on it. Transactions that originate at the coordinator are exempt, because the
         // coordinator never runs them again after a crash.
@@ -74,7 +73,7 @@ impl Node {
                 self.log_abort_and_reply(ctx, from, tx);
             }
             // The sender may have missed this node's vote, so send it again.
-            Some(stage) if options.form == Form::Decentralised && from != self.me => {
+            Some(stage) if options.form == Form::Decentralised && from != ctx.node() => {
                 if let Some(state) = state.filter(|_| stage == Stage::Prepared) {
                     ctx.send(from, Message::Vote(tx, Vote::Yes(state.values_read.clone())));
                 }
@@ -87,11 +86,11 @@ impl Node {
             _ if is_coordinator => {
                 if !self.finished.contains(&tx) {
                     self.decisions.insert(tx, false);
-                    self.remember_finished(tx);
+                    self.remember_finished(ctx, tx);
                     self.unsynced_aborts.insert(tx);
                     self.journal.append(ctx, Record::Decision { tx, commit: false, receivers: Vec::new() });
                 }
-                self.when_durable(ctx, Task::SendAbort(tx, from));
+                self.when_durable(ctx, Task::SendAbort { to: from, tx });
             }
             _ => self.log_abort_and_reply(ctx, from, tx),
         }
@@ -102,7 +101,7 @@ impl Node {
         self.resource.outcomes.insert(tx, false);
         self.unsynced_aborts.insert(tx);
         self.journal.append(ctx, Record::Applied { tx, commit: false });
-        self.when_durable(ctx, Task::SendAbort(tx, from));
+        self.when_durable(ctx, Task::SendAbort { to: from, tx });
     }
 
     /// Schedules a heuristic decision, if the option `heuristic` enables one.

@@ -14,11 +14,11 @@ pub enum Vote {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    /// BeginCommit: the participant that the client contacted votes yes, and asks a coordinator to prepare the others.
+    /// BeginCommit: the participant that the client contacted votes yes, and asks a coordinator to prepare the others. `values`
+    /// are its read results.
     Begin {
         tx: TxId,
         transaction: Transaction,
-        /// The values that the participant has read.
         values: Vec<Value>,
     },
     /// Asks a participant to execute its accesses before the vote. With optimistic concurrency, it only reads and takes no locks.
@@ -57,12 +57,8 @@ pub enum Record {
     Collecting(TxId, Vec<NodeId>),
     /// A participant's yes vote.
     Prepared(TxId, Box<Work>),
-    Decision {
-        tx: TxId,
-        commit: bool,
-        /// The participants that must learn the decision.
-        receivers: Vec<NodeId>,
-    },
+    /// The coordinator's decision, which the `receivers` must learn.
+    Decision { tx: TxId, commit: bool, receivers: Vec<NodeId> },
     /// All participants know the decision, so the coordinator has nothing left to do.
     End(TxId),
     /// A participant has committed or aborted its part.

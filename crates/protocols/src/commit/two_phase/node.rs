@@ -7,7 +7,7 @@ use super::options::{Form, Options, Presumption};
 use super::participant::{ParticipantState, Stage};
 use crate::commit::{
     AbortReason, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Part, Reads, ResourceManager,
-    Store, Timer, TimerQueue, Transaction, TxId,
+    Store, Timer, TimerId, TimerQueue, Transaction, TxId, summarize,
 };
 use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
@@ -15,49 +15,29 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a, 'b> = &'a mut Context<'b, Node>;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum TimerId {
-    /// The coordinator has timed out waiting for votes.
-    VoteTimeout(TxId),
-    /// The coordinator has timed out waiting for acknowledgements.
-    ResendDecision(TxId),
-    /// A participant has timed out waiting for the decision, and asks for it.
-    DecisionTimeout(TxId),
-    /// A participant has timed out waiting for locks, and votes no.
-    LockTimeout(TxId),
-    /// A participant stops waiting for the decision and guesses it.
-    DecideHeuristically(TxId),
-    /// The back-off has elapsed, and the coordinator retries the aborted operation.
-    Retry(OpId),
-}
-
 /// Work that is deferred until the log is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Task {
     /// Send `Prepare` to the participants in the `Collecting` record.
     SendPrepares(TxId),
+    /// Send the yes vote.
     VoteYes(TxId),
-    VoteNo {
-        tx: TxId,
-        participants: Vec<NodeId>,
-        abort_reason: AbortReason,
-    },
-    AnnounceDecision {
-        tx: TxId,
-        commit: bool,
-    },
+    /// Send the no vote. Only the linear and decentralised forms need `participants`.
+    VoteNo { tx: TxId, participants: Vec<NodeId>, abort_reason: AbortReason },
+    /// Send the logged decision to the participants.
+    AnnounceDecision { tx: TxId, commit: bool },
+    /// Tell the coordinator that the decision is on disk.
     AcknowledgeDecision(TxId),
-    /// Tell the given node that the transaction is aborted, because this node will never vote yes.
-    SendAbort(TxId, NodeId),
+    /// Tell `to` that the transaction is aborted, because this node will never vote yes.
+    SendAbort { to: NodeId, tx: TxId },
 }
 
 /// A node that acts as a participant, a coordinator or both.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Node {
-    pub(super) me: NodeId,
     pub(super) journal: Journal,
     tasks: SyncQueue<Task>,
-    pub(super) timers: TimerQueue<TimerId>,
+    pub(super) timers: TimerQueue,
     pub(super) resource: ResourceManager,
     /// As a participant: transactions that wait for locks, the disk or a decision.
     pub(super) participant_states: BTreeMap<TxId, ParticipantState>,
@@ -93,44 +73,21 @@ impl Actor for Node {
     fn summary(&self) -> StateSummary {
         let in_doubt = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
         let role = if in_doubt { "in doubt, locks held" } else { "" };
-        let values =
-            [("locked", self.participant_states.len() as u64), ("coordinates", self.coordinator_states.len() as u64), ("", 0)];
-        StateSummary { role, is_highlighted: in_doubt, values }
+        summarize(role, self.participant_states.len(), ("coordinates", self.coordinator_states.len()))
     }
 
-    fn new(node: NodeId, _: u32, options: &Options) -> Node {
-        Node {
-            me: node,
-            journal: Journal::recovered(0),
-            tasks: SyncQueue::default(),
-            timers: TimerQueue::default(),
-            resource: ResourceManager::new(&options.common, options.concurrency),
-            participant_states: BTreeMap::new(),
-            unsent_no_votes: BTreeSet::new(),
-            unsynced_aborts: BTreeSet::new(),
-            heuristic_decisions: BTreeMap::new(),
-            peers_voted_yes: BTreeMap::new(),
-            coordinator_states: BTreeMap::new(),
-            decisions: BTreeMap::new(),
-            finished: FinishedTransactions::default(),
-            wounded_transactions: BTreeSet::new(),
-            client_table: ClientTable::default(),
-        }
+    fn new(_: NodeId, _: u32, options: &Options) -> Node {
+        let resource = ResourceManager::new(&options.common, options.concurrency);
+        Node { resource, client_table: ClientTable::new(options.retry), ..Node::default() }
     }
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
         let mut receivers: BTreeMap<TxId, Vec<NodeId>> = BTreeMap::new();
-        for record in records {
-            self.replay_record(record, &mut receivers);
-        }
+        records.iter().for_each(|record| self.replay_record(ctx, record, &mut receivers));
         ctx.fact(Fact::Restarted);
-        for (tx, commit) in &self.resource.outcomes {
-            ctx.fact(Fact::Recovered { tx: *tx, commit: *commit });
-        }
-        for tx in self.participant_states.keys() {
-            ctx.fact(Fact::Voted { tx: *tx, yes: true });
-        }
+        self.resource.report_recovered(ctx);
+        self.participant_states.keys().for_each(|&tx| ctx.fact(Fact::Voted { tx, yes: true }));
         self.resume_as_coordinator(ctx, receivers);
         self.resume_in_doubt(ctx);
     }
@@ -152,16 +109,13 @@ impl Actor for Node {
     fn timer(&mut self, ctx: Ctx<'_, '_>, _: Timer) {
         for timer in self.timers.take_due(ctx) {
             match timer {
-                TimerId::VoteTimeout(tx) => self.handle_vote_timeout(ctx, tx),
+                TimerId::CoordinatorTimeout(tx) => self.handle_vote_timeout(ctx, tx),
                 TimerId::ResendDecision(tx) => self.resend_decision(ctx, tx),
                 TimerId::DecisionTimeout(tx) => self.ask_for_decision(ctx, tx),
-                TimerId::LockTimeout(tx) => {
-                    if self.resource.store.stop_waiting(tx) {
-                        self.vote_no(ctx, tx, AbortReason::Conflict);
-                    }
-                }
+                TimerId::LockTimeout(tx) if self.resource.store.stop_waiting(tx) => self.vote_no(ctx, tx, AbortReason::Conflict),
                 TimerId::DecideHeuristically(tx) => self.decide_heuristically(ctx, tx),
                 TimerId::Retry(operation) => self.start_transaction(ctx, operation),
+                _ => {} // A lock timeout after the wait has ended. This protocol sets no other timers.
             }
         }
     }
@@ -175,15 +129,15 @@ impl Actor for Node {
             return;
         }
         let options = ctx.options();
-        let coordinator = options.common.coordinator(self.me, operation);
-        if coordinator == self.me {
+        let coordinator = options.common.coordinator(ctx.node(), operation);
+        if coordinator == ctx.node() {
             self.client_table.add(operation, transaction);
             return self.start_transaction(ctx, operation);
         }
         // With presumed commit, only a coordinator may start a transaction, because it treats an unknown transaction as
         // committed.
         let may_begin = options.form == Form::Central && options.presumption != Presumption::Commit && !options.has_work_phase();
-        match transaction.by_participant(options.common.participant_count).contains_key(&self.me) && may_begin {
+        match transaction.by_participant(options.common.participant_count).contains_key(&ctx.node()) && may_begin {
             true => self.start_as_participant(ctx, operation, transaction),
             false => ctx.redirect(operation, coordinator),
         }
@@ -205,7 +159,7 @@ impl CommitActor for Node {
         options.group_commit
     }
 
-    fn log(&mut self) -> (&mut Journal, &mut SyncQueue<Task>) {
+    fn journal_and_tasks(&mut self) -> (&mut Journal, &mut SyncQueue<Task>) {
         (&mut self.journal, &mut self.tasks)
     }
 
@@ -220,7 +174,7 @@ impl CommitActor for Node {
             }
             Task::AnnounceDecision { tx, commit } => self.announce_decision(ctx, tx, commit),
             Task::AcknowledgeDecision(tx) => self.send_or_handle(ctx, ctx.options().coordinator(tx), Message::Acknowledge(tx)),
-            Task::SendAbort(tx, to) => {
+            Task::SendAbort { to, tx } => {
                 self.unsynced_aborts.remove(&tx);
                 self.send_decision(ctx, to, tx, false);
             }
@@ -238,7 +192,7 @@ impl CommitActor for Node {
 
 impl Node {
     /// Replays a log record after a restart. Collects in `receivers` the participants that must learn each decision.
-    fn replay_record(&mut self, record: &Record, receivers: &mut BTreeMap<TxId, Vec<NodeId>>) {
+    fn replay_record(&mut self, ctx: Ctx<'_, '_>, record: &Record, receivers: &mut BTreeMap<TxId, Vec<NodeId>>) {
         match record {
             Record::Collecting(tx, participants) => _ = receivers.insert(*tx, participants.clone()),
             Record::Decision { tx, commit, receivers: participants } => {
@@ -247,7 +201,7 @@ impl Node {
             }
             Record::End(tx) => {
                 self.decisions.remove(tx);
-                self.remember_finished(*tx);
+                self.remember_finished(ctx, *tx);
                 receivers.remove(tx);
             }
             Record::Prepared(tx, work) => self.restore_prepared(*tx, (**work).clone()),

@@ -116,19 +116,16 @@ impl Options {
         let error = |field, message: &str| Err(OptionError { field, message: message.to_string() });
         let is_central = self.form == Form::Central;
         if self.read_only && (!is_central || self.concurrency == LockPolicy::Optimistic) {
-            return error(
-                "read-only",
-                "requires locking and the central form; set concurrency = \"wait-die\" and form = \"central\"",
-            );
+            let message = "requires locking and the central form; set concurrency = \"wait-die\" and form = \"central\"";
+            return error("read-only", message);
         }
         if !is_central && self.presumption != Presumption::Remember {
             return error("form", "only the central form has acknowledgements; set presumption = \"remember\"");
         }
         if !is_central && self.concurrency == LockPolicy::WoundWait {
-            return error(
-                "concurrency",
-                "wound-wait needs a central coordinator to abort the wounded transaction; set concurrency = \"wait-die\"",
-            );
+            let message =
+                "wound-wait needs a central coordinator to abort the wounded transaction; set concurrency = \"wait-die\"";
+            return error("concurrency", message);
         }
         self.common.is_failure_free &= !self.always_abort && self.concurrency != LockPolicy::WoundWait;
         Ok(())

@@ -1,11 +1,12 @@
 //! The participant of two-phase commit: takes locks, votes, and applies the decision. A transaction's *parts* are its accesses to
 //! keys, and its *origin* is the node that the client contacted.
 
+use super::forms::predecessor;
 use super::message::{Message, Record, Vote};
-use super::node::{Ctx, Node, Task, TimerId};
+use super::node::{Ctx, Node, Task};
 use super::options::{Form, Mistake, Presumption};
 use crate::commit::{
-    AbortReason, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, TxId, Value, Work, participant_of,
+    AbortReason, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Part, Reads, TimerId, TxId, Value, Work, participant_of,
 };
 use quorate_engine::NodeId;
 
@@ -53,9 +54,8 @@ impl Node {
     /// Replays a `Prepared` record after a restart. [`Node::resume_in_doubt`] reacquires the locks afterwards.
     pub(super) fn restore_prepared(&mut self, tx: TxId, work: Work) {
         self.resource.restore_prepared(tx);
-        let parts = work.parts.clone();
-        self.participant_states
-            .insert(tx, ParticipantState { parts, work, stage: Stage::Prepared, ..ParticipantState::default() });
+        let state = ParticipantState { parts: work.parts.clone(), work, stage: Stage::Prepared, ..ParticipantState::default() };
+        self.participant_states.insert(tx, state);
     }
 
     /// Handles `Work`: takes the locks and reads the values before the vote. With optimistic concurrency, it only reads.
@@ -99,8 +99,8 @@ impl Node {
             Some(Stage::Waiting | Stage::Preparing) => {}
             // The node no longer has the locks from the work phase, so it cannot vote yes.
             None if options.read_only => {
-                self.participant_states
-                    .insert(tx, ParticipantState { parts: work.parts.clone(), work, ..ParticipantState::default() });
+                let state = ParticipantState { parts: work.parts.clone(), work, ..ParticipantState::default() };
+                self.participant_states.insert(tx, state);
                 self.vote_no(ctx, tx, AbortReason::Conflict);
             }
             None => {
@@ -111,7 +111,7 @@ impl Node {
     }
 
     fn request_locks(&mut self, ctx: Ctx<'_, '_>, tx: TxId, state: ParticipantState) {
-        let (options, me) = (ctx.options(), self.me);
+        let (options, me) = (ctx.options(), ctx.node());
         let is_local = |part: &&Part| participant_of(part.key, options.common.participant_count) == me;
         let parts: Vec<Part> = state.work.parts.iter().filter(is_local).copied().collect();
         let outcome = self.resource.request_locks(tx, &parts);
@@ -155,10 +155,10 @@ impl Node {
         if !options.needs_decision(&state.parts) {
             let values = state.values_read.clone();
             self.drop_transaction(ctx, tx);
-            return self.send_vote(ctx, tx, Vote::ReadOnly(values));
+            return self.send_or_handle(ctx, options.coordinator(tx), Message::Vote(tx, Vote::ReadOnly(values)));
         }
         let work = Box::new(Work { parts: state.parts.clone(), ..state.work.clone() });
-        let is_last = options.form == Form::Linear && work.participants.last() == Some(&self.me);
+        let is_last = options.form == Form::Linear && work.participants.last() == Some(&ctx.node());
         self.journal.append(ctx, Record::Prepared(tx, work));
         if is_last {
             return self.log_linear_commit(ctx, tx);
@@ -172,9 +172,7 @@ impl Node {
     /// Called once the yes vote is durable. Sends it and starts waiting for the decision.
     pub(super) fn handle_prepared(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
-        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else {
-            return;
-        };
+        let Some(state) = self.participant_states.get_mut(&tx).filter(|state| state.stage == Stage::Preparing) else { return };
         state.stage = Stage::Prepared;
         ctx.add_cause(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
@@ -188,7 +186,7 @@ impl Node {
 
     /// Sends the yes vote, for the first time or again.
     fn send_yes(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
-        let (options, me) = (ctx.options(), self.me);
+        let (options, me) = (ctx.options(), ctx.node());
         let Some(state) = self.participant_states.get(&tx) else { return };
         let values = state.values_read.clone();
         match options.form {
@@ -208,24 +206,13 @@ impl Node {
                 reads.insert(me, values);
                 self.send_or_handle(ctx, next, Message::Prepare(tx, Box::new(work), reads));
             }
-            Form::Decentralised => self.send_vote(ctx, tx, Vote::Yes(values)),
-        }
-    }
-
-    /// Sends a vote to the coordinator and, in the decentralised form, to all participants.
-    fn send_vote(&mut self, ctx: Ctx<'_, '_>, tx: TxId, vote: Vote) {
-        let options = ctx.options();
-        let coordinator = options.coordinator(tx);
-        if options.form != Form::Decentralised {
-            return self.send_or_handle(ctx, coordinator, Message::Vote(tx, vote));
-        }
-        let state = self.participant_states.get(&tx);
-        let mut receivers = state.map_or_else(Vec::new, |state| state.work.participants.clone());
-        if !receivers.contains(&coordinator) {
-            receivers.push(coordinator);
-        }
-        for node in receivers {
-            self.send_or_handle(ctx, node, Message::Vote(tx, vote.clone()));
+            Form::Decentralised => {
+                let participants = state.work.participants.clone();
+                let separate_coordinator = Some(options.coordinator(tx)).filter(|node| !participants.contains(node));
+                for node in participants.into_iter().chain(separate_coordinator) {
+                    self.send_or_handle(ctx, node, Message::Vote(tx, Vote::Yes(values.clone())));
+                }
+            }
         }
     }
 
@@ -252,15 +239,15 @@ impl Node {
 
     /// Sends a no vote or, in the linear form, the abort that follows from it.
     pub(super) fn send_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, participants: &[NodeId], abort_reason: AbortReason) {
-        let (options, me) = (ctx.options(), self.me);
+        let (options, me) = (ctx.options(), ctx.node());
         let coordinator = options.coordinator(tx);
         match options.form {
             // This node started the transaction and has not sent `Begin`, so only the client needs to know.
             Form::Central if tx.origin == me && coordinator != me => self.client_table.refuse_aborted(ctx, tx),
             Form::Central => self.send_or_handle(ctx, coordinator, Message::Vote(tx, Vote::No(abort_reason))),
             Form::Linear => {
-                let decision = Decision::Abort(Some(abort_reason));
-                let previous = self.predecessor_in_chain(participants, coordinator);
+                let decision = Decision::abort(abort_reason);
+                let previous = predecessor(me, participants).unwrap_or(coordinator);
                 self.send_or_handle(ctx, previous, Message::Decision { tx, decision, is_recovery: false, reads: Reads::new() });
             }
             Form::Decentralised => {
@@ -277,9 +264,7 @@ impl Node {
         if self.participant_states.remove(&tx).is_some() {
             self.resource.allow_retry(tx);
         }
-        for timer in [TimerId::DecisionTimeout(tx), TimerId::DecideHeuristically(tx), TimerId::LockTimeout(tx)] {
-            self.timers.cancel(ctx, timer);
-        }
+        self.timers.cancel_participant_timers(ctx, tx);
         self.release_locks(ctx, tx);
     }
 
@@ -295,12 +280,12 @@ impl Node {
         if options.form != Form::Central {
             return self.handle_peer_decision(ctx, tx, decision, reads);
         }
-        let (commit, coordinator) = (decision == Decision::Commit, options.coordinator(tx));
-        if coordinator == self.me && from != self.me {
+        let (commit, coordinator) = (decision.is_commit(), options.coordinator(tx));
+        if coordinator == ctx.node() && from != ctx.node() {
             return self.adopt_known_decision(ctx, tx, commit);
         }
         self.apply_decision(ctx, tx, commit);
-        if tx.origin == self.me && coordinator == from && from != self.me {
+        if tx.origin == ctx.node() && coordinator == from && from != ctx.node() {
             match commit {
                 true => self.client_table.reply(ctx, tx.operation, &reads),
                 false => self.client_table.refuse_aborted(ctx, tx),
