@@ -275,7 +275,11 @@ impl Node {
         let Some(state) = self.coordinator_states.get(&tx) else { return };
         ctx.fact(Fact::Suspected(tx));
         if ctx.options().form == Form::Central {
-            return self.decide(ctx, tx, Decision::CONFLICT);
+            // Timers with the same deadline fire as a batch, so an earlier one may just have led to a decision.
+            if !matches!(state.stage, Stage::Deciding(_) | Stage::Announced { .. }) {
+                self.decide(ctx, tx, Decision::CONFLICT);
+            }
+            return;
         }
         for node in state.parts.keys().copied().collect::<Vec<NodeId>>() {
             self.send_or_handle(ctx, node, Message::Inquire(tx));
