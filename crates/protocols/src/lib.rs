@@ -10,6 +10,7 @@ pub mod election;
 pub mod epidemic;
 pub mod local;
 pub mod locks;
+mod measurements;
 pub mod order;
 pub mod patterns;
 pub mod replication;

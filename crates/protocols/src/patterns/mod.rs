@@ -3,6 +3,5 @@
 
 pub mod chatty;
 pub mod coordination;
-mod costs;
 pub mod sums;
 pub mod sync;

@@ -2,10 +2,7 @@
 
 use crate::harness::unsupported_message;
 use crate::history::intern_key;
-use crate::registry::ClientOperation;
-use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
-use quorate_derive::Wire;
-use quorate_harness::objects::Object;
+use quorate::prelude::*;
 use std::marker::PhantomData;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
@@ -35,12 +32,11 @@ impl<AddResult: 'static> Object for Sums<AddResult> {
 
     fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {
         Ok(match *operation {
-            ClientOperation::Update { key, amount } => match u32::try_from(amount) {
-                Ok(amount) => Request::Add { key, amount },
-                Err(_) => {
-                    return Err(format!("the counters only grow, so an amount must be between 0 and {}, not {amount}", u32::MAX));
-                }
-            },
+            ClientOperation::Update { key, amount } => {
+                let out_of_range =
+                    |_| format!("the counters only grow, so an amount must be between 0 and {}, not {amount}", u32::MAX);
+                Request::Add { key, amount: u32::try_from(amount).map_err(out_of_range)? }
+            }
             ClientOperation::Read { key } => Request::Read(key),
             _ => return Err(unsupported_message(operation)),
         })

@@ -6,8 +6,8 @@ use super::monitor::Fact;
 use super::node::{Ctx, WORKER};
 use super::options::{Mistake, Mode};
 use crate::patterns::sums::Response;
-use quorate_engine::{OpId, SharedContent};
-use std::collections::BTreeMap;
+use quorate::prelude::*;
+use quorate_engine::SharedContent;
 use std::collections::btree_map::Entry;
 use std::mem::take;
 
@@ -40,18 +40,26 @@ struct SentStep {
     was_sent_recently: bool,
 }
 
+/// Whether a message is sent for the first time.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Attempt {
+    First,
+    Retry,
+}
+
 impl Job {
     fn item(&self, id: ItemId) -> Item {
         Item { id, key: self.key, amount: self.amount }
     }
 
-    /// Builds the message that carries all items of this job.
-    fn batch_message(&self, operation: OpId, item_count: u32, is_retry: bool) -> Message {
-        let items = (0..item_count).map(|index| self.item(ItemId { job: operation, index })).collect();
-        Message::Batch { items: SharedContent::new(items), is_retry }
+    /// Sends all items of this job in one message.
+    fn send_batch(&self, ctx: &mut Ctx<'_>, job: OpId, attempt: Attempt) {
+        let items = (0..ctx.options().items_per_job).map(|index| self.item(ItemId { job, index })).collect();
+        ctx.send(WORKER, Message::Batch { items: SharedContent::new(items), is_retry: attempt == Attempt::Retry });
     }
 
-    fn send_step(&mut self, ctx: &mut Ctx<'_>, id: ItemId, step: Step, is_retry: bool) {
+    fn send_step(&mut self, ctx: &mut Ctx<'_>, id: ItemId, step: Step, attempt: Attempt) {
+        let is_retry = attempt == Attempt::Retry;
         self.step_by_item.insert(id.index, SentStep { step, was_sent_recently: !is_retry });
         let message = match step {
             Step::SendItem => Message::Item { item: self.item(id), is_retry },
@@ -67,7 +75,7 @@ impl Job {
         while self.next_item_index < options.items_per_job && (self.step_by_item.len() as u32) < in_progress_max {
             let id = ItemId { job, index: self.next_item_index };
             self.next_item_index += 1;
-            self.send_step(ctx, id, Step::Process, false);
+            self.send_step(ctx, id, Step::Process, Attempt::First);
         }
         self.step_by_item.is_empty()
     }
@@ -80,7 +88,7 @@ impl Coordinator {
             let job =
                 entry.insert(Job { key, amount, next_item_index: 0, step_by_item: BTreeMap::new(), was_sent_recently: true });
             match ctx.options().mode {
-                Mode::Batch => ctx.send(WORKER, job.batch_message(operation, ctx.options().items_per_job, false)),
+                Mode::Batch => job.send_batch(ctx, operation, Attempt::First),
                 Mode::Chatty | Mode::Pipelined => _ = job.start_items(ctx, operation),
             }
         }
@@ -99,7 +107,7 @@ impl Coordinator {
         let Some(job) = self.jobs.get_mut(&id.job) else { return };
         let Some(sent) = job.step_by_item.get(&id.index).filter(|sent| sent.step.expected_reply() == step) else { return };
         match sent.step.next_request() {
-            Some(next_step) => job.send_step(ctx, id, next_step, false),
+            Some(next_step) => job.send_step(ctx, id, next_step, Attempt::First),
             None => self.finish_item(ctx, id),
         }
     }
@@ -125,7 +133,7 @@ impl Coordinator {
     pub(super) fn handle_unknown_item(&mut self, ctx: &mut Ctx<'_>, id: ItemId) {
         let Some(job) = self.jobs.get_mut(&id.job) else { return };
         if job.step_by_item.contains_key(&id.index) {
-            job.send_step(ctx, id, Step::Process, true);
+            job.send_step(ctx, id, Step::Process, Attempt::Retry);
         }
     }
 
@@ -139,9 +147,9 @@ impl Coordinator {
             if options.mode == Mode::Batch && !take(&mut job.was_sent_recently) {
                 unanswered_batches.push(*operation);
             }
-            for (index, sent) in &mut job.step_by_item {
+            for (&index, sent) in &mut job.step_by_item {
                 if !take(&mut sent.was_sent_recently) {
-                    unanswered_items.push(ItemId { job: *operation, index: *index });
+                    unanswered_items.push(ItemId { job: *operation, index });
                 }
             }
         }
@@ -150,15 +158,14 @@ impl Coordinator {
             if treats_timeout_as_done {
                 self.finish_job(ctx, operation);
             } else {
-                ctx.send(WORKER, self.jobs[&operation].batch_message(operation, options.items_per_job, true));
+                self.jobs[&operation].send_batch(ctx, operation, Attempt::Retry);
             }
         }
         for id in unanswered_items {
             if treats_timeout_as_done {
                 self.finish_item(ctx, id);
             } else if let Some(job) = self.jobs.get_mut(&id.job) {
-                let step = job.step_by_item[&id.index].step;
-                job.send_step(ctx, id, step, true);
+                job.send_step(ctx, id, job.step_by_item[&id.index].step, Attempt::Retry);
             }
         }
         self.set_timer_if_needed(ctx);

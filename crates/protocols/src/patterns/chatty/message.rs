@@ -1,8 +1,8 @@
 //! The messages of the chatty protocol, in which a coordinator sends the items of a job to a worker. An [`Item`] also serves as
 //! the worker's log record.
 
-use quorate_derive::{Timer, Wire};
-use quorate_engine::{MessageKind, MessagePurpose, OpId, SharedContent, Sink, Wire};
+use quorate::prelude::*;
+use quorate_engine::SharedContent;
 
 /// Identifies an item across retries, so that the worker can deduplicate.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]

@@ -17,13 +17,10 @@ mod report;
 pub mod worker;
 
 use super::sums::{Request, Sums};
-use crate::harness::RunView;
-use crate::history::HistoryAdapter;
-use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use monitor::{FINISHED_IMPLIES_PROCESSED, PROCESSED_ONCE};
 use node::Node;
 use options::Options;
-use quorate_harness::declaration::Declaration;
+use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::erased::<ChattyWorker>();
 

@@ -1,12 +1,9 @@
-//! The facts (events reported for checking) of the worker and the coordinators, and a monitor that checks that each item of a job
-//! is processed exactly once.
+//! The facts of the worker and the coordinators, and a monitor that checks that each item of a job is processed exactly once.
 
 use super::message::ItemId;
 use super::node::Node;
 use super::options::Options;
-use quorate_derive::Fact;
-use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
-use std::collections::BTreeMap;
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {

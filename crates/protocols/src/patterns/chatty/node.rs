@@ -7,8 +7,8 @@ use super::monitor::{ExactlyOnceMonitor, Fact};
 use super::options::Options;
 use super::worker::Worker;
 use crate::patterns::sums::{Request, Response};
+use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId};
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 
@@ -34,12 +34,7 @@ impl Actor for Node {
     type Monitor = ExactlyOnceMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: if self.is_worker { "worker" } else { "coordinator" },
-            is_highlighted: false,
-            // This protocol shows no (label, value) pairs in traces.
-            values: [("", 0); 3],
-        }
+        StateSummary { role: if self.is_worker { "worker" } else { "coordinator" }, ..StateSummary::default() }
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> Node {

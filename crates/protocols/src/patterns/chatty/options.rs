@@ -1,8 +1,7 @@
 //! Options: the number of items per job, and how they are sent.
 
 use super::monitor::{FINISHED_IMPLIES_PROCESSED, PROCESSED_ONCE};
-use quorate_derive::{Choice, Options, Variant};
-use quorate_engine::time::Nanos;
+use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {

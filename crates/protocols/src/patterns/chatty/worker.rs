@@ -6,8 +6,8 @@ use super::monitor::Fact;
 use super::node::{Ctx, WORKER};
 use super::options::Mistake;
 use crate::replication::journal::{Journal, SyncQueue};
-use quorate_engine::{NodeId, OpId, Update, Wire};
-use std::collections::{BTreeMap, VecDeque};
+use quorate::prelude::*;
+use std::collections::VecDeque;
 
 /// Worker state. Only node 0 uses it.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -60,7 +60,6 @@ impl Worker {
         self.sums.get(&key).copied().unwrap_or(0)
     }
 
-    /// Recomputes the digest from scratch.
     pub(super) fn recompute_digest(&self) -> u64 {
         self.durable_results.iter().fold(0, extend_digest)
     }

@@ -2,8 +2,7 @@
 //! A *holder* is a node that has the update on disk.
 
 use super::node_bit_set::NodeBitSet;
-use quorate_derive::{Message, Timer, Wire};
-use quorate_engine::OpId;
+use quorate::prelude::*;
 
 /// An update, which adds `amount` to the counter at `key`. The client's operation id identifies the update at all nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
@@ -43,12 +42,8 @@ impl Message {
     /// Returns a copy in which an update's amount is 1 to 1024 too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = self.clone();
-        match &mut corrupted {
-            Message::Update { update, .. } | Message::Rumor(update, _) => {
-                update.amount = update.amount.wrapping_add(1 + (choice % 1024) as u32);
-            }
-            Message::Ack { .. } => return None,
-        }
+        let (Message::Update { update, .. } | Message::Rumor(update, _)) = &mut corrupted else { return None };
+        update.amount = update.amount.wrapping_add(1 + (choice % 1024) as u32);
         Some(corrupted)
     }
 }

@@ -25,12 +25,10 @@ pub mod tree;
 mod update_state;
 
 use super::sums::Sums;
-use crate::harness::RunView;
-use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use monitor::NO_FALSE_ACKNOWLEDGEMENT;
 use node::Node;
 use options::Options;
-use quorate_harness::declaration::Declaration;
+use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::erased::<CoordinationPattern>();
 

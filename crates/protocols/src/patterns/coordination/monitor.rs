@@ -1,12 +1,10 @@
-//! The facts (events reported for checking) of the coordination patterns, and a monitor that checks every acknowledgement against
-//! what nodes have actually stored. A *holder* is a node that has an update on disk.
+//! The facts of the coordination patterns, and a monitor that checks every acknowledgement against what nodes have actually
+//! stored. A *holder* is a node that has an update on disk.
 
 use super::node::Node;
 use super::node_bit_set::NodeBitSet;
 use super::options::Options;
-use quorate_derive::Fact;
-use quorate_engine::{Monitor, NodeId, OpId, PropertyViolation};
-use std::collections::BTreeMap;
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
@@ -33,21 +31,14 @@ pub struct AckMonitor {
 }
 
 impl AckMonitor {
-    pub(super) fn durable_holders(&self, operation: OpId) -> Option<&NodeBitSet> {
-        self.holders_by_update.get(&operation)
-    }
-
     /// Checks that every node in `claimed` has had the update on disk. `verb` describes the claim in the violation message.
     fn check_claim(&self, node: NodeId, operation: OpId, claimed: &NodeBitSet, verb: &str) -> Result<(), PropertyViolation> {
-        let is_valid = self.durable_holders(operation).is_some_and(|holders| holders.is_superset(claimed));
-        if is_valid || claimed.is_empty() {
+        let holders = self.holders_by_update.get(&operation);
+        if claimed.is_empty() || holders.is_some_and(|holders| holders.is_superset(claimed)) {
             return Ok(());
         }
-        let false_holders: Vec<String> = claimed
-            .iter()
-            .filter(|other| !self.durable_holders(operation).is_some_and(|holders| holders.contains(*other)))
-            .map(|other| other.to_string())
-            .collect();
+        let lacks_update = |other: &NodeId| holders.is_none_or(|holders| !holders.contains(*other));
+        let false_holders: Vec<String> = claimed.iter().filter(lacks_update).map(|other| other.to_string()).collect();
         let evidence =
             format!("{node} {verb} that these nodes have update {}, but they do not: {}", operation.0, false_holders.join(", "));
         Err(PropertyViolation { property: NO_FALSE_ACKNOWLEDGEMENT, evidence })

@@ -8,9 +8,8 @@ use super::options::{Mistake, Options, Pattern};
 use super::update_state::UpdateState;
 use crate::patterns::sums::{Request, Response};
 use crate::replication::journal::{Journal, SyncQueue};
+use quorate::prelude::*;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, Update, Wire};
-use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 
@@ -37,7 +36,6 @@ enum Source {
 }
 
 impl Node {
-    /// The updates on this node's disk.
     pub fn durable_updates(&self) -> impl Iterator<Item = &CounterUpdate> {
         self.updates.values().filter(|state| state.is_durable).map(|state| &state.update)
     }
@@ -58,7 +56,6 @@ impl Node {
         self.updates.get_mut(&update.operation).expect("the update was just inserted")
     }
 
-    /// Applies an update that has become durable.
     fn apply_durable_update(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         let state = self.updates.get_mut(&operation).expect("every logged update has a state");
         state.is_durable = true;
@@ -207,8 +204,7 @@ impl Actor for Node {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Tick) {
         self.is_timer_set = false;
-        let unfinished: Vec<OpId> = self.unfinished.iter().copied().collect();
-        for operation in unfinished {
+        for operation in self.unfinished.clone() {
             self.updates.get_mut(&operation).expect("every unfinished update has a state").handle_timer(ctx);
             self.schedule_if_unfinished(ctx, operation);
         }

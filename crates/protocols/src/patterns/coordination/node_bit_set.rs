@@ -1,8 +1,8 @@
 //! A compact set of nodes, stored as a bitmask.
 
-use quorate_engine::{NodeId, Sink, Wire};
+use quorate::prelude::*;
 
-#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct NodeBitSet {
     /// Node `i` is bit `i % 64` of word `i / 64`. Invariant: the last word is nonzero, so that equal sets have equal
     /// representations.
@@ -11,16 +11,11 @@ pub struct NodeBitSet {
 
 impl NodeBitSet {
     pub fn singleton(node: NodeId) -> NodeBitSet {
-        let mut nodes = NodeBitSet::default();
-        nodes.insert(node);
-        nodes
+        NodeBitSet::from_iter([node])
     }
 
-    /// The nodes `start..end`.
     pub fn range(start: u32, end: u32) -> NodeBitSet {
-        let mut range = NodeBitSet::default();
-        (start..end).for_each(|node| _ = range.insert(NodeId(node)));
-        range
+        (start..end).map(NodeId).collect()
     }
 
     /// Adds a node. Returns whether it was newly added.
@@ -60,7 +55,6 @@ impl NodeBitSet {
         self.words.get(node.index() / 64).is_some_and(|word| word >> (node.0 % 64) & 1 == 1)
     }
 
-    /// Whether this set contains all nodes of `other`.
     pub fn is_superset(&self, other: &NodeBitSet) -> bool {
         other.words.len() <= self.words.len()
             && other.words.iter().zip(&self.words).all(|(other_word, own_word)| other_word & !own_word == 0)
@@ -80,9 +74,11 @@ impl NodeBitSet {
     }
 }
 
-impl Wire for NodeBitSet {
-    fn encode(&self, sink: &mut impl Sink) {
-        self.words.encode(sink);
+impl FromIterator<NodeId> for NodeBitSet {
+    fn from_iter<Nodes: IntoIterator<Item = NodeId>>(nodes: Nodes) -> NodeBitSet {
+        let mut set = NodeBitSet::default();
+        nodes.into_iter().for_each(|node| _ = set.insert(node));
+        set
     }
 }
 
@@ -94,10 +90,8 @@ mod tests {
     fn nodes_can_be_added_removed_and_compared() {
         let mut nodes = NodeBitSet::range(60, 70);
         assert!(!nodes.insert(NodeId(63)) && nodes.insert(NodeId(2)));
-        assert_eq!(
-            (nodes.count(), nodes.contains(NodeId(2)), nodes.contains(NodeId(3)), nodes.contains(NodeId(500))),
-            (11, true, false, false)
-        );
+        assert_eq!(nodes.count(), 11);
+        assert!(nodes.contains(NodeId(2)) && !nodes.contains(NodeId(3)) && !nodes.contains(NodeId(500)));
         assert!(nodes.is_superset(&NodeBitSet::singleton(NodeId(69))) && !nodes.is_superset(&NodeBitSet::range(60, 71)));
         assert!(nodes.insert_all(&NodeBitSet::singleton(NodeId(200))) && !nodes.insert_all(&NodeBitSet::singleton(NodeId(200))));
         nodes.remove(NodeId(200));

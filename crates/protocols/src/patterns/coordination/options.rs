@@ -1,10 +1,9 @@
-//! Options of the coordination patterns, and their planted mistakes (deliberate bugs that the checks must find).
+//! Options of the coordination patterns, and their planted mistakes.
 
 use super::monitor::NO_FALSE_ACKNOWLEDGEMENT;
 use super::tree::Tree;
 use crate::harness::CONVERGES;
-use quorate_derive::{Choice, Options, Variant};
-use quorate_engine::time::Nanos;
+use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {

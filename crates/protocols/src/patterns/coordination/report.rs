@@ -8,16 +8,13 @@ use super::{
     BUSIEST_NODE_LOAD, MESSAGES_PER_UPDATE, REACHED_SHARE, RETRIES_PER_UPDATE, TIME_UNTIL_CONFIRMED, TIME_UNTIL_SPREAD,
     UNCONFIRMED_NODES,
 };
-use crate::harness::{CONVERGES, RunView};
-use crate::patterns::costs::{count_sent, metrics_as_json, sent_counts_as_json};
+use crate::harness::CONVERGES;
+use crate::measurements::{count_sent, mean, metrics_as_json, ratio, sent_counts_as_json, with_value};
 use crate::patterns::sums::{Request, Response};
-use crate::registry::{Check, Report};
-use quorate_check::Verdict;
+use quorate::prelude::*;
 use quorate_engine::outcome::OperationOutcome;
 use quorate_engine::time::seconds;
-use quorate_engine::{MessagePurpose, NodeId, OpId, Time};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of updates listed in the report's JSON details.
 const UPDATES_SHOWN_MAX: usize = 10;
@@ -39,6 +36,12 @@ struct UpdateTimeline {
     reported_holder_count: Option<u32>,
 }
 
+impl UpdateTimeline {
+    fn seconds_until(&self, end: Option<Time>) -> Option<f64> {
+        Some(seconds(end?.0.saturating_sub(self.requested_at.0)))
+    }
+}
+
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     match run.options.non_convergence_reason() {
         Some(reason) => report.checks.push(Check { name: CONVERGES.name, verdict: Verdict::NotJudged(reason.to_string()) }),
@@ -49,24 +52,18 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let live_count = run.live().count();
     let ledger = &report.outcome.ledger;
     let (_, busiest_traffic) = report.outcome.busiest;
-    let mut metrics = Vec::new();
-    if !timelines.is_empty() {
-        let update_count = timelines.len() as f64;
-        metrics.push((MESSAGES_PER_UPDATE, count_sent(ledger, MessagePurpose::Protocol) / update_count));
-        metrics.push((RETRIES_PER_UPDATE, count_sent(ledger, MessagePurpose::Retry) / update_count));
-        metrics.push((BUSIEST_NODE_LOAD, (f64::from(busiest_traffic.sent) + f64::from(busiest_traffic.received)) / update_count));
-    }
-    let seconds_until =
-        |end: Option<Time>, timeline: &UpdateTimeline| Some(seconds(end?.0.saturating_sub(timeline.requested_at.0)));
+    let per_update = |amount: u64| ratio(amount, timelines.len() as u64);
     let mean_of = |value: &dyn Fn(&UpdateTimeline) -> Option<f64>| mean(timelines.iter().filter_map(value));
     let share_of_live_nodes = |timeline: &UpdateTimeline| 1.0 - timeline.nodes_without_update.len() as f64 / live_count as f64;
-    let means = [
-        (TIME_UNTIL_SPREAD, mean_of(&|timeline| seconds_until(timeline.fully_spread_at, timeline))),
-        (TIME_UNTIL_CONFIRMED, mean_of(&|timeline| seconds_until(timeline.confirmed_at, timeline))),
+    let metrics = with_value([
+        (MESSAGES_PER_UPDATE, per_update(count_sent(ledger, MessagePurpose::Protocol))),
+        (RETRIES_PER_UPDATE, per_update(count_sent(ledger, MessagePurpose::Retry))),
+        (BUSIEST_NODE_LOAD, per_update(u64::from(busiest_traffic.sent) + u64::from(busiest_traffic.received))),
+        (TIME_UNTIL_SPREAD, mean_of(&|timeline| timeline.seconds_until(timeline.fully_spread_at))),
+        (TIME_UNTIL_CONFIRMED, mean_of(&|timeline| timeline.seconds_until(timeline.confirmed_at))),
         (REACHED_SHARE, mean_of(&|timeline| (live_count > 0).then(|| share_of_live_nodes(timeline)))),
         (UNCONFIRMED_NODES, mean_of(&|timeline| Some(f64::from(node_count - timeline.reported_holder_count?)))),
-    ];
-    metrics.extend(means.into_iter().filter_map(|(name, mean)| Some((name, mean?))));
+    ]);
     report.evidence = run.with_evidence(|| {
         json!({
             "pattern": run.options.pattern.name(),
@@ -126,18 +123,10 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
             fully_spread_at: receive_times.filter(|_| nodes_without_update.is_empty()).and_then(|times| times.into_iter().max()),
             nodes_without_update,
             confirmed_at: confirmation_times.get(&(operation, outcome.to)).copied(),
-            reported_holder_count: match response {
-                Some(Response::Added(holder_count)) => Some(*holder_count),
-                _ => None,
-            },
+            reported_holder_count: if let Some(Response::Added(count)) = response { Some(*count) } else { None },
         })
     };
     exchanges.filter_map(to_timeline).collect()
-}
-
-fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
-    let (sum, count) = values.fold((0.0, 0u32), |(sum, count), value| (sum + value, count + 1));
-    (count > 0).then(|| sum / f64::from(count))
 }
 
 /// The number of messages per update when none is lost. `None` for gossip, whose count is random.
@@ -152,12 +141,11 @@ fn expected_message_count(options: &Options, node_count: u32) -> Option<u64> {
 }
 
 fn describe_update(timeline: &UpdateTimeline) -> Value {
-    let seconds_after_request = |time: Option<Time>| time.map(|time| seconds(time.0.saturating_sub(timeline.requested_at.0)));
     json!({
         "update": timeline.operation.0,
         "asked_of": timeline.contacted.to_string(),
-        "all_have_after_sec": seconds_after_request(timeline.fully_spread_at),
-        "known_after_sec": seconds_after_request(timeline.confirmed_at),
+        "all_have_after_sec": timeline.seconds_until(timeline.fully_spread_at),
+        "known_after_sec": timeline.seconds_until(timeline.confirmed_at),
         "client_was_told_of": timeline.reported_holder_count,
         "never_reached": timeline.nodes_without_update,
     })

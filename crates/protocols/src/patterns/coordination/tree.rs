@@ -48,10 +48,7 @@ impl Tree {
             return self.subtree(neighbour);
         }
         let own_subtree = self.subtree(node);
-        let mut outside_subtree = NodeBitSet::default();
-        let all_nodes = (0..self.node_count).map(NodeId);
-        all_nodes.filter(|other| !own_subtree.contains(*other)).for_each(|other| _ = outside_subtree.insert(other));
-        outside_subtree
+        (0..self.node_count).map(NodeId).filter(|other| !own_subtree.contains(*other)).collect()
     }
 }
 

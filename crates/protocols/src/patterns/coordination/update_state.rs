@@ -71,12 +71,11 @@ impl UpdateState {
         self.has_waiting_client || self.is_from_client && !self.is_held_by_all
     }
 
-    /// Records that these nodes have the update.
     pub(super) fn add_holders(&mut self, ctx: &mut Ctx<'_>, holders: &NodeBitSet) {
         if self.holders.insert_all(holders) {
             ctx.fact(Fact::CountedHolders(self.update.operation, holders.clone()));
         } else if ctx.options().mistake == Some(Mistake::CountsAcks)
-            // This deliberate bug credits a duplicate acknowledgement to some other node.
+            // Credit a duplicate acknowledgement to some other node.
             && let Some(other) = (0..ctx.nodes()).map(NodeId).find(|other| !self.holders.contains(*other))
         {
             self.holders.insert(other);
@@ -126,8 +125,7 @@ impl UpdateState {
     /// Acknowledges the update to each waiting neighbour once every node on this side of the edge has it.
     fn send_due_acks(&mut self, ctx: &mut Ctx<'_>, tree: Tree) {
         let (me, options) = (ctx.node(), ctx.options());
-        let waiting_neighbours: Vec<NodeId> = self.neighbours_owed_ack.iter().collect();
-        for neighbour in waiting_neighbours {
+        for neighbour in self.neighbours_owed_ack.clone().iter() {
             let nodes_on_own_side = tree.reachable_via(neighbour, me);
             let mut holders = self.holders.clone();
             if options.mistake == Some(Mistake::AcksBeforeSubtree) {
@@ -166,11 +164,11 @@ impl UpdateState {
             let unacked_peers = self.sent_to.iter().filter(lacks_ack);
             unacked_peers.for_each(|node| ctx.send(node, Message::Update { update: self.update, is_retry: true }));
         }
-        if self.has_waiting_client
-            && u64::from(self.ticks_since_request) > options.reply_timeout.div_ceil(options.timer_interval())
-        {
-            let all_nodes = (options.mistake == Some(Mistake::CountsSilentNodes)).then(|| NodeBitSet::range(0, ctx.nodes()));
-            self.reply_to_client(ctx, all_nodes.unwrap_or_else(|| self.holders.clone()));
+        let ticks_max = options.reply_timeout.div_ceil(options.timer_interval());
+        if self.has_waiting_client && u64::from(self.ticks_since_request) > ticks_max {
+            let counts_silent_nodes = options.mistake == Some(Mistake::CountsSilentNodes);
+            let holders = if counts_silent_nodes { NodeBitSet::range(0, ctx.nodes()) } else { self.holders.clone() };
+            self.reply_to_client(ctx, holders);
         }
     }
 

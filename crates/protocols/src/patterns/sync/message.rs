@@ -3,8 +3,8 @@
 
 use crate::epidemic::newest::{Entry, Timestamp};
 use crate::sorted::Sorted;
-use quorate_derive::{Message, Timer, Wire};
-use quorate_engine::{OpId, SharedContent};
+use quorate::prelude::*;
+use quorate_engine::SharedContent;
 
 /// All registers of a node, by key.
 pub type State = Sorted<u32, Entry>;

@@ -23,12 +23,10 @@ pub mod options;
 mod report;
 
 use crate::epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
-use crate::harness::RunView;
 use crate::registers::Register;
-use crate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use node::Node;
 use options::{AnnounceTo, Options};
-use quorate_harness::declaration::Declaration;
+use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::erased::<StateSync>();
 

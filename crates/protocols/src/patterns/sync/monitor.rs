@@ -1,10 +1,9 @@
-//! The facts (events reported for checking) about each node's registers, and their translation for the [`LatestEntries`] monitor.
+//! The facts about each node's registers, and their translation for the [`LatestEntries`] monitor.
 
 use super::node::Node;
 use super::options::Options;
 use crate::epidemic::newest::{Entry, LatestEntries, NEWEST_WINS, NO_FORGETTING};
-use quorate_derive::Fact;
-use quorate_engine::{Monitor, NodeId, PropertyViolation};
+use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {

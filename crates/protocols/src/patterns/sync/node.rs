@@ -7,13 +7,14 @@ use super::options::{AnnounceTo, Mistake, OnUpdate, Options};
 use crate::epidemic::newest::{self, Entry, LatestEntries, Timestamp};
 use crate::patterns::coordination::tree::Tree;
 use crate::registers::{Request, Response};
+use quorate::prelude::*;
+use quorate_engine::SharedContent;
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, SharedContent, Update, Wire};
 use std::collections::VecDeque;
 
 type Ctx<'a> = Context<'a, Node>;
 
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Node {
     /// The newest durable entry of each register.
     registers: State,
@@ -37,13 +38,12 @@ struct PendingEntry {
     should_forward: bool,
 }
 
-/// How to treat entries received from a peer.
-#[derive(Clone, Copy)]
-struct ReceivePolicy {
-    /// Whether to propagate new entries like updates.
-    should_forward: bool,
-    /// Whether older entries replace newer ones (a deliberate bug).
-    overwrites_newer: bool,
+/// The kind of message in which entries arrived from a peer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Carrier {
+    State,
+    Delta,
+    Repair,
 }
 
 impl Node {
@@ -54,9 +54,8 @@ impl Node {
 
     /// The newest entry of a register, durable or not.
     fn newest_entry(&self, key: u32) -> Option<&Entry> {
-        let pending =
-            self.pending_entries.iter().rev().map(|pending_entry| &pending_entry.record.entry).find(|entry| entry.key == key);
-        pending.or_else(|| self.registers.get(key))
+        let mut pending = self.pending_entries.iter().map(|pending| &pending.record.entry);
+        pending.rfind(|entry| entry.key == key).or_else(|| self.registers.get(key))
     }
 
     /// The highest logical timestamp of any entry, durable or not.
@@ -92,8 +91,8 @@ impl Node {
             if let Some(operation) = operation {
                 ctx.reply(operation, Response::Done);
             }
-            has_update_to_forward |= pending_entry.should_forward;
             if pending_entry.should_forward {
+                has_update_to_forward = true;
                 self.forward_delta(ctx, entry, pending_entry.from);
             }
         }
@@ -112,9 +111,8 @@ impl Node {
     fn forward_delta(&self, ctx: &mut Ctx<'_>, entry: Entry, from: Option<NodeId>) {
         let (me, options) = (ctx.node(), ctx.options());
         match options.on_update {
-            OnUpdate::Nothing | OnUpdate::FullState => {}
             OnUpdate::Delta if from.is_none() => ctx.broadcast(Message::Delta(entry)),
-            OnUpdate::Delta => {}
+            OnUpdate::Nothing | OnUpdate::FullState | OnUpdate::Delta => {}
             OnUpdate::Tree => {
                 let tree = Tree { node_count: ctx.nodes(), branching: options.branching };
                 let receivers = tree.neighbours(me).filter(|neighbour| Some(*neighbour) != from);
@@ -124,21 +122,15 @@ impl Node {
     }
 
     /// Logs each of a peer's entries that is newer than the local entry for its key.
-    fn log_newer_entries<'a>(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        from: NodeId,
-        entries: impl Iterator<Item = &'a Entry>,
-        policy: ReceivePolicy,
-    ) {
+    fn log_newer<'a>(&mut self, ctx: &mut Ctx<'_>, from: NodeId, entries: impl Iterator<Item = &'a Entry>, carrier: Carrier) {
+        let overwrites_newer = carrier == Carrier::Delta && ctx.options().mistake == Some(Mistake::DeltaOverwritesNewer);
         let pending_count_before = self.pending_entries.len();
         for entry in entries {
-            let must_log = self.newest_entry(entry.key).is_none_or(|local| {
-                local.timestamp() < entry.timestamp() || policy.overwrites_newer && local.update != entry.update
-            });
-            if must_log {
+            let replaces =
+                |local: &Entry| local.timestamp() < entry.timestamp() || overwrites_newer && local.update != entry.update;
+            if self.newest_entry(entry.key).is_none_or(replaces) {
                 let record = Record { entry: *entry, operation: None };
-                self.append_entry(ctx, PendingEntry { record, from: Some(from), should_forward: policy.should_forward });
+                self.append_entry(ctx, PendingEntry { record, from: Some(from), should_forward: carrier != Carrier::Repair });
             } else if let Some(stored) = self.registers.get(entry.key).filter(|stored| stored.timestamp() > entry.timestamp()) {
                 // Tell the simulator that a newer entry has replaced this one.
                 ctx.report_superseded(entry.update, stored.update);
@@ -194,14 +186,7 @@ impl Actor for Node {
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
-        let registers = State::default();
-        Node {
-            digest: registers.wire_digest(),
-            registers,
-            pending_entries: VecDeque::new(),
-            durable_record_count: 0,
-            own_write_count: 0,
-        }
+        Node { digest: State::default().wire_digest(), ..Node::default() }
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
@@ -225,14 +210,8 @@ impl Actor for Node {
         match message {
             // Fast path: nearly all of the n(n-1) full states contain nothing new.
             Message::State(state) if state.digest() == self.digest => {}
-            Message::State(state) => {
-                let policy = ReceivePolicy { should_forward: true, overwrites_newer: false };
-                self.log_newer_entries(ctx, from, state.iter().map(|(_, entry)| entry), policy);
-            }
-            Message::Delta(entry) => {
-                let overwrites_newer = ctx.options().mistake == Some(Mistake::DeltaOverwritesNewer);
-                self.log_newer_entries(ctx, from, [&entry].into_iter(), ReceivePolicy { should_forward: true, overwrites_newer });
-            }
+            Message::State(state) => self.log_newer(ctx, from, state.iter().map(|(_, entry)| entry), Carrier::State),
+            Message::Delta(entry) => self.log_newer(ctx, from, [&entry].into_iter(), Carrier::Delta),
             Message::Version { digest, .. } => {
                 if digest != self.digest && ctx.options().mistake != Some(Mistake::NoRepair) {
                     let timestamps = self.entries().map(|entry| (entry.key, entry.timestamp())).collect();
@@ -241,8 +220,7 @@ impl Actor for Node {
             }
             Message::Compare(peer_timestamps) => self.handle_compare(ctx, from, &peer_timestamps),
             Message::Repair { entries, requested_keys } => {
-                let policy = ReceivePolicy { should_forward: false, overwrites_newer: false };
-                self.log_newer_entries(ctx, from, entries.iter(), policy);
+                self.log_newer(ctx, from, entries.iter(), Carrier::Repair);
                 let entries: Vec<Entry> = requested_keys.iter().filter_map(|key| self.registers.get(*key).copied()).collect();
                 if !entries.is_empty() {
                     ctx.send(from, Message::Repair { entries: SharedContent::new(entries), requested_keys: Vec::new() });
@@ -256,7 +234,7 @@ impl Actor for Node {
         ctx.set_timer(AnnounceVersion, ctx.options().announce_interval);
     }
 
-    fn request(&mut self, ctx: &mut Ctx<'_>, operation: quorate_engine::OpId, request: Request) {
+    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
         match request {
             Request::Read(key) => ctx.reply(operation, Response::Value(self.registers.get(key).map(|entry| entry.value))),
             Request::Write(key, value) => {

@@ -2,8 +2,7 @@
 
 use crate::epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
 use crate::harness::CONVERGES;
-use quorate_derive::{Choice, Options, Variant};
-use quorate_engine::time::Nanos;
+use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {

@@ -1,0 +1,33 @@
+//! Helpers for the metrics and evidence of reports. The [`Ledger`] counts a run's messages by kind.
+
+use quorate_engine::MessagePurpose;
+use quorate_engine::ledger::Ledger;
+use serde_json::{Map, Value, json};
+
+pub(crate) fn count_sent(ledger: &Ledger, purpose: MessagePurpose) -> u64 {
+    ledger.by_kind().filter(|(kind, _)| kind.purpose == purpose).map(|(_, counts)| counts.sent).sum()
+}
+
+pub(crate) fn ratio(amount: u64, count: u64) -> Option<f64> {
+    (count > 0).then(|| amount as f64 / count as f64)
+}
+
+pub(crate) fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
+    let (sum, count) = values.fold((0.0, 0u32), |(sum, count), value| (sum + value, count + 1));
+    (count > 0).then(|| sum / f64::from(count))
+}
+
+/// Keeps the metrics that have a value. A [`mean`] or a [`ratio`] has none if the run produced no samples.
+pub(crate) fn with_value(metrics: impl IntoIterator<Item = (&'static str, Option<f64>)>) -> Vec<(&'static str, f64)> {
+    metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+/// Counts the messages between nodes by kind.
+pub(crate) fn sent_counts_as_json(ledger: &Ledger) -> Map<String, Value> {
+    let between_nodes = ledger.by_kind().filter(|(kind, counts)| kind.purpose != MessagePurpose::Client && counts.sent > 0);
+    between_nodes.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()
+}
+
+pub(crate) fn metrics_as_json(metrics: &[(&str, f64)]) -> Map<String, Value> {
+    metrics.iter().map(|(name, value)| ((*name).to_string(), json!(value))).collect()
+}
