@@ -19,7 +19,7 @@ pub(crate) trait BroadcastActor: Actor {
         Guarantees { forbids_duplicates: true, order: Order::Total, agreement_scope: Some(Scope::All) }
     }
 
-    /// Translates a fact (an event that the actor reports) into a broadcast or delivery. Returns `None` for other facts.
+    /// Translates a fact into a broadcast or delivery. Returns `None` for other facts.
     fn to_broadcast_event(fact: &Self::Fact) -> Option<BroadcastEvent>;
 
     /// Whether `node` subscribes to `channel`, and so must deliver its messages.
@@ -31,25 +31,36 @@ pub(crate) trait BroadcastActor: Actor {
     fn has_withdrawn(&self) -> bool;
 }
 
-/// A broadcast or delivery event, as the monitor sees it.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum BroadcastEvent {
-    Broadcast {
-        id: MessageId,
-        channel: u32,
-    },
-    Delivered(Delivery),
-    /// A delivery replayed from the log after a restart. A process replays all logged deliveries in order, because it may have
-    /// crashed after logging a delivery but before reporting it.
-    RecoveredDelivery(Delivery),
+/// A broadcast or delivery, as the monitor sees it.
+pub(crate) struct BroadcastEvent {
+    pub(super) kind: EventKind,
+    pub(super) id: MessageId,
+    channel: u32,
+    /// The 1-based position of a delivery within its channel, if the protocol assigns sequence numbers.
+    sequence_number: Option<u64>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Delivery {
-    pub id: MessageId,
-    pub channel: u32,
-    /// The 1-based sequence number within the channel, if the protocol assigns sequence numbers.
-    pub sequence_number: Option<u64>,
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum EventKind {
+    Broadcast,
+    Delivered,
+    /// A delivery replayed from the log after a restart. A process replays all logged deliveries in order, because it may have
+    /// crashed after logging a delivery but before reporting it.
+    Recovered,
+}
+
+impl BroadcastEvent {
+    pub(super) fn broadcast(id: MessageId, channel: u32) -> BroadcastEvent {
+        BroadcastEvent { kind: EventKind::Broadcast, id, channel, sequence_number: None }
+    }
+
+    pub(super) fn delivered(id: MessageId, channel: u32, sequence_number: Option<u64>) -> BroadcastEvent {
+        BroadcastEvent { kind: EventKind::Delivered, id, channel, sequence_number }
+    }
+
+    pub(super) fn recovered(id: MessageId, channel: u32, sequence_number: Option<u64>) -> BroadcastEvent {
+        BroadcastEvent { kind: EventKind::Recovered, id, channel, sequence_number }
+    }
 }
 
 /// The guarantees of a broadcast protocol. In addition, no protocol may deliver a message that was never broadcast.
@@ -112,6 +123,10 @@ impl DeliveryMonitor {
         self.delivered_ids_by_node.values().map(BTreeSet::len).sum()
     }
 
+    fn has_delivered(&self, node: NodeId, id: MessageId) -> bool {
+        self.delivered_ids_by_node.get(&node).is_some_and(|delivered| delivered.contains(&id))
+    }
+
     /// Checks validity and agreement without the history, using only the monitor's state. Agreement is checked only for messages
     /// that satisfy `is_relevant`.
     fn check_agreement_without_history(
@@ -121,28 +136,20 @@ impl DeliveryMonitor {
         is_relevant: impl Fn(MessageId) -> bool,
         delivers_channel: impl Fn(NodeId, u32) -> bool,
     ) -> Verdict {
-        let no_deliveries = BTreeSet::new();
-        let deliveries_of = |node: u32| self.delivered_ids_by_node.get(&NodeId(node)).unwrap_or(&no_deliveries);
         let is_in_scope = |node: &NodeId| scope == Scope::All || correct_nodes.contains(&node.0);
-        // The messages that every correct process must deliver, with their channels.
-        let mut must_be_delivered: BTreeMap<MessageId, u32> = BTreeMap::new();
-        for (id, (channel, _)) in self.broadcasts.iter().filter(|(id, _)| correct_nodes.contains(&id.origin.0)) {
-            must_be_delivered.insert(*id, *channel);
-        }
-        for (_, delivered) in self.delivered_ids_by_node.iter().filter(|(node, _)| is_in_scope(node)) {
-            let relevant = delivered.iter().filter(|id| is_relevant(**id));
-            must_be_delivered.extend(relevant.filter_map(|id| Some((*id, self.broadcasts.get(id)?.0))));
-        }
-        for (id, channel) in must_be_delivered {
-            let lacks_message = |node: &&u32| delivers_channel(NodeId(**node), channel) && !deliveries_of(**node).contains(&id);
-            if let Some(node) = correct_nodes.iter().find(lacks_message) {
+        let is_delivered_in_scope =
+            |id| self.delivered_ids_by_node.keys().any(|node| is_in_scope(node) && self.has_delivered(*node, id));
+        let must_be_delivered =
+            |id: MessageId| correct_nodes.contains(&id.origin.0) || (is_relevant(id) && is_delivered_in_scope(id));
+        for (&id, &(channel, _)) in self.broadcasts.iter().filter(|(id, _)| must_be_delivered(**id)) {
+            let lacks_message = |node: &NodeId| delivers_channel(*node, channel) && !self.has_delivered(*node, id);
+            if let Some(NodeId(node)) = correct_nodes.iter().copied().map(NodeId).find(lacks_message) {
                 return Verdict::Violation(format!("n{node} never delivered {id}, which every correct process must deliver"));
             }
         }
         Verdict::Ok
     }
 
-    /// Records a broadcast and its direct predecessors.
     fn record_broadcast(&mut self, order: Order, node: NodeId, id: MessageId, channel: u32) {
         // A restarted process may report a broadcast again.
         if self.broadcasts.contains_key(&id) {
@@ -156,8 +163,8 @@ impl DeliveryMonitor {
     }
 
     /// Checks a delivery against the guarantees, and records it.
-    fn check_delivery(&mut self, guarantees: Guarantees, node: NodeId, delivery: Delivery) -> Result<(), PropertyViolation> {
-        let Delivery { id, channel, sequence_number } = delivery;
+    fn check_delivery(&mut self, guarantees: Guarantees, node: NodeId, event: BroadcastEvent) -> Result<(), PropertyViolation> {
+        let BroadcastEvent { id, channel, sequence_number, .. } = event;
         let violation = |property, evidence| Err(PropertyViolation { property, evidence });
         let Some((_, predecessors)) = self.broadcasts.get(&id) else {
             return violation(NO_CREATION, format!("{id} is delivered, but no process broadcast it"));
@@ -215,22 +222,14 @@ impl<A: BroadcastActor> Monitor<A> for DeliveryMonitor {
     const PROPERTIES: &'static [&'static str] = &[NO_CREATION, NO_DUPLICATION, ORDERED];
 
     fn fact(&mut self, options: &A::Options, node: NodeId, fact: &A::Fact) -> Result<(), PropertyViolation> {
+        let Some(event) = A::to_broadcast_event(fact) else { return Ok(()) };
         let guarantees = A::guarantees(options);
-        match A::to_broadcast_event(fact) {
-            None => Ok(()),
-            Some(BroadcastEvent::Broadcast { id, channel }) => {
-                self.record_broadcast(guarantees.order, node, id, channel);
-                Ok(())
-            }
-            Some(BroadcastEvent::RecoveredDelivery(Delivery { id, .. }))
-                if self.delivered_ids_by_node.get(&node).is_some_and(|delivered| delivered.contains(&id)) =>
-            {
-                Ok(()) // reported before the crash
-            }
-            Some(BroadcastEvent::Delivered(delivery) | BroadcastEvent::RecoveredDelivery(delivery)) => {
-                self.check_delivery(guarantees, node, delivery)
-            }
+        match event.kind {
+            EventKind::Broadcast => self.record_broadcast(guarantees.order, node, event.id, event.channel),
+            EventKind::Recovered if self.has_delivered(node, event.id) => {} // reported before the crash
+            EventKind::Delivered | EventKind::Recovered => self.check_delivery(guarantees, node, event)?,
         }
+        Ok(())
     }
 }
 
@@ -279,14 +278,14 @@ pub(crate) fn check_history<A: BroadcastActor<Monitor: AsRef<DeliveryMonitor>>>(
     let mut events_by_channel: BTreeMap<u32, Vec<Event>> = BTreeMap::new();
     let mut seen_deliveries: BTreeSet<(NodeId, MessageId)> = BTreeSet::new();
     for (_, node, fact) in run.facts {
-        let (channel, id, action) = match A::to_broadcast_event(fact) {
-            None => continue,
-            Some(BroadcastEvent::Broadcast { id, channel }) => (channel, id, Action::Broadcast),
+        let Some(BroadcastEvent { kind, id, channel, sequence_number }) = A::to_broadcast_event(fact) else { continue };
+        let action = match kind {
+            EventKind::Broadcast => Action::Broadcast,
             // Skip a replayed delivery that was already reported before the crash.
-            Some(BroadcastEvent::RecoveredDelivery(Delivery { id, .. })) if seen_deliveries.contains(&(*node, id)) => continue,
-            Some(BroadcastEvent::Delivered(delivery) | BroadcastEvent::RecoveredDelivery(delivery)) => {
-                seen_deliveries.insert((*node, delivery.id));
-                (delivery.channel, delivery.id, Action::Deliver { number: delivery.sequence_number })
+            EventKind::Recovered if seen_deliveries.contains(&(*node, id)) => continue,
+            EventKind::Delivered | EventKind::Recovered => {
+                seen_deliveries.insert((*node, id));
+                Action::Deliver { number: sequence_number }
             }
         };
         if !is_relevant(id, &correct_nodes) {

@@ -1,27 +1,23 @@
 //! The cost of broadcasts: messages, bytes and forced writes per broadcast, and message delays until the last delivery.
 
-use super::checks::{BroadcastActor, BroadcastEvent, Delivery, DeliveryMonitor};
+use super::checks::{BroadcastActor, DeliveryMonitor, EventKind};
+use crate::measurements::{mean, ratio, with_value};
 use crate::order::MessageId;
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Map, Value, json};
 
-const BROADCAST_COUNT: MetricInfo = metric("broadcast.broadcasts", "", "Number of messages broadcast");
-const DELIVERY_COUNT: MetricInfo = metric("broadcast.deliveries", "", "Number of deliveries, summed over all processes");
+const BROADCAST_COUNT: MetricInfo = MetricInfo::count("broadcast.broadcasts", "Number of messages broadcast");
+const DELIVERY_COUNT: MetricInfo = MetricInfo::count("broadcast.deliveries", "Number of deliveries, summed over all processes");
 const MESSAGES_PER_BROADCAST: MetricInfo =
-    metric("broadcast.messages", "", "Network messages per broadcast, excluding heartbeats and elections");
+    MetricInfo::count("broadcast.messages", "Network messages per broadcast, excluding heartbeats and elections");
 const BYTES_PER_BROADCAST: MetricInfo =
-    metric("broadcast.bytes", "bytes", "Bytes sent per broadcast, excluding heartbeats and elections");
+    MetricInfo::bytes("broadcast.bytes", "Bytes sent per broadcast, excluding heartbeats and elections");
 const MEAN_MESSAGE_DELAYS: MetricInfo =
-    metric("broadcast.delays", "", "Mean number of message delays from a broadcast until the last process delivers it");
+    MetricInfo::count("broadcast.delays", "Mean number of message delays from a broadcast until the last process delivers it");
 const MEAN_LATENCY: MetricInfo =
-    metric("broadcast.latency", "s", "Mean time from a broadcast until the last process delivers it");
-const FORCED_WRITES_PER_BROADCAST: MetricInfo = metric("broadcast.forced_writes", "", "Forced writes per broadcast");
-
-/// Shorthand for a [`MetricInfo`]. Use the unit `""` for counts.
-pub(crate) const fn metric(name: &'static str, unit: &'static str, summary: &'static str) -> MetricInfo {
-    MetricInfo { name, unit, summary }
-}
+    MetricInfo::seconds("broadcast.latency", "Mean time from a broadcast until the last process delivers it");
+const FORCED_WRITES_PER_BROADCAST: MetricInfo = MetricInfo::count("broadcast.forced_writes", "Forced writes per broadcast");
 
 pub(crate) const METRICS: [MetricInfo; 7] = [
     BROADCAST_COUNT,
@@ -40,39 +36,32 @@ pub(crate) struct MessageTimelines {
     by_message: BTreeMap<MessageId, MessageTimeline>,
 }
 
-/// When one message was broadcast and last delivered. Each tuple is (time, causal depth). The causal depth of an event is the
-/// length of the message chain that led to it.
+/// When one message was broadcast and last delivered.
 #[derive(Default)]
 struct MessageTimeline {
-    broadcast_at: Option<(Time, u16)>,
-    last_delivery: Option<(Time, u16)>,
+    broadcast: Option<Moment>,
+    last_delivery: Option<Moment>,
     delivered_by: BTreeSet<NodeId>,
 }
 
-impl MessageTimeline {
-    /// Returns (message delays, latency in seconds) from the broadcast to the last delivery.
-    fn delays_and_latency(&self) -> Option<(f64, f64)> {
-        let ((sent_at, sent_depth), (delivered_at, delivered_depth)) = self.broadcast_at.zip(self.last_delivery)?;
-        Some((f64::from(delivered_depth.saturating_sub(sent_depth)), seconds(delivered_at.0 - sent_at.0)))
-    }
+#[derive(Clone, Copy)]
+struct Moment {
+    time: Time,
+    /// The causal depth: the length of the message chain that led to the event.
+    depth: u16,
 }
 
 impl MessageTimelines {
     pub(crate) fn collect<A: BroadcastActor>(run: &RunView<'_, A>) -> MessageTimelines {
         let mut by_message: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
-        for ((time, node, fact), depth) in run.facts.iter().zip(run.depths) {
-            match A::to_broadcast_event(fact) {
-                None => {}
-                Some(BroadcastEvent::Broadcast { id, .. }) => {
-                    by_message.entry(id).or_default().broadcast_at.get_or_insert((*time, *depth));
-                }
-                Some(BroadcastEvent::Delivered(Delivery { id, .. }) | BroadcastEvent::RecoveredDelivery(Delivery { id, .. })) => {
-                    let timeline = by_message.entry(id).or_default();
-                    if timeline.delivered_by.insert(*node) {
-                        let (last_at, last_depth) = timeline.last_delivery.unwrap_or((*time, *depth));
-                        timeline.last_delivery = Some((last_at.max(*time), last_depth.max(*depth)));
-                    }
-                }
+        for (&(time, node, ref fact), &depth) in run.facts.iter().zip(run.depths) {
+            let Some(event) = A::to_broadcast_event(fact) else { continue };
+            let (timeline, now) = (by_message.entry(event.id).or_default(), Moment { time, depth });
+            if event.kind == EventKind::Broadcast {
+                timeline.broadcast.get_or_insert(now);
+            } else if timeline.delivered_by.insert(node) {
+                let last = timeline.last_delivery.unwrap_or(now);
+                timeline.last_delivery = Some(Moment { time: last.time.max(time), depth: last.depth.max(depth) });
             }
         }
         MessageTimelines { by_message }
@@ -92,20 +81,17 @@ impl MessageTimelines {
         };
         let counted_kinds = || ledger.by_kind().filter(|(kind, _)| is_counted(kind));
         let broadcast_count = run.monitor.broadcasts.len();
-        let mut metrics =
-            vec![(BROADCAST_COUNT.name, broadcast_count as f64), (DELIVERY_COUNT.name, run.monitor.delivery_count() as f64)];
-        if broadcast_count > 0 {
-            let per_broadcast = |amount: u64| amount as f64 / broadcast_count as f64;
-            metrics.push((MESSAGES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.sent).sum())));
-            metrics.push((BYTES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.bytes).sum())));
-            metrics.push((FORCED_WRITES_PER_BROADCAST.name, per_broadcast(ledger.forced_writes)));
-        }
-        let samples: Vec<(f64, f64)> = self.by_message.values().filter_map(MessageTimeline::delays_and_latency).collect();
-        if !samples.is_empty() {
-            let mean = |sum: f64| sum / samples.len() as f64;
-            metrics.push((MEAN_MESSAGE_DELAYS.name, mean(samples.iter().map(|(delays, _)| delays).sum())));
-            metrics.push((MEAN_LATENCY.name, mean(samples.iter().map(|(_, latency)| latency).sum())));
-        }
+        let per_broadcast = |amount: u64| ratio(amount, broadcast_count as u64);
+        let spans = || self.by_message.values().filter_map(|timeline| timeline.broadcast.zip(timeline.last_delivery));
+        let metrics = with_value([
+            (BROADCAST_COUNT.name, Some(broadcast_count as f64)),
+            (DELIVERY_COUNT.name, Some(run.monitor.delivery_count() as f64)),
+            (MESSAGES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.sent).sum())),
+            (BYTES_PER_BROADCAST.name, per_broadcast(counted_kinds().map(|(_, counts)| counts.bytes).sum())),
+            (FORCED_WRITES_PER_BROADCAST.name, per_broadcast(ledger.forced_writes)),
+            (MEAN_MESSAGE_DELAYS.name, mean(spans().map(|(start, end)| f64::from(end.depth.saturating_sub(start.depth))))),
+            (MEAN_LATENCY.name, mean(spans().map(|(start, end)| seconds(end.time.0 - start.time.0)))),
+        ]);
         report.metrics.extend(metrics);
     }
 
@@ -149,14 +135,4 @@ pub(crate) fn describe_processes<A: BroadcastActor>(
 pub(crate) fn sent_by_kind(report: &Report) -> Map<String, Value> {
     let sent = report.outcome.ledger.by_kind().filter(|(_, counts)| counts.sent > 0);
     sent.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()
-}
-
-/// Adds the metrics that have a value. A mean or a ratio has none if the run produced no samples.
-pub(crate) fn add_optional_metrics(report: &mut Report, metrics: impl IntoIterator<Item = (&'static str, Option<f64>)>) {
-    report.metrics.extend(metrics.into_iter().filter_map(|(name, value)| Some((name, value?))));
-}
-
-/// Returns the report's metrics as a JSON object, for the report's evidence.
-pub(crate) fn metrics_by_name(report: &Report) -> Map<String, Value> {
-    report.metrics.iter().map(|(name, value)| ((*name).to_string(), json!(value))).collect()
 }

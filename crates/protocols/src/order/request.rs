@@ -19,15 +19,15 @@ pub enum Request {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Response {
-    /// For a broadcast, the contacted process has delivered the message. For point-to-point delivery, the receiver has delivered
-    /// it. With fire and forget, the message has only been sent.
-    Delivered,
+    /// The request is complete. Depending on the protocol, the contacted process has delivered the message, the receiver has
+    /// delivered it, or it has only been sent.
+    Done,
     /// The values delivered in the channel, in order.
     Values(Vec<u64>),
 }
 
-/// The client-visible object: broadcast with one order per channel. It declares no guarantees for the client history, because
-/// [`super::checks`] examines the deliveries directly.
+/// The client-visible object: broadcast with one order per channel. `GUARANTEES` is empty because [`super::checks`] checks the
+/// deliveries instead of the client history.
 pub struct ChannelBroadcast;
 
 impl Object for ChannelBroadcast {
@@ -56,13 +56,12 @@ impl Object for ChannelBroadcast {
 
     fn answer(response: &Response, value_table: &mut ValueTable) -> Option<Answer> {
         Some(match response {
-            Response::Delivered => Answer::Done,
+            Response::Done => Answer::Done,
             Response::Values(values) => Answer::Values(values.iter().map(|value| intern_value(*value, value_table)).collect()),
         })
     }
 }
 
-/// Counts the broadcasts that clients requested.
 pub(crate) fn count_broadcast_requests<A: Actor<Request = Request>>(run: &RunView<'_, A>) -> usize {
     run.exchanges.iter().filter(|(request, _)| matches!(request, Request::Broadcast { .. })).count()
 }

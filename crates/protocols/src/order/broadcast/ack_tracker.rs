@@ -3,6 +3,9 @@
 use crate::order::MessageId;
 use quorate::prelude::*;
 
+/// Maximum number of messages retransmitted to one process per round, so that a process is not flooded after a long outage.
+const RETRANSMIT_BATCH_MAX: usize = 64;
+
 /// Acknowledgement state of the messages that some process may still lack.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct AckTracker {
@@ -38,11 +41,11 @@ impl AckTracker {
         self.holders_by_message.entry(id).or_default();
     }
 
-    /// Records that `node` has the message. Returns whether all processes have it now.
-    pub(super) fn record_holder(&mut self, id: MessageId, node: NodeId, others: impl Iterator<Item = NodeId>) -> bool {
-        let Some(holders) = self.holders_by_message.get_mut(&id) else { return false };
-        holders.nodes.insert(node);
-        self.is_held_by_all(id, others)
+    /// Records that `node` has the message, if the message is tracked.
+    pub(super) fn record_holder(&mut self, id: MessageId, node: NodeId) {
+        if let Some(holders) = self.holders_by_message.get_mut(&id) {
+            holders.nodes.insert(node);
+        }
     }
 
     /// The number of other processes known to have the message.
@@ -70,18 +73,11 @@ impl AckTracker {
         self.holders_by_message.values().any(|holders| holders.is_retransmitting)
     }
 
-    /// Returns the messages to retransmit now, each with its receivers. A receiver gets at most `batch_size_max` messages,
-    /// ordered by sender and then oldest first. A process that has been silent since the last call gets only one, as a probe.
-    pub(super) fn due_retransmissions(
-        &mut self,
-        batch_size_max: usize,
-        others: impl Iterator<Item = NodeId>,
-    ) -> Vec<(MessageId, Vec<NodeId>)> {
+    /// Returns the messages to retransmit now, each with its receivers. Messages are ordered by sender and then oldest
+    /// first. A process that has been silent since the last call gets only one, as a probe.
+    pub(super) fn due_retransmissions(&mut self, others: impl Iterator<Item = NodeId>) -> Vec<(MessageId, Vec<NodeId>)> {
         let recently_heard_from = std::mem::take(&mut self.recently_heard_from);
-        if !self.has_retransmissions() {
-            return Vec::new();
-        }
-        let with_budget = |node: NodeId| (node, if recently_heard_from.contains(&node) { batch_size_max } else { 1 });
+        let with_budget = |node: NodeId| (node, if recently_heard_from.contains(&node) { RETRANSMIT_BATCH_MAX } else { 1 });
         // How many more messages each receiver may get in this round.
         let mut budget_by_node: Vec<(NodeId, usize)> =
             others.filter(|node| !self.withdrawn.contains(node)).map(with_budget).collect();

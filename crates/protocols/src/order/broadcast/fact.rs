@@ -1,10 +1,9 @@
-//! The facts (events reported for checking) of the broadcast protocols, and their translation for the shared
-//! [`crate::order::checks::DeliveryMonitor`].
+//! The facts of the broadcast protocols, and their translation for the shared [`crate::order::checks::DeliveryMonitor`].
 
 use super::node::Process;
 use super::options::{Guarantee, Options};
 use crate::order::MessageId;
-use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, Guarantees, Order};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, Guarantees, Order};
 use quorate::prelude::*;
 use quorate_check::order::Scope;
 
@@ -40,11 +39,9 @@ impl BroadcastActor for Process {
 
     fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast { id, channel } => Some(BroadcastEvent::Broadcast { id, channel }),
-            Fact::Delivered { id, channel } => Some(BroadcastEvent::Delivered(Delivery { id, channel, sequence_number: None })),
-            Fact::RecoveredDelivery { id, channel } => {
-                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: None }))
-            }
+            Fact::Broadcast { id, channel } => Some(BroadcastEvent::broadcast(id, channel)),
+            Fact::Delivered { id, channel } => Some(BroadcastEvent::delivered(id, channel, None)),
+            Fact::RecoveredDelivery { id, channel } => Some(BroadcastEvent::recovered(id, channel, None)),
             Fact::HeldBack(_) | Fact::Suspected(_) => None,
         }
     }

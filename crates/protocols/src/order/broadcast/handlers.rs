@@ -2,16 +2,13 @@
 //! process that has it on disk, and its *origin* is the process that broadcast it.
 
 use super::fact::Fact;
+use super::hold_back_queue::Announcement;
 use super::message::{Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Guarantee, Options};
 use crate::order::MessageId;
 use crate::order::request::Response;
 use quorate_engine::{NodeId, OpId, Wire};
-
-/// Maximum number of messages retransmitted to one process per round, so that a process returning from a long outage is not
-/// flooded.
-const RETRANSMIT_BATCH_MAX: usize = 64;
 
 /// Adds a delivery to a digest. The digest depends on delivery order only under total order, where messages have a timestamp.
 pub(super) fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
@@ -35,7 +32,8 @@ impl Process {
         self.track_holders(ctx, id);
         self.log.append_and_defer(ctx, Record::Received(envelope.clone()), AfterSync::RelayOrAcknowledge(id, from));
         if ctx.options().guarantee == Guarantee::Total {
-            self.hold_back_queue.record_clock_announcement(id.origin, envelope.timestamp, id.number, contiguous_count);
+            let announcement = Announcement { timestamp: envelope.timestamp, broadcast_count: id.number };
+            self.hold_back_queue.record_announcement(id.origin, announcement, contiguous_count);
         }
         self.record_holder(ctx, id, from);
         // The origin logged the message before sending it.
@@ -55,26 +53,26 @@ impl Process {
 
     /// Records that `node` has the message on disk.
     pub(super) fn record_holder(&mut self, ctx: &mut Ctx<'_>, id: MessageId, node: NodeId) {
-        if node != ctx.node() && self.ack_tracker.record_holder(id, node, ctx.others().iter()) {
-            self.stop_tracking(ctx, id);
+        if node != ctx.node() {
+            self.ack_tracker.record_holder(id, node);
+            self.stop_tracking_if_held_by_all(ctx, id);
         }
     }
 
-    /// Stops tracking and retransmitting a message that all processes have.
-    fn stop_tracking(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
-        // Deliver first, because uniform delivery needs the holder count that `forget` discards.
-        self.deliver_ready(ctx);
-        self.ack_tracker.forget(id);
-        self.log.append_unforced(ctx, Record::HeldByAll(id));
+    fn stop_tracking_if_held_by_all(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
+        if self.ack_tracker.is_held_by_all(id, ctx.others().iter()) {
+            // Deliver first, because uniform delivery needs the holder count that `forget` discards.
+            self.deliver_ready(ctx);
+            self.ack_tracker.forget(id);
+            self.log.append_unforced(ctx, Record::HeldByAll(id));
+        }
     }
 
     /// Stops waiting for `node`, which has lost its disk, and stops tracking the messages that only `node` lacked.
     pub(super) fn handle_lost_disk(&mut self, ctx: &mut Ctx<'_>, node: NodeId) {
         if self.ack_tracker.withdrawn.insert(node) {
             for id in self.ack_tracker.tracked_ids() {
-                if self.ack_tracker.is_held_by_all(id, ctx.others().iter()) {
-                    self.stop_tracking(ctx, id);
-                }
+                self.stop_tracking_if_held_by_all(ctx, id);
             }
         }
     }
@@ -92,13 +90,7 @@ impl Process {
 
     /// Logs a delivery for every message that the ordering guarantee now allows.
     pub(super) fn deliver_ready(&mut self, ctx: &mut Ctx<'_>) {
-        while let Some(id) = self.hold_back_queue.next_delivery(
-            ctx.options(),
-            ctx.node(),
-            ctx.nodes(),
-            |id| &self.logged_messages[&id],
-            |id| self.ack_tracker.holder_count(id),
-        ) {
+        while let Some(id) = self.next_delivery(ctx) {
             self.hold_back_queue.remove_delivered(&self.logged_messages[&id]);
             self.log.append_and_defer(ctx, Record::Delivered(id), AfterSync::Deliver(id));
             if ctx.options().assumes_lossless_links() {
@@ -163,7 +155,7 @@ impl Process {
     /// Replies to the client whose message was delivered, unless it has already been answered.
     fn reply_if_waiting(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         if self.waiting_clients.remove(&operation) {
-            ctx.reply(operation, Response::Delivered);
+            ctx.reply(operation, Response::Done);
         }
     }
 
@@ -179,9 +171,7 @@ impl Process {
         ctx.broadcast(message);
         if !ctx.options().assumes_lossless_links() {
             self.ack_tracker.start_retransmitting(id);
-            if self.ack_tracker.is_held_by_all(id, ctx.others().iter()) {
-                self.stop_tracking(ctx, id);
-            }
+            self.stop_tracking_if_held_by_all(ctx, id);
         }
     }
 
@@ -192,7 +182,7 @@ impl Process {
 
     /// Retransmits unacknowledged messages. Under total order, also requests the clocks that the next delivery is waiting for.
     pub(super) fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
-        for (id, receivers) in self.ack_tracker.due_retransmissions(RETRANSMIT_BATCH_MAX, ctx.others().iter()) {
+        for (id, receivers) in self.ack_tracker.due_retransmissions(ctx.others().iter()) {
             ctx.multicast(receivers, Message::Retransmission(self.logged_messages[&id].clone()));
         }
         if ctx.options().guarantee == Guarantee::Total {

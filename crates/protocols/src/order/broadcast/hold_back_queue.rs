@@ -1,7 +1,8 @@
 //! The hold-back queue: received messages that are not delivered yet, and each guarantee's rule for choosing the next delivery.
 
 use super::message::Envelope;
-use super::options::{Guarantee, Mistake, Options};
+use super::node::{Ctx, Process};
+use super::options::{Guarantee, Mistake};
 use crate::order::MessageId;
 use quorate::prelude::*;
 
@@ -13,9 +14,15 @@ pub(super) struct HoldBackQueue {
     delivered_counts: BTreeMap<NodeId, u32>,
     /// Per process: all its messages with timestamps up to this value have arrived, and it will send no more of them.
     complete_upto: BTreeMap<NodeId, u64>,
-    /// Per process: (highest announced timestamp, number of messages broadcast by then). The timestamp moves to `complete_upto`
-    /// once all those messages have arrived.
-    pending_announcements: BTreeMap<NodeId, (u64, u32)>,
+    /// Each process's latest announcement. Its timestamp moves to `complete_upto` once all the announced messages have arrived.
+    pending_announcements: BTreeMap<NodeId, Announcement>,
+}
+
+/// A process has broadcast `broadcast_count` messages, and its future timestamps will exceed `timestamp` (Lamport 1978).
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
+pub(super) struct Announcement {
+    pub(super) timestamp: u64,
+    pub(super) broadcast_count: u32,
 }
 
 impl HoldBackQueue {
@@ -45,20 +52,13 @@ impl HoldBackQueue {
         self.delivered_counts.get(&sender).copied().unwrap_or(0)
     }
 
-    /// Records `from`'s announcement that it has broadcast `broadcast_count` messages and that its future timestamps will exceed
-    /// `timestamp` (Lamport 1978). `contiguous_count` of those messages have arrived without a gap.
-    pub(super) fn record_clock_announcement(
-        &mut self,
-        from: NodeId,
-        timestamp: u64,
-        broadcast_count: u32,
-        contiguous_count: u32,
-    ) {
-        let announcement = self.pending_announcements.entry(from).or_default();
-        if timestamp > announcement.0 {
-            *announcement = (timestamp, broadcast_count);
+    /// Records an announcement by `from`, whose first `contiguous_count` messages have arrived without a gap.
+    pub(super) fn record_announcement(&mut self, from: NodeId, announcement: Announcement, contiguous_count: u32) {
+        let latest = self.pending_announcements.entry(from).or_default();
+        if announcement.timestamp > latest.timestamp {
+            *latest = announcement;
         }
-        let (timestamp, broadcast_count) = *announcement;
+        let Announcement { timestamp, broadcast_count } = *latest;
         if contiguous_count >= broadcast_count {
             let complete_upto = self.complete_upto.entry(from).or_default();
             *complete_upto = timestamp.max(*complete_upto);
@@ -75,41 +75,32 @@ impl HoldBackQueue {
     fn is_complete_upto(&self, node: NodeId, timestamp: u64) -> bool {
         self.complete_upto.get(&node).is_some_and(|complete_upto| *complete_upto >= timestamp)
     }
+}
 
-    /// The next message that `me` may deliver, if any. `envelope_of` looks up a message, and `holder_count` returns how many
-    /// other processes have it on disk.
-    pub(super) fn next_delivery<'a>(
-        &self,
-        options: &Options,
-        me: NodeId,
-        node_count: u32,
-        envelope_of: impl Fn(MessageId) -> &'a Envelope,
-        holder_count: impl Fn(MessageId) -> u32,
-    ) -> Option<MessageId> {
-        let mut queue = self.queue.iter().map(|(_, id)| *id);
-        match options.guarantee {
-            Guarantee::BestEffort | Guarantee::Reliable => queue.next(),
-            Guarantee::Uniform if options.mistake == Some(Mistake::DeliversBeforeMajority) => queue.next(),
+impl Process {
+    /// The next message that the guarantee allows this process to deliver, if any.
+    pub(super) fn next_delivery(&self, ctx: &Ctx<'_>) -> Option<MessageId> {
+        let (held_back, mistake) = (&self.hold_back_queue, ctx.options().mistake);
+        let all_nodes = || (0..ctx.nodes()).map(NodeId);
+        let mut ids = held_back.queue.iter().map(|(_, id)| *id);
+        match (ctx.options().guarantee, mistake) {
+            (Guarantee::BestEffort | Guarantee::Reliable, _)
+            | (Guarantee::Uniform, Some(Mistake::DeliversBeforeMajority))
+            | (Guarantee::Fifo, Some(Mistake::FifoSkipsHoldBack))
+            | (Guarantee::Total, Some(Mistake::LamportSkipsWait)) => ids.next(),
             // This process counts towards the majority.
-            Guarantee::Uniform => queue.find(|id| 1 + holder_count(*id) >= majority(node_count)),
-            Guarantee::Fifo if options.mistake == Some(Mistake::FifoSkipsHoldBack) => queue.next(),
-            Guarantee::Fifo => queue.find(|id| id.number == self.delivered_count(id.origin) + 1),
-            Guarantee::Causal => queue.find(|id| {
-                let is_compared =
-                    |node: &NodeId| *node == id.origin || options.mistake != Some(Mistake::CausalIgnoresOtherSenders);
-                let vector_clock = &envelope_of(*id).vector_clock;
-                (0..node_count)
-                    .map(NodeId)
-                    .filter(is_compared)
-                    .all(|node| self.delivered_count(node) >= vector_clock[node.index()])
+            (Guarantee::Uniform, _) => ids.find(|id| 1 + self.ack_tracker.holder_count(*id) >= majority(ctx.nodes())),
+            (Guarantee::Fifo, _) => ids.find(|id| id.number == held_back.delivered_count(id.origin) + 1),
+            (Guarantee::Causal, _) => ids.find(|id| {
+                let is_compared = |node: &NodeId| *node == id.origin || mistake != Some(Mistake::CausalIgnoresOtherSenders);
+                let vector_clock = &self.logged_messages[id].vector_clock;
+                all_nodes().filter(is_compared).all(|node| held_back.delivered_count(node) >= vector_clock[node.index()])
             }),
-            Guarantee::Total => self.queue.first().and_then(|(timestamp, id)| {
-                let mut others = (0..node_count).map(NodeId).filter(|node| *node != me);
+            (Guarantee::Total, _) => {
+                let &(timestamp, id) = held_back.queue.first()?;
                 // Once all other processes have announced this timestamp or a higher one, no earlier message can arrive.
-                let is_deliverable = options.mistake == Some(Mistake::LamportSkipsWait)
-                    || others.all(|node| self.is_complete_upto(node, *timestamp));
-                is_deliverable.then_some(*id)
-            }),
+                all_nodes().all(|node| node == ctx.node() || held_back.is_complete_upto(node, timestamp)).then_some(id)
+            }
         }
     }
 }

@@ -5,7 +5,7 @@ use super::ack_tracker::AckTracker;
 use super::detector::FailureDetector;
 use super::fact::Fact;
 use super::handlers::extend_digest;
-use super::hold_back_queue::HoldBackQueue;
+use super::hold_back_queue::{Announcement, HoldBackQueue};
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Guarantee, Mistake, Options, Relay};
 use crate::order::MessageId;
@@ -82,7 +82,6 @@ impl Process {
         *contiguous_count
     }
 
-    /// Restores the state from the log.
     fn restore(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         let forgets_deliveries = ctx.options().mistake == Some(Mistake::ForgetsDelivered);
         let mut held_by_all = BTreeSet::new();
@@ -93,9 +92,7 @@ impl Process {
                     self.message_by_operation.insert(envelope.operation, envelope.id);
                     ctx.fact(Fact::Broadcast { id: envelope.id, channel: envelope.channel });
                 }
-                Record::Received(envelope) => {
-                    self.add_message(envelope);
-                }
+                Record::Received(envelope) => _ = self.add_message(envelope),
                 Record::Delivered(_) if forgets_deliveries => {}
                 Record::Delivered(id) => {
                     let envelope = self.logged_messages[id].clone();
@@ -103,7 +100,7 @@ impl Process {
                     self.record_delivery(ctx, &envelope);
                     ctx.fact(Fact::RecoveredDelivery { id: *id, channel: envelope.channel });
                 }
-                Record::HeldByAll(id) => drop(held_by_all.insert(*id)),
+                Record::HeldByAll(id) => _ = held_by_all.insert(*id),
                 Record::LostDisk => {}
             }
         }
@@ -146,7 +143,6 @@ impl Process {
         !ctx.options().assumes_lossless_links() && (origin == ctx.node() || self.must_relay(ctx.options(), origin))
     }
 
-    /// Whether this process relays the messages of `origin`.
     pub(super) fn must_relay(&self, options: &Options, origin: NodeId) -> bool {
         match (options.guarantee, options.relay) {
             (Guarantee::BestEffort | Guarantee::Total, _) => false,
@@ -195,7 +191,7 @@ impl Actor for Process {
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         if self.has_lost_disk {
             // Tell the sender to stop waiting for this process. `Ack` and `Clock` expect no reply.
-            if message != Message::LostDisk && !matches!(message, Message::Ack(_) | Message::Clock { .. }) {
+            if !matches!(message, Message::LostDisk | Message::Ack(_) | Message::Clock { .. }) {
                 ctx.send(from, Message::LostDisk);
             }
             return;
@@ -211,7 +207,7 @@ impl Actor for Process {
             Message::Ack(id) => self.record_holder(ctx, id, from),
             Message::Clock { timestamp, broadcast_count } => {
                 let contiguous_count = self.update_contiguous_count(from);
-                self.hold_back_queue.record_clock_announcement(from, timestamp, broadcast_count, contiguous_count);
+                self.hold_back_queue.record_announcement(from, Announcement { timestamp, broadcast_count }, contiguous_count);
             }
             Message::RequestClock => ctx.send(from, self.clock_message()),
             Message::Heartbeat(held_by_all_upto) => self.handle_heartbeat(from, held_by_all_upto),

@@ -1,4 +1,4 @@
-//! Options of the broadcast protocols, and their planted mistakes (deliberate bugs that the checks must find).
+//! Options of the broadcast protocols, and their planted mistakes.
 
 use crate::options::{Field, OptionError, Options as _, Values, Variants};
 use crate::order::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};

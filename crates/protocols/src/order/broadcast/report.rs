@@ -4,9 +4,10 @@ use super::fact::Fact;
 use super::node::Process;
 use super::options::{Guarantee, Options, Relay};
 use crate::harness::CONVERGES;
+use crate::measurements::metrics_as_json;
 use crate::order::MessageId;
 use crate::order::checks::{self, AGREEMENT};
-use crate::order::costs::{self, MessageTimelines, metric};
+use crate::order::costs::{self, MessageTimelines};
 use crate::registry::concat_arrays;
 use quorate::prelude::*;
 use quorate_check::order::{Property, Scope};
@@ -16,7 +17,8 @@ use serde_json::{Value, json};
 pub(super) const VALIDITY: CheckInfo =
     CheckInfo::new("validity", "every correct process delivers every message that a correct process broadcasts");
 
-const HELD_BACK: MetricInfo = metric("broadcast.held", "", "Messages that could not be delivered on arrival and were held back");
+const HELD_BACK: MetricInfo =
+    MetricInfo::count("broadcast.held", "Messages that could not be delivered on arrival and were held back");
 
 pub(super) const METRICS: [MetricInfo; 8] = concat_arrays(costs::METRICS, [HELD_BACK]);
 
@@ -26,19 +28,17 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     if options.guarantee == Guarantee::BestEffort {
         let has_correct_origin = |id: MessageId, correct: &BTreeSet<u32>| correct.contains(&id.origin.0);
         let properties = [Property::Validity, Property::Agreement(Scope::All)];
-        report.checks.push(Check {
-            name: VALIDITY.name,
-            verdict: checks::check_history(run, Scope::All, &properties, has_correct_origin),
-        });
+        let verdict = checks::check_history(run, Scope::All, &properties, has_correct_origin);
+        report.checks.push(Check { name: VALIDITY.name, verdict });
     }
     let has_lost_messages = report.outcome.ledger.between_replicas().lost() > 0;
     let has_injected_faults = !report.outcome.strikes.is_empty();
     if options.assumes_lossless_links() && (has_lost_messages || has_injected_faults) {
         // These checks assume that every message arrives, which nothing ensures without retransmission.
         let liveness_checks = [CONVERGES.name, AGREEMENT, VALIDITY.name];
+        let reason = "links were configured as lossless, but messages were lost or nodes failed";
         for check in report.checks.iter_mut().filter(|check| liveness_checks.contains(&check.name)) {
-            check.verdict =
-                Verdict::NotJudged("links were configured as lossless, but messages were lost or nodes failed".to_string());
+            check.verdict = Verdict::NotJudged(reason.to_string());
         }
     }
     let timelines = MessageTimelines::collect(run);
@@ -54,7 +54,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
             "processes": costs::describe_processes(run, |process: &Process| process.delivered.clone()),
             "sent": costs::sent_by_kind(report),
             "closed_form": theoretical_cost(options, u64::from(run.job.setup.nodes)),
-            "measured": costs::metrics_by_name(report),
+            "measured": metrics_as_json(&report.metrics),
         })
     });
 }

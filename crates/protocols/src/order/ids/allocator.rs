@@ -75,10 +75,8 @@ impl Allocator {
 
     /// Grants ids to the waiting requests in order, until the high-water mark is reached.
     fn grant_reserved_ids(&mut self, options: &Options, high_water_mark: &HighWaterMark, ids_per_request: u64) -> Vec<Grant> {
-        let highest_usable = match options.mistake {
-            Some(Mistake::IssuesBeforeDurable) => high_water_mark.appended,
-            _ => high_water_mark.durable,
-        };
+        let waits_for_disk = options.mistake != Some(Mistake::IssuesBeforeDurable);
+        let highest_usable = if waits_for_disk { high_water_mark.durable } else { high_water_mark.appended };
         let mut grants = Vec::new();
         while self.highest_issued + ids_per_request <= highest_usable
             && let Some((to, request)) = self.queued_requests.pop_front()

@@ -56,32 +56,19 @@ pub enum Timer {
 impl Message {
     /// Returns a copy with a wrong id, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
-        match self {
-            Message::Allocate { .. } => None,
-            Message::Allocated(request, id) => Some(Message::Allocated(*request, id.saturating_add(1 + choice % 1024))),
-        }
+        let Message::Allocated(request, id) = *self else { return None };
+        Some(Message::Allocated(request, id.saturating_add(1 + choice % 1024)))
     }
 }
 
 /// The first byte also encodes the variant of [`AllocationRequest`], which is untagged on the wire.
 impl Wire for Message {
     fn encode(&self, sink: &mut impl Sink) {
+        let (Message::Allocate { request, .. } | Message::Allocated(request, _)) = self;
+        let request_tag = u8::from(matches!(request, AllocationRequest::Block { .. }));
         match self {
-            Message::Allocate { request, is_retry } => {
-                sink.u8(match request {
-                    AllocationRequest::Id(_) => 0,
-                    AllocationRequest::Block { .. } => 1,
-                } + 2 * u8::from(*is_retry));
-                request.encode(sink);
-            }
-            Message::Allocated(request, id) => {
-                sink.u8(match request {
-                    AllocationRequest::Id(_) => 4,
-                    AllocationRequest::Block { .. } => 5,
-                });
-                request.encode(sink);
-                sink.u64(*id);
-            }
+            Message::Allocate { is_retry, .. } => (2 * u8::from(*is_retry) + request_tag, request).encode(sink),
+            Message::Allocated(_, id) => (4 + request_tag, (request, id)).encode(sink),
         }
     }
 }

@@ -34,7 +34,6 @@ pub mod snowflake;
 
 use crate::harness::unsupported_message;
 use crate::history;
-use crate::order::costs::metric;
 use message::{Request, Response};
 use monitor::ISSUED_ONCE;
 use node::Node;
@@ -42,16 +41,16 @@ use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::erased::<UniqueIds>();
 
-const IDS_RECEIVED: MetricInfo = metric("ids.given", "", "number of ids that clients received");
+const IDS_RECEIVED: MetricInfo = MetricInfo::count("ids.given", "number of ids that clients received");
 const MESSAGES_PER_ID: MetricInfo =
-    metric("ids.messages_per_id", "", "messages per id that a client received, excluding retries");
-const FORCED_WRITES_PER_ID: MetricInfo = metric("ids.forced_per_id", "", "forced writes per id that a client received");
+    MetricInfo::count("ids.messages_per_id", "messages per id that a client received, excluding retries");
+const FORCED_WRITES_PER_ID: MetricInfo = MetricInfo::count("ids.forced_per_id", "forced writes per id that a client received");
 const IDS_WASTED: MetricInfo =
-    metric("ids.wasted", "", "ids that were reserved or issued but never reached a client, and cannot be reused");
+    MetricInfo::count("ids.wasted", "ids that were reserved or issued but never reached a client, and cannot be reused");
 const CLOCK_WAIT: MetricInfo =
-    metric("ids.waited", "s", "total time that nodes waited for their clocks to catch up before issuing ids");
+    MetricInfo::seconds("ids.waited", "total time that nodes waited for their clocks to catch up before issuing ids");
 const OUT_OF_ORDER_SHARE: MetricInfo =
-    metric("ids.disorder", "ratio", "share of ids that are lower than an id returned before they were requested");
+    MetricInfo::ratio("ids.disorder", "share of ids that are lower than an id returned before they were requested");
 
 struct UniqueIds;
 

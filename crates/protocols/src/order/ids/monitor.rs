@@ -1,4 +1,4 @@
-//! The facts (events reported for checking) of the unique-id protocol, and a monitor that checks that no id is issued twice.
+//! The facts of the unique-id protocol, and a monitor that checks that no id is issued twice.
 
 use super::node::Node;
 use super::options::Options;
@@ -33,12 +33,8 @@ impl Monitor<Node> for UniquenessMonitor {
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         let Fact::Issued(id) = *fact else { return Ok(()) };
-        match self.issuer_by_id.insert(id, node) {
-            None => Ok(()),
-            Some(first_issuer) => {
-                let evidence = format!("{node} issues {id}, which {first_issuer} has issued before");
-                Err(PropertyViolation { property: ISSUED_ONCE, evidence })
-            }
-        }
+        let Some(first_issuer) = self.issuer_by_id.insert(id, node) else { return Ok(()) };
+        let evidence = format!("{node} issues {id}, which {first_issuer} has issued before");
+        Err(PropertyViolation { property: ISSUED_ONCE, evidence })
     }
 }

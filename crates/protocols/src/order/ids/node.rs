@@ -20,7 +20,7 @@ pub const ALLOCATOR: NodeId = NodeId(0);
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub struct Node {
-    /// Upper bound on the allocator's ids or, with `snowflake`, on this node's timestamps in ms.
+    /// Logged upper bound on what may have been issued: ids on the allocator, or timestamps (ms) with `snowflake`.
     pub(super) high_water_mark: HighWaterMark,
     allocator: Option<Allocator>,
     /// With `blocks`: the unused part of the current block, as an inclusive range (first, last).
@@ -124,10 +124,8 @@ impl Node {
         }
         if !self.waiting_clients.is_empty() && self.pending_requests.is_empty() {
             self.block_request_count += 1;
-            let restarts = match ctx.options().mistake {
-                Some(Mistake::BlockReused) => 0,
-                _ => ctx.restarts(),
-            };
+            // Without the restart count, the allocator takes a new request for a retry.
+            let restarts = if ctx.options().mistake == Some(Mistake::BlockReused) { 0 } else { ctx.restarts() };
             self.request_from_allocator(ctx, AllocationRequest::Block { restarts, number: self.block_request_count });
         }
     }
@@ -142,25 +140,21 @@ impl Node {
             if now_ms + ahead_ms / 2 > self.high_water_mark.appended {
                 self.high_water_mark.raise(ctx, now_ms + ahead_ms);
             }
-            match self.generator.next_id(ctx.options(), &self.high_water_mark, ctx.node().0, now_ms) {
-                Ok(id) => {
-                    if let Some(since) = self.clock_behind_since.take() {
-                        let waited = ctx.elapsed_clock().saturating_sub(since);
-                        ctx.fact(Fact::Waited(waited));
-                    }
-                    ctx.fact(Fact::Issued(id));
-                    if let Some(operation) = self.waiting_clients.pop_front() {
-                        self.reply_with_id(ctx, operation, id);
-                    }
-                }
+            let id = match self.generator.next_id(ctx.options(), &self.high_water_mark, ctx.node().0, now_ms) {
+                Ok(id) => id,
                 Err(WaitReason::Disk) => return,
-                Err(WaitReason::Clock(millisecond)) => {
-                    if self.clock_behind_since.is_none() {
-                        self.clock_behind_since = Some(ctx.elapsed_clock());
-                    }
-                    ctx.set_timer(Timer::ClockCatchUp, snowflake::nanos_until(wall_ns, millisecond));
-                    return;
+                Err(WaitReason::Clock(until_ms)) => {
+                    self.clock_behind_since.get_or_insert_with(|| ctx.elapsed_clock());
+                    return ctx.set_timer(Timer::ClockCatchUp, snowflake::nanos_until(wall_ns, until_ms));
                 }
+            };
+            if let Some(since) = self.clock_behind_since.take() {
+                let waited_ns = ctx.elapsed_clock().saturating_sub(since);
+                ctx.fact(Fact::Waited(waited_ns));
+            }
+            ctx.fact(Fact::Issued(id));
+            if let Some(operation) = self.waiting_clients.pop_front() {
+                self.reply_with_id(ctx, operation, id);
             }
         }
     }
@@ -177,11 +171,8 @@ impl Actor for Node {
     type Monitor = UniquenessMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: if self.allocator.is_some() { "allocator" } else { "" },
-            is_highlighted: false,
-            values: [("given", self.issued_count), ("", 0), ("", 0)],
-        }
+        let role = if self.allocator.is_some() { "allocator" } else { "" };
+        StateSummary { role, is_highlighted: false, values: [("given", self.issued_count), ("", 0), ("", 0)] }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {

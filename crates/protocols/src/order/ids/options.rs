@@ -1,4 +1,4 @@
-//! Options of the unique-id protocol, and its planted mistakes (deliberate bugs that the checks must find).
+//! Options of the unique-id protocol, and its planted mistakes.
 
 use super::monitor::ISSUED_ONCE;
 use super::snowflake::WORKERS_MAX;

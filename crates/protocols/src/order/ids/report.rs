@@ -5,7 +5,7 @@ use super::monitor::Fact;
 use super::node::{ALLOCATOR, Node};
 use super::options::Scheme;
 use super::{CLOCK_WAIT, FORCED_WRITES_PER_ID, IDS_RECEIVED, IDS_WASTED, MESSAGES_PER_ID, OUT_OF_ORDER_SHARE, snowflake};
-use crate::order::costs;
+use crate::measurements::{count_sent, ratio, with_value};
 use quorate::prelude::*;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{SECOND, seconds};
@@ -24,39 +24,28 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let received = received_ids(run, report);
     let received_count = received.len() as u64;
     let ledger = &report.outcome.ledger;
-    let sent_count_for =
-        |purpose| ledger.by_kind().filter(move |(kind, _)| kind.purpose == purpose).map(|(_, counts)| counts.sent).sum();
-    let (messages, retries): (u64, u64) = (sent_count_for(MessagePurpose::Protocol), sent_count_for(MessagePurpose::Retry));
+    let (messages, retries) = (count_sent(ledger, MessagePurpose::Protocol), count_sent(ledger, MessagePurpose::Retry));
     let forced_writes = ledger.forced_writes;
     let scheme = run.options.scheme;
-    let reserved_count = match scheme {
+    let (reserved_count, unissued_count) = if scheme == Scheme::Snowflake {
+        (run.monitor.issuer_by_id.len() as u64, 0)
+    } else {
+        let reserved_in_facts = sum_facts(run, |fact| if let Fact::Reserved(count) = fact { Some(*count) } else { None });
         // A high-water mark may have become durable just before a crash, and so be missing from the facts.
-        Scheme::CounterService | Scheme::Blocks => {
-            let reserved_in_facts = sum_facts(run, |fact| if let Fact::Reserved(count) = fact { Some(*count) } else { None });
-            run.replicas[ALLOCATOR.index()]
-                .as_ref()
-                .map_or(reserved_in_facts, |node| reserved_in_facts.max(node.high_water_mark.durable))
-        }
-        Scheme::Snowflake => run.monitor.issuer_by_id.len() as u64,
+        let durable_mark = run.replicas[ALLOCATOR.index()].as_ref().map_or(0, |node| node.high_water_mark.durable);
+        (reserved_in_facts.max(durable_mark), run.live().map(|(_, node)| node.unissued_count()).sum::<u64>())
     };
-    let unissued_count: u64 =
-        if scheme == Scheme::Snowflake { 0 } else { run.live().map(|(_, node)| node.unissued_count()).sum() };
     let wasted_count = reserved_count.saturating_sub(received_count + unissued_count);
     let clock_wait_ns: Nanos = sum_facts(run, |fact| if let Fact::Waited(duration) = fact { Some(*duration) } else { None });
     let out_of_order_count = count_out_of_order(&received);
-    let per_id = |total: u64| (received_count > 0).then(|| total as f64 / received_count as f64);
-    let out_of_order_share = per_id(out_of_order_count);
-    report.metrics.extend([
-        (IDS_RECEIVED.name, received_count as f64),
-        (IDS_WASTED.name, wasted_count as f64),
-        (CLOCK_WAIT.name, clock_wait_ns as f64 / SECOND as f64),
-    ]);
-    let optional_metrics = [
-        (MESSAGES_PER_ID.name, per_id(messages)),
-        (FORCED_WRITES_PER_ID.name, per_id(forced_writes)),
-        (OUT_OF_ORDER_SHARE.name, out_of_order_share),
-    ];
-    costs::add_optional_metrics(report, optional_metrics);
+    report.metrics.extend(with_value([
+        (IDS_RECEIVED.name, Some(received_count as f64)),
+        (IDS_WASTED.name, Some(wasted_count as f64)),
+        (CLOCK_WAIT.name, Some(clock_wait_ns as f64 / SECOND as f64)),
+        (MESSAGES_PER_ID.name, ratio(messages, received_count)),
+        (FORCED_WRITES_PER_ID.name, ratio(forced_writes, received_count)),
+        (OUT_OF_ORDER_SHARE.name, ratio(out_of_order_count, received_count)),
+    ]));
     let nodes_without_disk: Vec<u32> =
         run.facts.iter().filter(|(_, _, fact)| *fact == Fact::LostDisk).map(|(_, node, _)| node.0).collect();
     report.evidence = run.with_evidence(|| {
@@ -93,7 +82,6 @@ fn describe_id(scheme: Scheme, id: u64) -> Value {
     json!({ "id": id, "millisecond": millisecond, "worker": worker, "sequence": sequence })
 }
 
-/// Sums the values that `amount` extracts from the facts.
 fn sum_facts(run: &RunView<'_, Node>, amount: fn(&Fact) -> Option<u64>) -> u64 {
     run.facts.iter().filter_map(|(_, _, fact)| amount(fact)).sum()
 }

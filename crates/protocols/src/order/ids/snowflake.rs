@@ -74,14 +74,9 @@ impl SnowflakeGenerator {
         if now_ms > high_water_mark.durable {
             return Err(WaitReason::Disk);
         }
-        *self = SnowflakeGenerator {
-            last_timestamp_ms: now_ms,
-            last_sequence: if is_same_millisecond { self.last_sequence + 1 } else { 0 },
-        };
-        let worker = match options.mistake {
-            Some(Mistake::WorkerReused) => worker / 2,
-            _ => worker,
-        };
+        self.last_timestamp_ms = now_ms;
+        self.last_sequence = if is_same_millisecond { self.last_sequence + 1 } else { 0 };
+        let worker = if options.mistake == Some(Mistake::WorkerReused) { worker / 2 } else { worker };
         Ok(now_ms << (WORKER_BITS + SEQUENCE_BITS) | u64::from(worker) << SEQUENCE_BITS | self.last_sequence)
     }
 }

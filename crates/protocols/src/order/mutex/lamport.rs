@@ -110,8 +110,7 @@ impl MutexAlgorithm for Lamport {
         match message {
             Message::Request(_) => {
                 self.request_queue.insert(timestamp);
-                let clock = self.tick();
-                ctx.send(from, Message::Reply(clock));
+                ctx.send(from, Message::Reply(self.tick()));
             }
             Message::Reply(_) => {}
             Message::Release(_) => self.request_queue.retain(|request| request.node != from),
@@ -120,19 +119,16 @@ impl MutexAlgorithm for Lamport {
 
     fn may_enter(&self, options: &Options<Mistake>) -> bool {
         let is_oldest_request = self.own_request.is_some() && self.own_request == self.request_queue.first().copied();
-        if options.mistake == Some(Mistake::EntersWithoutReplies) {
-            return is_oldest_request;
-        }
         // Links are FIFO, so no older request can arrive from a node that has sent a higher timestamp.
-        is_oldest_request && self.latest_timestamps.values().all(|latest| Some(*latest) > self.own_request)
+        let has_heard_from_all = || self.latest_timestamps.values().all(|latest| Some(*latest) > self.own_request);
+        is_oldest_request && (options.mistake == Some(Mistake::EntersWithoutReplies) || has_heard_from_all())
     }
 
     fn leave(&mut self, ctx: &mut AlgorithmContext<'_, Lamport>) {
         if let Some(request) = self.own_request.take() {
             self.request_queue.remove(&request);
         }
-        let clock = self.tick();
-        ctx.broadcast(Message::Release(clock));
+        ctx.broadcast(Message::Release(self.tick()));
     }
 }
 

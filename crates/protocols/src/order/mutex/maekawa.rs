@@ -182,9 +182,7 @@ impl MutexAlgorithm for Maekawa {
         self.own_request = Some(request);
         let quorum = Maekawa::own_quorum(ctx);
         self.quorum_size = quorum.len();
-        for member in quorum {
-            ctx.send(member, Message::Request(request.clock));
-        }
+        ctx.multicast(quorum, Message::Request(request.clock));
     }
 
     fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, Maekawa>, from: NodeId, message: Message) {
@@ -227,9 +225,7 @@ impl MutexAlgorithm for Maekawa {
         self.own_request = None;
         self.is_in_critical_section = false;
         self.granted_votes.clear();
-        for member in Maekawa::own_quorum(ctx) {
-            ctx.send(member, Message::Release);
-        }
+        ctx.multicast(Maekawa::own_quorum(ctx), Message::Release);
     }
 }
 

@@ -31,7 +31,6 @@ pub mod suzuki_kasami;
 use crate::harness::unsupported_message;
 use crate::history;
 use crate::options::Variants;
-use crate::order::costs::metric;
 use monitor::MUTUAL_EXCLUSION;
 use node::{Node, Request, Response};
 use options::Options;
@@ -61,7 +60,6 @@ pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     /// The cost of an entry according to the paper, for the report.
     fn theoretical_cost(node_count: u32) -> serde_json::Value;
 
-    /// Whether links deliver messages in order.
     fn has_fifo_links(_options: &Options<Self::Mistake>) -> bool {
         true
     }
@@ -77,7 +75,6 @@ pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     /// Whether the node may enter the critical section. Called only after `request_entry`.
     fn may_enter(&self, options: &Options<Self::Mistake>) -> bool;
 
-    /// Called when the node enters the critical section.
     fn enter(&mut self) {}
 
     /// Releases the critical section.
@@ -99,10 +96,14 @@ impl<A: MutexAlgorithm> AlgorithmContext<'_, A> {
         self.outbox.push_back((to, message));
     }
 
+    pub fn multicast(&mut self, receivers: impl IntoIterator<Item = NodeId>, message: A::Message) {
+        self.outbox.extend(receivers.into_iter().map(|to| (to, message.clone())));
+    }
+
     /// Sends to all other nodes.
     pub fn broadcast(&mut self, message: A::Message) {
-        let others = (0..self.node_count).map(NodeId).filter(|to| *to != self.node);
-        self.outbox.extend(others.map(|to| (to, message.clone())));
+        let me = self.node;
+        self.multicast((0..self.node_count).map(NodeId).filter(|to| *to != me), message);
     }
 }
 
@@ -116,15 +117,17 @@ pub struct Timestamp {
 
 const SECTIONS_DISJOINT: &str = "sections-apart";
 const NO_STARVATION: &str = "served";
-const ENTRY_COUNT: MetricInfo = metric("mutex.entries", "", "entries into the critical section");
-const MESSAGES_PER_ENTRY: MetricInfo = metric(
+const ENTRY_COUNT: MetricInfo = MetricInfo::count("mutex.entries", "entries into the critical section");
+const MESSAGES_PER_ENTRY: MetricInfo = MetricInfo::count(
     "mutex.messages_per_entry",
-    "",
     "messages per entry into the critical section, excluding acknowledgements and retransmissions",
 );
-const MEAN_WAIT: MetricInfo = metric("mutex.wait", "s", "mean time from a node's request until it enters the critical section");
-const MEAN_SYNC_DELAY: MetricInfo =
-    metric("mutex.sync_delay", "s", "mean time from one node's exit until the next waiting node enters (synchronization delay)");
+const MEAN_WAIT: MetricInfo =
+    MetricInfo::seconds("mutex.wait", "mean time from a node's request until it enters the critical section");
+const MEAN_SYNC_DELAY: MetricInfo = MetricInfo::seconds(
+    "mutex.sync_delay",
+    "mean time from one node's exit until the next waiting node enters (synchronization delay)",
+);
 
 impl<A: MutexAlgorithm> Declaration for Node<A> {
     type Actor = Node<A>;

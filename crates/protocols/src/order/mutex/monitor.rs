@@ -1,4 +1,4 @@
-//! The facts (events reported for checking) about the critical section, and a monitor that checks mutual exclusion.
+//! The facts about the critical section, and a monitor that checks mutual exclusion.
 
 use super::MutexAlgorithm;
 use super::node::Node;
@@ -35,9 +35,7 @@ impl<A: MutexAlgorithm> Monitor<Node<A>> for MutualExclusionMonitor {
     fn fact(&mut self, _: &Options<A::Mistake>, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Requested | Fact::Withdrew => {}
-            Fact::Left => {
-                self.occupants.remove(&node);
-            }
+            Fact::Left => _ = self.occupants.remove(&node),
             Fact::Entered => {
                 let occupant = self.occupants.first().copied();
                 self.occupants.insert(node);

@@ -32,7 +32,6 @@ pub enum Timer {
     Resend,
 }
 
-/// The state of a node with respect to the critical section.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum NodeState {
     /// Neither in the critical section nor waiting for it.
@@ -122,11 +121,8 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
             NodeState::InCriticalSection => "in the critical section",
             NodeState::Withdrawn => "withdrawn",
         };
-        StateSummary {
-            role,
-            is_highlighted: self.state == NodeState::InCriticalSection,
-            values: [("requests", self.pending_operations.len() as u64), ("", 0), ("", 0)],
-        }
+        let values = [("requests", self.pending_operations.len() as u64), ("", 0), ("", 0)];
+        StateSummary { role, is_highlighted: self.state == NodeState::InCriticalSection, values }
     }
 
     fn new(node: NodeId, nodes: u32, _: &Options<A::Mistake>) -> Node<A> {

@@ -1,6 +1,7 @@
 //! Options: how long nodes hold the critical section, and whether links are lossy.
 
 use crate::options::Variants;
+pub use crate::order::broadcast::options::Links;
 use quorate::prelude::*;
 
 /// Options shared by all algorithms. `M` is the algorithm's enum of planted mistakes.
@@ -18,14 +19,4 @@ pub struct Options<M: Variants + Clone + 'static> {
     pub resend_interval: Nanos,
     #[option(mistake)]
     pub mistake: Option<M>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
-pub enum Links {
-    /// Links may lose messages, so senders retransmit them until they are acknowledged.
-    #[choice("made")]
-    Lossy,
-    /// Links are assumed lossless: no acknowledgements or retransmissions.
-    #[choice("given")]
-    Lossless,
 }

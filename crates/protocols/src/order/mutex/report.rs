@@ -4,7 +4,7 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::Links;
 use super::{ENTRY_COUNT, MEAN_SYNC_DELAY, MEAN_WAIT, MESSAGES_PER_ENTRY, MutexAlgorithm, NO_STARVATION, SECTIONS_DISJOINT};
-use crate::order::costs;
+use crate::measurements::{count_sent, ratio, with_value};
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, Section};
 use quorate_engine::outcome::StopReason;
@@ -48,9 +48,7 @@ fn collect_timeline<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, end: Time) ->
     let mut idle_since = Time::ZERO;
     for &(time, node, fact) in run.facts {
         match fact {
-            Fact::Requested => {
-                timeline.waiting_since.insert(node, time);
-            }
+            Fact::Requested => _ = timeline.waiting_since.insert(node, time),
             Fact::Entered => {
                 if occupants.is_empty() {
                     timeline.idle_intervals.push((idle_since, time));
@@ -87,14 +85,11 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     report.checks.push(Check { name: SECTIONS_DISJOINT, verdict });
     report.checks.push(Check { name: NO_STARVATION, verdict: check_no_starvation(run, report, &timeline) });
     let entry_count = timeline.sections.len();
-    let protocol_messages = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose == MessagePurpose::Protocol);
-    let messages: u64 = protocol_messages.map(|(_, counts)| counts.sent).sum();
-    let messages_per_entry = (entry_count > 0).then(|| messages as f64 / entry_count as f64);
+    let messages_per_entry = ratio(count_sent(&report.outcome.ledger, MessagePurpose::Protocol), entry_count as u64);
     let (wait, sync_delay) = (mean_seconds(&timeline.wait_durations), mean_seconds(&timeline.sync_delays));
     report.metrics.push((ENTRY_COUNT.name, entry_count as f64));
-    let optional_metrics =
-        [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, wait), (MEAN_SYNC_DELAY.name, sync_delay)];
-    costs::add_optional_metrics(report, optional_metrics);
+    let means = [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, wait), (MEAN_SYNC_DELAY.name, sync_delay)];
+    report.metrics.extend(with_value(means));
     report.evidence = run.with_evidence(|| {
         let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
         json!({
@@ -115,12 +110,10 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     });
 }
 
-fn json_by_node(values: impl Iterator<Item = (NodeId, Value)>) -> Value {
-    let named = values.take(NODES_SHOWN_MAX).map(|(node, value)| (node.to_string(), value));
-    Value::Object(named.collect::<Map<String, Value>>())
+fn json_by_node(values: impl Iterator<Item = (NodeId, Value)>) -> Map<String, Value> {
+    values.take(NODES_SHOWN_MAX).map(|(node, value)| (node.to_string(), value)).collect()
 }
 
-/// The mean in seconds, or `None` if `durations` is empty.
 fn mean_seconds(durations: &[Nanos]) -> Option<f64> {
     let sum: u128 = durations.iter().map(|duration| u128::from(*duration)).sum();
     (!durations.is_empty()).then(|| sum as f64 / durations.len() as f64 / SECOND as f64)
@@ -139,13 +132,10 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
     if !crashed.is_empty() {
         let waiting: Vec<(&NodeId, &Time)> = timeline.waiting_since.iter().filter(|(node, _)| !is_down(node)).collect();
         let Some((_, first_request)) = waiting.iter().min_by_key(|(_, requested_at)| **requested_at) else { return Verdict::Ok };
+        let who_waits = if waiting.len() == 1 { "1 node is".to_string() } else { format!("{} nodes are", waiting.len()) };
         return Verdict::NotJudged(format!(
-            "{} crashed, and the algorithm does not promise progress after a crash; {} at the end, the earliest since {first_request}",
+            "{} crashed, and the algorithm does not promise progress after a crash; {who_waits} waiting at the end, the earliest since {first_request}",
             format_nodes(&crashed),
-            match waiting.len() {
-                1 => "1 node is waiting".to_string(),
-                count => format!("{count} nodes are waiting"),
-            }
         ));
     }
     let lost_count = outcome.ledger.between_replicas().lost();
@@ -156,23 +146,19 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
     let last_fault_at =
         applied_faults.flat_map(|fault| fault.applications.iter().map(|(time, _)| *time).chain(fault.first_applied)).max();
     let idle_ns_max = IDLE_TIME_MAX.max(IDLE_TIME_MAX_IN_RESENDS * run.options.resend_interval);
+    let is_deadlocked =
+        outcome.stop_reason == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
     for (node, requested_at) in &timeline.waiting_since {
         let since = last_fault_at.unwrap_or(Time::ZERO).max(*requested_at);
         let idle_ns: Nanos = timeline.idle_intervals.iter().map(|(from, to)| to.0.saturating_sub(from.max(&since).0)).sum();
-        let is_deadlocked =
-            outcome.stop_reason == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
-        if is_deadlocked {
-            return Verdict::Violation(format!(
-                "{node} requested the critical section at {requested_at} and is deadlocked: no events remain"
-            ));
-        }
-        if idle_ns > idle_ns_max {
-            let idle_seconds = seconds(idle_ns);
-            let evidence = format!(
-                "{node} requested the critical section at {requested_at} and is still waiting at the end, although the section was free for {idle_seconds} s after {since}"
-            );
-            return Verdict::Violation(evidence);
-        }
+        let symptom = if is_deadlocked {
+            "is deadlocked: no events remain".to_string()
+        } else if idle_ns > idle_ns_max {
+            format!("is still waiting at the end, although the section was free for {} s after {since}", seconds(idle_ns))
+        } else {
+            continue;
+        };
+        return Verdict::Violation(format!("{node} requested the critical section at {requested_at} and {symptom}"));
     }
     Verdict::Ok
 }

@@ -115,18 +115,14 @@ impl MutexAlgorithm for RicartAgrawala {
     fn leave(&mut self, ctx: &mut AlgorithmContext<'_, RicartAgrawala>) {
         self.own_request = None;
         self.is_in_critical_section = false;
-        for node in std::mem::take(&mut self.deferred_requesters) {
-            ctx.send(node, Message::Reply);
-        }
+        ctx.multicast(std::mem::take(&mut self.deferred_requesters), Message::Reply);
     }
 }
 
 impl Message {
     /// Returns a request with a sequence number that is too high, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
-        match self {
-            Message::Request(clock) => Some(Message::Request(clock.saturating_add(1 + choice % 1024))),
-            _ => None,
-        }
+        let Message::Request(clock) = self else { return None };
+        Some(Message::Request(clock.saturating_add(1 + choice % 1024)))
     }
 }

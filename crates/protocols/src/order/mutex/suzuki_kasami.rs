@@ -63,11 +63,8 @@ impl SuzukiKasami {
     }
 
     fn send_token(&mut self, ctx: &mut AlgorithmContext<'_, SuzukiKasami>, to: NodeId) {
-        let token = match ctx.options.mistake {
-            Some(Mistake::TokenDoubled) => self.token.clone(),
-            _ => self.token.take(),
-        };
-        if let Some(token) = token {
+        let keeps_copy = ctx.options.mistake == Some(Mistake::TokenDoubled);
+        if let Some(token) = if keeps_copy { self.token.clone() } else { self.token.take() } {
             ctx.send(to, Message::Token(token));
         }
     }
@@ -102,8 +99,7 @@ impl MutexAlgorithm for SuzukiKasami {
         if self.token.is_none() {
             let last_number = &mut self.highest_request_numbers[ctx.node.index()];
             *last_number += 1;
-            let number = *last_number;
-            ctx.broadcast(Message::Request(number));
+            ctx.broadcast(Message::Request(*last_number));
         }
     }
 
@@ -112,9 +108,7 @@ impl MutexAlgorithm for SuzukiKasami {
             Message::Request(number) => {
                 let last_number = &mut self.highest_request_numbers[from.index()];
                 *last_number = number.max(*last_number);
-                let must_pass_token =
-                    !self.is_requesting && self.token.as_ref().is_some_and(|token| self.has_unserved_request(token, from));
-                if must_pass_token {
+                if !self.is_requesting && self.token.as_ref().is_some_and(|token| self.has_unserved_request(token, from)) {
                     self.send_token(ctx, from);
                 }
             }

@@ -1,10 +1,10 @@
-//! The facts (events reported for checking) of point-to-point delivery. The shared [`crate::order::checks::DeliveryMonitor`]
-//! checks them by treating each message as a broadcast on a channel that only its receiver subscribes to.
+//! The facts of point-to-point delivery. The shared [`crate::order::checks::DeliveryMonitor`] checks them by treating each
+//! message as a broadcast on a channel that only its receiver subscribes to.
 
 use super::node::Node;
 use super::options::{Guarantee, Options};
 use crate::order::MessageId;
-use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, Guarantees, Order};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, Guarantees, Order};
 use quorate::prelude::*;
 
 /// `to` is the receiver of the message.
@@ -32,11 +32,9 @@ impl BroadcastActor for Node {
 
     fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Sent { id, to } => Some(BroadcastEvent::Broadcast { id, channel: to.0 }),
-            Fact::Delivered { id, to } => Some(BroadcastEvent::Delivered(Delivery { id, channel: to.0, sequence_number: None })),
-            Fact::RecoveredDelivery { id, to } => {
-                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel: to.0, sequence_number: None }))
-            }
+            Fact::Sent { id, to } => Some(BroadcastEvent::broadcast(id, to.0)),
+            Fact::Delivered { id, to } => Some(BroadcastEvent::delivered(id, to.0, None)),
+            Fact::RecoveredDelivery { id, to } => Some(BroadcastEvent::recovered(id, to.0, None)),
             Fact::DuplicateDropped(_) | Fact::Acknowledged(_) => None,
         }
     }

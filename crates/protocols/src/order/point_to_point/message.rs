@@ -28,12 +28,12 @@ pub enum Message {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
-    /// (client operation, receiver, message): this node is about to send the message.
-    Sent(OpId, NodeId, Envelope),
-    /// (message, time on the monotonic clock): this node delivered the message.
-    Delivered(Envelope, u64),
-    /// (receiver, sequence number): the message was acknowledged and need not be retransmitted.
-    Acknowledged(NodeId, u32),
+    /// This node is about to send the message.
+    Sent { operation: OpId, to: NodeId, envelope: Envelope },
+    /// This node delivered the message, at this time on its monotonic clock.
+    Delivered { envelope: Envelope, at_ns: u64 },
+    /// The message with this sequence number was acknowledged and need not be retransmitted.
+    Acknowledged { receiver: NodeId, number: u32 },
     /// This node lost its disk and has left the protocol.
     LostDisk,
 }
@@ -46,12 +46,8 @@ impl Message {
     /// Returns a copy with a wrong payload, for a Byzantine node to send.
     fn corrupt(&self, choice: u64) -> Option<Message> {
         let mut corrupted = *self;
-        match &mut corrupted {
-            Message::Data(envelope) | Message::Retransmission(envelope) => {
-                envelope.value = envelope.value.wrapping_add(1 + choice % 1024)
-            }
-            Message::Ack(_) => return None,
-        }
+        let (Message::Data(envelope) | Message::Retransmission(envelope)) = &mut corrupted else { return None };
+        envelope.value = envelope.value.wrapping_add(1 + choice % 1024);
         Some(corrupted)
     }
 }

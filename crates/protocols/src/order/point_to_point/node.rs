@@ -57,7 +57,6 @@ struct OutgoingMessage {
     state: SendState,
 }
 
-/// Transmission state of an outgoing message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum SendState {
     /// The message's log record is not durable yet.
@@ -68,6 +67,14 @@ enum SendState {
     RecentlySent,
     /// Sent before the current resend interval, so the next timer tick retransmits the message.
     Overdue,
+}
+
+impl SendQueue {
+    /// The unacknowledged messages within the window, which starts at the oldest one.
+    fn window_mut(&mut self, window_size: u32) -> impl Iterator<Item = &mut OutgoingMessage> {
+        let start = self.unacked.first_key_value().map_or(0, |(number, _)| *number);
+        self.unacked.range_mut(start..start.saturating_add(window_size)).map(|(_, outgoing)| outgoing)
+    }
 }
 
 impl Node {
@@ -84,10 +91,10 @@ impl Node {
             let id = MessageId { origin: me, number: ctx.restarts() << 20 | self.fire_and_forget_count };
             ctx.fact(Fact::Sent { id, to });
             ctx.send(to, Message::Data(Envelope { id, number: 0, value }));
-            return ctx.reply(operation, Response::Delivered);
+            return ctx.reply(operation, Response::Done);
         }
         match self.is_acked_by_operation.get(&operation) {
-            Some(true) => return ctx.reply(operation, Response::Delivered),
+            Some(true) => return ctx.reply(operation, Response::Done),
             // A client retry of a message that is still in flight.
             Some(false) => return,
             None => {}
@@ -96,7 +103,7 @@ impl Node {
         // Sequence numbers are per receiver, so mix in the receiver to make the id unique.
         let envelope = Envelope { id: MessageId { origin: me, number: number * ctx.nodes() + to.0 }, number, value };
         self.enqueue(operation, to, envelope);
-        self.log.append_and_defer(ctx, Record::Sent(operation, to, envelope), AfterSync::Send(to, envelope));
+        self.log.append_and_defer(ctx, Record::Sent { operation, to, envelope }, AfterSync::Send(to, envelope));
     }
 
     /// Adds a logged message to the receiver's send queue.
@@ -110,9 +117,7 @@ impl Node {
     /// Transmits the durable, unsent messages for `to` that fit in the window.
     fn fill_window(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let Some(queue) = self.send_queues.get_mut(&to) else { return };
-        let Some((&window_start, _)) = queue.unacked.first_key_value() else { return };
-        let window = window_start..window_start.saturating_add(ctx.options().window_size);
-        for (_, outgoing) in queue.unacked.range_mut(window).filter(|(_, outgoing)| outgoing.state == SendState::Queued) {
+        for outgoing in queue.window_mut(ctx.options().window_size).filter(|outgoing| outgoing.state == SendState::Queued) {
             outgoing.state = SendState::RecentlySent;
             ctx.send(to, Message::Data(outgoing.envelope));
         }
@@ -137,7 +142,7 @@ impl Node {
             if options.dedup_ttl().is_some() {
                 dedup_window.insert(envelope.number, now, options.window_size);
             }
-            self.log.append_and_defer(ctx, Record::Delivered(envelope, now), AfterSync::Deliver(envelope));
+            self.log.append_and_defer(ctx, Record::Delivered { envelope, at_ns: now }, AfterSync::Deliver(envelope));
         }
         // Acknowledge only once the delivery is durable. This also applies to duplicates, because a crash could still undo the
         // original delivery.
@@ -154,9 +159,9 @@ impl Node {
     /// Replies to the client and sends any messages that now fit in the window.
     fn handle_ack(&mut self, ctx: &mut Ctx<'_>, from: NodeId, number: u32) {
         let Some(outgoing) = self.remove_acked(from, number) else { return };
-        self.log.append_unforced(ctx, Record::Acknowledged(from, number));
+        self.log.append_unforced(ctx, Record::Acknowledged { receiver: from, number });
         ctx.fact(Fact::Acknowledged(outgoing.envelope.id));
-        ctx.reply(outgoing.operation, Response::Delivered);
+        ctx.reply(outgoing.operation, Response::Done);
         self.fill_window(ctx, from);
     }
 
@@ -166,9 +171,8 @@ impl Node {
             match action {
                 AfterSync::Send(to, envelope) => {
                     ctx.fact(Fact::Sent { id: envelope.id, to });
-                    if let Some(outgoing) =
-                        self.send_queues.get_mut(&to).and_then(|queue| queue.unacked.get_mut(&envelope.number))
-                    {
+                    let queue = self.send_queues.get_mut(&to);
+                    if let Some(outgoing) = queue.and_then(|queue| queue.unacked.get_mut(&envelope.number)) {
                         outgoing.state = SendState::Queued;
                     }
                     self.fill_window(ctx, to);
@@ -216,19 +220,18 @@ impl Actor for Node {
         let (window_size, is_deduplicating) = (ctx.options().window_size, ctx.options().dedup_ttl().is_some());
         for record in records {
             match *record {
-                Record::Sent(operation, to, envelope) => {
+                Record::Sent { operation, to, envelope } => {
                     self.enqueue(operation, to, envelope);
                     ctx.fact(Fact::Sent { id: envelope.id, to });
                 }
-                Record::Delivered(envelope, delivered_at) => {
+                Record::Delivered { envelope, at_ns } => {
                     if is_deduplicating {
-                        let dedup_window = self.dedup_windows.entry(envelope.id.origin).or_default();
-                        dedup_window.insert(envelope.number, delivered_at, window_size);
+                        self.dedup_windows.entry(envelope.id.origin).or_default().insert(envelope.number, at_ns, window_size);
                     }
                     self.delivered_values.push(envelope.value);
                     ctx.fact(Fact::RecoveredDelivery { id: envelope.id, to: ctx.node() });
                 }
-                Record::Acknowledged(to, number) => drop(self.remove_acked(to, number)),
+                Record::Acknowledged { receiver, number } => _ = self.remove_acked(receiver, number),
                 Record::LostDisk => {}
             }
         }
@@ -253,10 +256,8 @@ impl Actor for Node {
     /// Retransmits the messages that were not acknowledged for a whole resend interval.
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         self.is_resend_timer_set = false;
-        let window_size = ctx.options().window_size;
         for (to, queue) in &mut self.send_queues {
-            let Some((&window_start, _)) = queue.unacked.first_key_value() else { continue };
-            for (_, outgoing) in queue.unacked.range_mut(window_start..window_start.saturating_add(window_size)) {
+            for outgoing in queue.window_mut(ctx.options().window_size) {
                 match outgoing.state {
                     SendState::RecentlySent => outgoing.state = SendState::Overdue,
                     SendState::Overdue => ctx.send(*to, Message::Retransmission(outgoing.envelope)),

@@ -1,4 +1,4 @@
-//! Options of point-to-point delivery, and its planted mistakes (deliberate bugs that the checks must find).
+//! Options of point-to-point delivery, and its planted mistakes.
 
 use crate::order::checks::NO_DUPLICATION;
 use quorate::prelude::*;

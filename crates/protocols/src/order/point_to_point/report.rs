@@ -4,8 +4,8 @@ use super::dedup_window::DedupWindow;
 use super::fact::Fact;
 use super::node::Node;
 use super::options::Guarantee;
+use crate::measurements::{mean, metrics_as_json, ratio, with_value};
 use crate::order::MessageId;
-use crate::order::costs::metric;
 use crate::order::{checks, costs};
 use quorate::prelude::*;
 use serde_json::{Value, json};
@@ -15,20 +15,21 @@ pub(super) const ARRIVAL_CHECK: CheckInfo = CheckInfo::new(
     "every acknowledged message was delivered, and so was every message whose sender and receiver are up at the end",
 );
 
-const SENT: MetricInfo = metric("delivery.sent", "", "Messages that nodes sent for their clients");
-const ARRIVED: MetricInfo = metric("delivery.arrived", "", "Client messages that were delivered");
-const LOST: MetricInfo = metric("delivery.lost", "", "Client messages still undelivered at the end of the run");
-const DUPLICATES: MetricInfo = metric("delivery.duplicates", "", "Repeated deliveries of the same message");
-const DUPLICATES_DROPPED: MetricInfo = metric("delivery.turned_away", "", "Duplicates that the receiver recognised and dropped");
-const PACKETS_PER_MESSAGE: MetricInfo = metric("delivery.messages", "", "Network messages per client message");
-const BYTES_PER_MESSAGE: MetricInfo = metric("delivery.bytes", "bytes", "Bytes sent per client message");
-const FORCED_WRITES_PER_MESSAGE: MetricInfo = metric("delivery.forced_writes", "", "Forced writes per client message");
+const SENT: MetricInfo = MetricInfo::count("delivery.sent", "Messages that nodes sent for their clients");
+const ARRIVED: MetricInfo = MetricInfo::count("delivery.arrived", "Client messages that were delivered");
+const LOST: MetricInfo = MetricInfo::count("delivery.lost", "Client messages still undelivered at the end of the run");
+const DUPLICATES: MetricInfo = MetricInfo::count("delivery.duplicates", "Repeated deliveries of the same message");
+const DUPLICATES_DROPPED: MetricInfo =
+    MetricInfo::count("delivery.turned_away", "Duplicates that the receiver recognised and dropped");
+const PACKETS_PER_MESSAGE: MetricInfo = MetricInfo::count("delivery.messages", "Network messages per client message");
+const BYTES_PER_MESSAGE: MetricInfo = MetricInfo::bytes("delivery.bytes", "Bytes sent per client message");
+const FORCED_WRITES_PER_MESSAGE: MetricInfo = MetricInfo::count("delivery.forced_writes", "Forced writes per client message");
 const DELAYS_UNTIL_ACK: MetricInfo =
-    metric("delivery.delays", "", "Message delays until the sender receives the acknowledgement; 0 with fire and forget");
+    MetricInfo::count("delivery.delays", "Message delays until the sender receives the acknowledgement; 0 with fire and forget");
 const RELATIVE_COST: MetricInfo =
-    metric("delivery.relative_cost", "", "Network messages plus forced writes per client message; 1 with fire and forget");
+    MetricInfo::count("delivery.relative_cost", "Network messages plus forced writes per client message; 1 with fire and forget");
 const DEDUP_ENTRIES: MetricInfo =
-    metric("delivery.remembered", "", "Entries in the deduplication windows of all nodes at the end");
+    MetricInfo::count("delivery.remembered", "Entries in the deduplication windows of all nodes at the end");
 
 pub(super) const METRICS: &[MetricInfo] = &[
     SENT,
@@ -68,6 +69,12 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let duplicates: u64 = timelines.values().map(|timeline| timeline.delivery_count.saturating_sub(1)).sum();
     let dropped_duplicates = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::DuplicateDropped(_))).count();
     let dedup_entry_count: usize = run.live().flat_map(|(_, node)| node.dedup_windows.values()).map(DedupWindow::len).sum();
+    let delays_until_ack = |timeline: &MessageTimeline| {
+        // With fire and forget, the sender waits for nothing.
+        let acked_depth = if run.options.uses_acks() { timeline.acked_depth? } else { timeline.sent_depth };
+        Some(f64::from(acked_depth.saturating_sub(timeline.sent_depth)))
+    };
+    let per_message = |amount: u64| ratio(amount, timelines.len() as u64);
     report.metrics.extend([
         (SENT.name, timelines.len() as f64),
         (ARRIVED.name, delivered_count as f64),
@@ -76,24 +83,13 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         (DUPLICATES_DROPPED.name, dropped_duplicates as f64),
         (DEDUP_ENTRIES.name, dedup_entry_count as f64),
     ]);
-    if !timelines.is_empty() {
-        let per_message = |amount: u64| amount as f64 / timelines.len() as f64;
-        report.metrics.extend([
-            (PACKETS_PER_MESSAGE.name, per_message(traffic.sent)),
-            (BYTES_PER_MESSAGE.name, per_message(traffic.bytes)),
-            (FORCED_WRITES_PER_MESSAGE.name, per_message(ledger.forced_writes)),
-            (RELATIVE_COST.name, per_message(traffic.sent + ledger.forced_writes)),
-        ]);
-    }
-    let delays_until_ack = |timeline: &MessageTimeline| {
-        // With fire and forget, the sender waits for nothing.
-        let acked_depth = if run.options.uses_acks() { timeline.acked_depth? } else { timeline.sent_depth };
-        Some(f64::from(acked_depth.saturating_sub(timeline.sent_depth)))
-    };
-    let delays: Vec<f64> = timelines.values().filter_map(delays_until_ack).collect();
-    if !delays.is_empty() {
-        report.metrics.push((DELAYS_UNTIL_ACK.name, delays.iter().sum::<f64>() / delays.len() as f64));
-    }
+    report.metrics.extend(with_value([
+        (PACKETS_PER_MESSAGE.name, per_message(traffic.sent)),
+        (BYTES_PER_MESSAGE.name, per_message(traffic.bytes)),
+        (FORCED_WRITES_PER_MESSAGE.name, per_message(ledger.forced_writes)),
+        (RELATIVE_COST.name, per_message(traffic.sent + ledger.forced_writes)),
+        (DELAYS_UNTIL_ACK.name, mean(timelines.values().filter_map(delays_until_ack))),
+    ]));
     let unacked_count: usize = run.live().map(|(_, node)| node.unacked_count()).sum();
     let list_messages = |condition: fn(&MessageTimeline) -> bool| {
         let selected = timelines.iter().filter(|(_, timeline)| condition(timeline)).take(MESSAGES_SHOWN_MAX);
@@ -119,12 +115,11 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             "delivered_again": list_messages(|timeline| timeline.delivery_count > 1),
             "sent": costs::sent_by_kind(report),
             "s2_claims": { "fire_and_forget": 1, "acknowledged": 2, "exactly_once": 5 },
-            "measured": costs::metrics_by_name(report),
+            "measured": metrics_as_json(&report.metrics),
         })
     });
 }
 
-/// Reconstructs the timeline of each message from the facts.
 fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTimeline> {
     let mut timelines: BTreeMap<MessageId, MessageTimeline> = BTreeMap::new();
     for ((_, _, fact), depth) in run.facts.iter().zip(run.depths) {
@@ -132,9 +127,7 @@ fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTime
             Fact::Sent { id, to } => {
                 timelines.entry(id).or_insert(MessageTimeline { to, sent_depth: *depth, delivery_count: 0, acked_depth: None });
             }
-            Fact::Delivered { id, .. } => {
-                timelines.entry(id).and_modify(|timeline| timeline.delivery_count += 1);
-            }
+            Fact::Delivered { id, .. } => _ = timelines.entry(id).and_modify(|timeline| timeline.delivery_count += 1),
             // A replayed delivery is not a duplicate. It counts only if a crash prevented the original from being reported.
             Fact::RecoveredDelivery { id, .. } => {
                 timelines.entry(id).and_modify(|timeline| timeline.delivery_count = timeline.delivery_count.max(1));

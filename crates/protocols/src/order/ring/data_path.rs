@@ -8,19 +8,12 @@ use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
 use crate::order::MessageId;
 use crate::order::request::Response;
-use crate::order::sequencer::epoch::Epoch;
+use crate::order::sequencer::epoch::{Epoch, OnGap};
 use quorate_engine::Wire;
 
 impl Process {
     /// Stores a message under its sequence number, and logs the entry if it is new.
-    pub(super) fn accept_message(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        number: u64,
-        epoch: Epoch,
-        envelope: Envelope,
-        stability: Stability,
-    ) {
+    pub(super) fn accept(&mut self, ctx: &mut Ctx<'_>, number: u64, epoch: Epoch, envelope: Envelope, stability: Stability) {
         if self.total_order.store(number, epoch, envelope, stability) {
             self.log.append_and_defer(ctx, Record::Accepted { number, epoch, envelope }, AfterSync::MarkDurable(number, epoch));
         }
@@ -44,17 +37,16 @@ impl Process {
             return;
         }
         self.undelivered.insert(envelope.id, envelope);
-        let assignment = self.numbers_awaiting_body.iter().find(|(_, (_, id))| *id == envelope.id);
-        if let Some((number, (epoch, _))) = assignment.map(|(number, epoch_and_id)| (*number, *epoch_and_id)) {
+        if let Some((&number, &(epoch, _))) = self.numbers_awaiting_body.iter().find(|(_, (_, id))| *id == envelope.id) {
             self.numbers_awaiting_body.remove(&number);
-            self.accept_message(ctx, number, epoch, envelope, Stability::Tentative);
+            self.accept(ctx, number, epoch, envelope, Stability::Tentative);
         }
         self.process_held_token(ctx);
     }
 
     /// Returns whether a message from `position.epoch` should be handled. If so, records the token position and the stable
     /// sequence number that the message carries.
-    fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition, stable_upto: u64) -> bool {
+    pub(super) fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition, stable_upto: u64) -> bool {
         if position.epoch < self.promised_epoch {
             return false;
         }
@@ -71,27 +63,17 @@ impl Process {
         let stability = Stability::of(&entry);
         if is_current_epoch || stability == Stability::Stable {
             self.numbers_awaiting_body.remove(&entry.number);
-            self.accept_message(ctx, entry.number, position.epoch, entry.envelope, stability);
+            self.accept(ctx, entry.number, position.epoch, entry.envelope, stability);
         }
         self.run_durable_actions(ctx);
     }
 
     /// Moving sequencer only: handles a sequence number, which may arrive before the message body.
-    pub(super) fn handle_sequence_number(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        position: TokenPosition,
-        stable_upto: u64,
-        number: u64,
-        id: MessageId,
-    ) {
-        if !self.check_message_epoch(ctx, position, stable_upto) {
-            return;
-        }
+    pub(super) fn handle_sequence_number(&mut self, ctx: &mut Ctx<'_>, number: u64, epoch: Epoch, id: MessageId) {
         match self.undelivered.get(&id).copied() {
-            Some(envelope) => self.accept_message(ctx, number, position.epoch, envelope, Stability::Tentative),
+            Some(envelope) => self.accept(ctx, number, epoch, envelope, Stability::Tentative),
             None if self.total_order.is_delivered(id) => {}
-            None => drop(self.numbers_awaiting_body.insert(number, (position.epoch, id))),
+            None => _ = self.numbers_awaiting_body.insert(number, (epoch, id)),
         }
         self.run_durable_actions(ctx);
     }
@@ -104,11 +86,9 @@ impl Process {
 
     /// Delivers the messages that are ready. Each delivery is logged before it is reported.
     pub(super) fn deliver_ready(&mut self, ctx: &mut Ctx<'_>) {
-        let options = ctx.options();
-        let skips_gaps = options.mistake == Some(Mistake::SkipsGaps);
-        while let Some((number, envelope)) =
-            self.total_order.next_delivery(self.promised_epoch, options.waits_for_majority(), skips_gaps)
-        {
+        let on_gap = if ctx.options().mistake == Some(Mistake::SkipsGaps) { OnGap::Skip } else { OnGap::Stop };
+        let required = if ctx.options().waits_for_majority() { Stability::Stable } else { Stability::Tentative };
+        while let Some((number, envelope)) = self.total_order.next_delivery(self.promised_epoch, required, on_gap) {
             self.total_order.mark_delivered(number);
             self.log.append_and_defer(ctx, Record::Delivered(number), AfterSync::ReportDelivery(number, envelope));
         }
@@ -121,7 +101,7 @@ impl Process {
         ctx.fact(Fact::Delivered { number, id: envelope.id });
         ctx.report_digest(self.digest);
         if envelope.id.origin == ctx.node() {
-            ctx.reply(envelope.operation, Response::Delivered);
+            ctx.reply(envelope.operation, Response::Done);
         }
     }
 

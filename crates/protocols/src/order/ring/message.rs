@@ -155,12 +155,12 @@ impl Message {
         let mut corrupted = self.clone();
         let increment = 1 + choice % 1024;
         match &mut corrupted {
-            Message::Data(envelope) | Message::DataRetransmission(envelope) => {
+            Message::Data(envelope)
+            | Message::DataRetransmission(envelope)
+            | Message::Numbered(NumberedMessage { entry: Entry { envelope, .. }, .. })
+            | Message::NumberedRetransmission(NumberedMessage { entry: Entry { envelope, .. }, .. })
+            | Message::Recovered(NumberedMessage { entry: Entry { envelope, .. }, .. }) => {
                 envelope.value = envelope.value.wrapping_add(increment)
-            }
-            Message::Numbered(numbered) | Message::NumberedRetransmission(numbered) | Message::Recovered(numbered) => {
-                let value = &mut numbered.entry.envelope.value;
-                *value = value.wrapping_add(increment);
             }
             Message::SequenceNumber { number, .. } => *number += increment,
             Message::Token(token) | Message::TokenRetransmission(token) => token.next_number += increment,

@@ -45,7 +45,6 @@ mod total_order;
 use super::checks;
 use super::request::ChannelBroadcast;
 use crate::options::OptionError;
-use crate::order::costs::metric;
 use crate::registry::{Job, concat_arrays};
 use monitor::ASSIGNED_ONCE;
 use node::Process;
@@ -55,16 +54,18 @@ use quorate::prelude::*;
 pub const TOKEN_RING: Protocol = Protocol::erased::<TokenRing>();
 pub const MOVING_SEQUENCER: Protocol = Protocol::erased::<MovingSequencer>();
 
-const TOKEN_WAIT: MetricInfo =
-    metric("ring.wait", "s", "mean time from when a sender has logged a message until the message gets a sequence number");
-const ROTATION_TIME: MetricInfo = metric("ring.rotation", "s", "mean time of one rotation of the token, excluding regenerations");
-const REGENERATIONS: MetricInfo = metric("ring.regenerations", "", "number of times that a lost token was replaced");
+const TOKEN_WAIT: MetricInfo = MetricInfo::seconds(
+    "ring.wait",
+    "mean time from when a sender has logged a message until the message gets a sequence number",
+);
+const ROTATION_TIME: MetricInfo =
+    MetricInfo::seconds("ring.rotation", "mean time of one rotation of the token, excluding regenerations");
+const REGENERATIONS: MetricInfo = MetricInfo::count("ring.regenerations", "number of times that a lost token was replaced");
 const MESSAGES_PER_BROADCAST: MetricInfo =
-    metric("ring.messages", "", "messages per broadcast, excluding the token, its acknowledgements and retransmissions");
-const TOKEN_HOPS: MetricInfo = metric("ring.token_hops", "", "number of times that a process received the token");
-const BUSIEST_SHARE: MetricInfo = metric(
+    MetricInfo::count("ring.messages", "messages per broadcast, excluding the token, its acknowledgements and retransmissions");
+const TOKEN_HOPS: MetricInfo = MetricInfo::count("ring.token_hops", "number of times that a process received the token");
+const BUSIEST_SHARE: MetricInfo = MetricInfo::ratio(
     "ring.busiest_share",
-    "ratio",
     "share of all sequence numbers that the busiest process assigned: 1/n if the load is balanced, 1 with a fixed sequencer",
 );
 

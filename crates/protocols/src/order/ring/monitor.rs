@@ -1,10 +1,10 @@
-//! The facts (events reported for checking) of the ring protocols, and a monitor that checks the broadcast properties and that no
-//! token assigns a sequence number twice. An *epoch* identifies one token.
+//! The facts of the ring protocols, and a monitor that checks the broadcast properties and that no token assigns a sequence
+//! number twice. An *epoch* identifies one token.
 
 use super::node::Process;
 use super::options::Options;
 use crate::order::MessageId;
-use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery, DeliveryMonitor, NO_CREATION, NO_DUPLICATION, ORDERED};
+use crate::order::checks::{BroadcastActor, BroadcastEvent, DeliveryMonitor, NO_CREATION, NO_DUPLICATION, ORDERED};
 use crate::order::sequencer::epoch::Epoch;
 use quorate::prelude::*;
 
@@ -42,13 +42,9 @@ pub enum Fact {
 impl BroadcastActor for Process {
     fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast(id) => Some(BroadcastEvent::Broadcast { id, channel: 0 }),
-            Fact::Delivered { number, id } => {
-                Some(BroadcastEvent::Delivered(Delivery { id, channel: 0, sequence_number: Some(number) }))
-            }
-            Fact::RecoveredDelivery { number, id } => {
-                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel: 0, sequence_number: Some(number) }))
-            }
+            Fact::Broadcast(id) => Some(BroadcastEvent::broadcast(id, 0)),
+            Fact::Delivered { number, id } => Some(BroadcastEvent::delivered(id, 0, Some(number))),
+            Fact::RecoveredDelivery { number, id } => Some(BroadcastEvent::recovered(id, 0, Some(number))),
             _ => None,
         }
     }
@@ -87,17 +83,14 @@ impl Monitor<Process> for RingMonitor {
             Fact::Numbered { epoch, number, id } => {
                 *self.assigned_counts.entry(node).or_default() += 1;
                 let first_id = *self.id_by_epoch_and_number.entry((*epoch, *number)).or_insert(*id);
-                if first_id == *id {
-                    return Ok(());
+                if first_id != *id {
+                    let evidence = format!("one token assigned number {number} to both {first_id} and {id}");
+                    return Err(PropertyViolation { property: ASSIGNED_ONCE, evidence });
                 }
-                let evidence = format!("one token assigned number {number} to both {first_id} and {id}");
-                Err(PropertyViolation { property: ASSIGNED_ONCE, evidence })
             }
-            Fact::TokenReceived(_) => {
-                self.hop_count += 1;
-                Ok(())
-            }
-            _ => Monitor::<Process>::fact(&mut self.delivery_monitor, options, node, fact),
+            Fact::TokenReceived(_) => self.hop_count += 1,
+            _ => Monitor::<Process>::fact(&mut self.delivery_monitor, options, node, fact)?,
         }
+        Ok(())
     }
 }

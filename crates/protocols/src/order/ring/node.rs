@@ -118,7 +118,7 @@ impl Process {
     }
 
     /// Replays the log. Returns the last token record, if any; the token is logged only when regeneration is off.
-    fn restore(&mut self, records: &[Record], ctx: &mut Ctx<'_>) -> Option<Record> {
+    fn restore(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) -> Option<Record> {
         let mut token_record = None;
         for record in records {
             match *record {
@@ -143,7 +143,7 @@ impl Process {
         token_record
     }
 
-    /// Repeats the facts (reports to the monitor) and the broadcasts that the crash may have prevented.
+    /// Repeats the facts and the broadcasts that the crash may have prevented.
     fn reannounce_after_restart(&self, ctx: &mut Ctx<'_>) {
         for (operation, number) in &self.message_number_by_operation {
             let id = MessageId { origin: ctx.node(), number: *number };
@@ -171,11 +171,9 @@ impl Actor for Process {
     type Monitor = RingMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: if self.held_token.is_some() { "holds the token" } else { "" },
-            is_highlighted: self.held_token.is_some(),
-            values: [("delivered", self.delivered.len() as u64), ("", 0), ("", 0)],
-        }
+        let role = if self.held_token.is_some() { "holds the token" } else { "" };
+        let values = [("delivered", self.delivered.len() as u64), ("", 0), ("", 0)];
+        StateSummary { role, is_highlighted: self.held_token.is_some(), values }
     }
 
     fn new(_: NodeId, _: u32, _: &Options) -> Process {
@@ -188,7 +186,7 @@ impl Actor for Process {
             return ctx.withdraw();
         }
         self.log = Log::recovered(records.len());
-        let token_record = self.restore(records, ctx);
+        let token_record = self.restore(ctx, records);
         self.last_seen_position.epoch = self.promised_epoch;
         self.reannounce_after_restart(ctx);
         self.join_ring(ctx, token_record);
@@ -205,7 +203,9 @@ impl Actor for Process {
                 self.handle_numbered(ctx, message);
             }
             Message::SequenceNumber { position, stable_upto, number, id } => {
-                self.handle_sequence_number(ctx, position, stable_upto, number, id)
+                if self.check_message_epoch(ctx, position, stable_upto) {
+                    self.handle_sequence_number(ctx, number, position.epoch, id);
+                }
             }
             Message::Token(token) | Message::TokenRetransmission(token) => self.handle_token(ctx, from, token),
             Message::TokenAck(position) => self.handle_token_ack(ctx, position),
@@ -234,7 +234,8 @@ impl Actor for Process {
                 // The random delay keeps processes from starting attempts at the same moment.
                 ctx.set_timer_within(Timer::Regenerate, 0, ctx.options().token_timeout);
             }
-            Timer::Regenerate => self.handle_regenerate_timer(ctx),
+            Timer::Regenerate if self.held_token.is_some() => self.reset_token_timeout(ctx),
+            Timer::Regenerate => self.start_probe(ctx),
             Timer::ResendProbeOrSeal => self.resend_probe_or_seal(ctx),
         }
         self.run_durable_actions(ctx);
@@ -264,7 +265,7 @@ impl Actor for Process {
                     self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::StartBroadcast(envelope));
                     self.run_durable_actions(ctx);
                 } else if self.delivered.iter().any(|envelope| envelope.id == id) {
-                    ctx.reply(operation, Response::Delivered);
+                    ctx.reply(operation, Response::Done);
                 }
             }
         }

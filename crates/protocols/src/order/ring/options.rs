@@ -1,4 +1,4 @@
-//! Options of the ring protocols, and their planted mistakes (deliberate bugs that the checks must find).
+//! Options of the ring protocols, and their planted mistakes.
 
 use super::monitor::ASSIGNED_ONCE;
 use crate::order::checks::ORDERED;

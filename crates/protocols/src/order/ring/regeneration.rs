@@ -36,13 +36,6 @@ pub(super) struct Promise {
     entries: Rc<[Entry]>,
 }
 
-/// The promises that are needed to create a token.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Quorum {
-    All,
-    Majority,
-}
-
 impl Process {
     /// Records that the token was seen at `position`. Cancels any probe and resets the token-loss timeout.
     pub(super) fn observe_token(&mut self, ctx: &mut Ctx<'_>, position: TokenPosition) {
@@ -65,15 +58,6 @@ impl Process {
         ctx.cancel_timer(Timer::Regenerate);
     }
 
-    /// Starts an attempt to create a new token, unless this process has the token.
-    pub(super) fn handle_regenerate_timer(&mut self, ctx: &mut Ctx<'_>) {
-        if self.held_token.is_some() {
-            self.reset_token_timeout(ctx);
-        } else {
-            self.start_probe(ctx);
-        }
-    }
-
     /// Asks all processes whether they have seen the token.
     pub(super) fn start_probe(&mut self, ctx: &mut Ctx<'_>) {
         self.regeneration =
@@ -92,13 +76,8 @@ impl Process {
 
     /// Replies whether this process holds the token or has recently seen it beyond `position`.
     pub(super) fn handle_probe(&mut self, ctx: &mut Ctx<'_>, from: NodeId, position: TokenPosition) {
-        let has_seen_later = self.saw_token_recently && self.last_seen_position > position;
-        let answer = if self.held_token.is_some() || has_seen_later {
-            Message::TokenSeen(position)
-        } else {
-            Message::TokenNotSeen(position)
-        };
-        ctx.send(from, answer);
+        let has_seen_token = self.held_token.is_some() || (self.saw_token_recently && self.last_seen_position > position);
+        ctx.send(from, if has_seen_token { Message::TokenSeen(position) } else { Message::TokenNotSeen(position) });
     }
 
     /// Counts a `TokenNotSeen` reply to the current probe.
@@ -186,22 +165,20 @@ impl Process {
         }
     }
 
-    /// Records a process's promise and its accepted entries.
     pub(super) fn handle_sealed(&mut self, ctx: &mut Ctx<'_>, member: Member, sealed_epoch: Epoch, entries: Rc<[Entry]>) {
         if let Some(Regeneration::Sealing { epoch, promises }) = &mut self.regeneration
             && *epoch == sealed_epoch
         {
             promises.insert(member.node, Promise { restarts: member.restarts, entries });
-            self.create_token_if_sealed(ctx, Quorum::All);
+            self.create_token_if_sealed(ctx, ctx.nodes());
         }
     }
 
-    /// Creates the token if `quorum` has promised. Processes that have not promised are left out of the ring, so callers settle
-    /// for a majority only after a timeout.
-    fn create_token_if_sealed(&mut self, ctx: &mut Ctx<'_>, quorum: Quorum) {
+    /// Creates the token if `quorum_size` processes have promised, including this one. Processes that have not promised are left
+    /// out of the ring, so callers settle for a majority only after a timeout.
+    fn create_token_if_sealed(&mut self, ctx: &mut Ctx<'_>, quorum_size: u32) {
         let Some(Regeneration::Sealing { epoch, promises }) = &self.regeneration else { return };
-        let has_majority = promises.contains_key(&ctx.node()) && promises.len() as u32 >= majority(ctx.nodes());
-        if has_majority && (quorum == Quorum::Majority || promises.len() == ctx.nodes() as usize) {
+        if promises.contains_key(&ctx.node()) && promises.len() as u32 >= quorum_size {
             let (epoch, promises) = (*epoch, promises.clone());
             self.create_token(ctx, epoch, &promises);
         }
@@ -210,7 +187,7 @@ impl Process {
     /// Handles `Timer::ResendProbeOrSeal`: creates the token if a majority has promised, and otherwise resends the `Probe` or
     /// `Seal` to the processes that have not replied.
     pub(super) fn resend_probe_or_seal(&mut self, ctx: &mut Ctx<'_>) {
-        self.create_token_if_sealed(ctx, Quorum::Majority);
+        self.create_token_if_sealed(ctx, majority(ctx.nodes()));
         let others = ctx.others().iter();
         let (unanswered, request): (Vec<NodeId>, Message) = match &self.regeneration {
             Some(Regeneration::Probing { position, not_seen_by }) => {
@@ -237,7 +214,7 @@ impl Process {
         let stable_upto =
             delivered_upto + recovered.iter().take_while(|entry| Stability::of(entry) == Stability::Stable).count() as u64;
         for entry in &recovered {
-            self.accept_message(ctx, entry.number, epoch, entry.envelope, Stability::of(entry));
+            self.accept(ctx, entry.number, epoch, entry.envelope, Stability::of(entry));
         }
         let ring = promises.iter().map(|(node, promise)| Member { node: *node, restarts: promise.restarts }).collect();
         let token = Token::new(epoch, delivered_upto + recovered.len() as u64 + 1, stable_upto, ring, ctx.nodes());

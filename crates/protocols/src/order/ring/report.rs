@@ -5,9 +5,10 @@ use super::monitor::Fact;
 use super::node::Process;
 use super::options::SequencingMode;
 use super::{BUSIEST_SHARE, MESSAGES_PER_BROADCAST, REGENERATIONS, ROTATION_TIME, TOKEN_HOPS, TOKEN_WAIT};
+use crate::measurements::{mean, ratio, with_value};
 use crate::order::MessageId;
 use crate::order::sequencer::epoch::Epoch;
-use crate::order::{checks, costs, request};
+use crate::order::{checks, request};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
@@ -46,30 +47,22 @@ impl Timeline {
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     checks::add_to_report(run, report);
     let timeline = collect_timeline(run);
-    let token_waits_sec: Vec<f64> = timeline
-        .sequenced
-        .iter()
-        .filter_map(|(id, (sequenced_at, _))| Some(seconds(sequenced_at.0 - timeline.durable_at.get(id)?.0)))
-        .collect();
+    let wait_sec = |id, sequenced_at: Time| Some(seconds(sequenced_at.0 - timeline.durable_at.get(&id)?.0));
+    let token_waits_sec = || timeline.sequenced.iter().filter_map(|(&id, &(sequenced_at, _))| wait_sec(id, sequenced_at));
     let mean_rotation_sec = timeline.mean_rotation_sec();
-    let mean = |values: &[f64]| (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64);
-    let maximum = |values: &[f64]| values.iter().copied().reduce(f64::max);
     let assigned_total: u64 = run.monitor.assigned_counts.values().sum();
     let busiest_share = run.monitor.assigned_counts.values().max().map(|count| *count as f64 / assigned_total as f64);
     let sent_count: u64 =
         report.outcome.ledger.by_kind().take(Message::FAULT_FREE_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
     let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<BTreeSet<&MessageId>>().len();
-    let messages_per_broadcast = (sequenced_count > 0).then(|| sent_count as f64 / sequenced_count as f64);
-    let optional_metrics = [
-        (TOKEN_WAIT.name, mean(&token_waits_sec)),
+    report.metrics.extend(with_value([
+        (TOKEN_WAIT.name, mean(token_waits_sec())),
         (ROTATION_TIME.name, mean_rotation_sec),
-        (MESSAGES_PER_BROADCAST.name, messages_per_broadcast),
+        (MESSAGES_PER_BROADCAST.name, ratio(sent_count, sequenced_count as u64)),
         (BUSIEST_SHARE.name, busiest_share),
-    ];
-    costs::add_optional_metrics(report, optional_metrics);
-    report
-        .metrics
-        .extend([(REGENERATIONS.name, timeline.regenerations.len() as f64), (TOKEN_HOPS.name, run.monitor.hop_count as f64)]);
+        (REGENERATIONS.name, Some(timeline.regenerations.len() as f64)),
+        (TOKEN_HOPS.name, Some(run.monitor.hop_count as f64)),
+    ]));
     let delivered_count = |(_, process): (u32, &Process)| process.delivered.len();
     let last_position = run.live().map(|(_, process)| process.last_seen_position).max();
     report.evidence = run.with_evidence(|| json!({
@@ -86,7 +79,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
             "delivered_most": run.live().map(delivered_count).max(),
             "delivered_least": run.live().filter(|(_, process)| !process.has_lost_disk).map(delivered_count).min(),
         },
-        "wait_for_a_number_sec": { "mean": mean(&token_waits_sec), "most": maximum(&token_waits_sec) },
+        "wait_for_a_number_sec": { "mean": mean(token_waits_sec()), "most": token_waits_sec().reduce(f64::max) },
         "token": {
             "hops": run.monitor.hop_count,
             "rotation_sec": mean_rotation_sec,
@@ -103,7 +96,7 @@ fn collect_timeline(run: &RunView<'_, Process>) -> Timeline {
     let mut timeline = Timeline::default();
     for (time, node, fact) in run.facts {
         match *fact {
-            Fact::Broadcast(id) => drop(timeline.durable_at.entry(id).or_insert(*time)),
+            Fact::Broadcast(id) => _ = timeline.durable_at.entry(id).or_insert(*time),
             Fact::Numbered { id, .. } => timeline.sequenced.entry(id).or_insert((*time, 0)).1 += 1,
             Fact::Rotated { epoch, rotation_count } => timeline.rotations.entry(epoch).or_default().push((*time, rotation_count)),
             Fact::Regenerated { epoch, first_number, unstable } => timeline.regenerations.push(json!({

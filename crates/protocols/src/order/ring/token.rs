@@ -1,5 +1,6 @@
 //! Receives, uses and passes the token (Amir et al., "The Totem single-ring ordering and membership protocol", 1995, §4; Chang
-//! and Maxemchuk 1984). With *regeneration*, a lost token is replaced by one of a later epoch. Without it, every pass is logged.
+//! and Maxemchuk 1984). With *regeneration*, a lost token is replaced by one of a later epoch; a process that has *promised* an
+//! epoch rejects tokens of earlier ones. Without regeneration, a process logs each hand-over of the token.
 
 use super::message::{Envelope, Member, Message, Record, Timer, Token, TokenPosition};
 use super::monitor::Fact;
@@ -12,7 +13,7 @@ use quorate_engine::NodeId;
 /// Maximum number of retransmission requests that a process adds per token visit. Totem also keeps this list short.
 const RETRANSMIT_REQUESTS_MAX: usize = 32;
 
-/// Only every n-th rotation is reported, which keeps the run's list of facts (reported events) short.
+/// Report one rotation in this many, to keep the list of facts short.
 const ROTATIONS_PER_FACT: u64 = 8;
 
 /// The token while this process holds it.
@@ -85,19 +86,17 @@ impl Process {
         if position.epoch < self.promised_epoch || (regenerates_token && !token.ring.contains(&this_process)) {
             return ctx.send(from, Message::Rejected { position, promised: self.promised_epoch });
         }
-        let is_duplicate = if ctx.options().mistake == Some(Mistake::AcceptsDuplicateToken) {
-            self.held_token.is_some() || self.passed_token.is_some()
-        } else {
-            self.last_received_position.is_some_and(|last_received_position| last_received_position >= position)
+        let is_duplicate = match ctx.options().mistake {
+            Some(Mistake::AcceptsDuplicateToken) => self.held_token.is_some() || self.passed_token.is_some(),
+            _ => self.last_received_position >= Some(position),
         };
         if !is_duplicate {
             self.adopt_epoch(ctx, position.epoch);
             return self.receive_token(ctx, from, token);
         }
         // Acknowledge the duplicate, unless the receipt is still being logged: the sender must keep the token until then.
-        if regenerates_token
-            || self.held_token.as_ref().is_none_or(|held| held.token.position != position || !held.is_waiting_for_disk)
-        {
+        let is_logging = self.held_token.as_ref().is_some_and(|held| held.token.position == position && held.is_waiting_for_disk);
+        if regenerates_token || !is_logging {
             ctx.send(from, Message::TokenAck(position));
         }
     }
@@ -147,8 +146,8 @@ impl Process {
     /// message or a join request arrives while the token is idle here.
     pub(super) fn process_held_token(&mut self, ctx: &mut Ctx<'_>) {
         let Some(mut held) = self.held_token.take_if(|held| !held.is_waiting_for_disk) else { return };
-        if let Some(promised) = self.admit_members(ctx, &mut held.token) {
-            return self.start_epoch(ctx, promised);
+        if let Err(higher_epoch) = self.admit_members(ctx, &mut held.token) {
+            return self.start_epoch(ctx, higher_epoch);
         }
         self.update_stable(ctx, &mut held.token);
         if !held.is_idle {
@@ -170,27 +169,23 @@ impl Process {
         }
     }
 
-    /// Adds the processes that asked to join to the ring. If a requester has promised a later epoch and would therefore reject
-    /// this token, returns that epoch instead.
-    fn admit_members(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Option<Epoch> {
+    /// Adds the processes that asked to join to the ring. Fails if one has promised a later epoch, and returns that epoch.
+    fn admit_members(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Result<(), Epoch> {
         for (node, (restarts, promised)) in std::mem::take(&mut self.join_requests) {
             if promised > token.position.epoch {
-                return Some(promised);
+                return Err(promised);
             }
             match token.ring.binary_search_by_key(&node, |member| member.node) {
                 Ok(index) => token.ring[index].restarts = token.ring[index].restarts.max(restarts),
                 Err(index) => {
                     token.ring.insert(index, Member { node, restarts });
-                    // Ignore anything that the process accepted before it joined.
+                    // The new member's earlier acceptances must not count towards a majority.
                     token.accepted[node.index()] = 0;
                 }
             }
         }
-        debug_assert!(
-            token.ring.iter().any(|member| member.node == ctx.node()),
-            "the token's holder must be a member of its ring"
-        );
-        None
+        debug_assert!(token.ring.iter().any(|member| member.node == ctx.node()), "the token's holder must be in its ring");
+        Ok(())
     }
 
     /// Advances the token's stable sequence number to the highest one that a majority has accepted, and delivers up to it. Totem
@@ -224,8 +219,8 @@ impl Process {
         self.next_number_at_last_visit = token.next_number;
     }
 
-    /// Assigns sequence numbers to the waiting messages and returns the numbers. Assigns none while the local order has a gap
-    /// that could hide an earlier number for one of those messages.
+    /// Assigns sequence numbers to the waiting messages and returns the numbers. Assigns none while this process is missing a
+    /// numbered message, because that could be one of the waiting ones.
     fn assign_numbers(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Vec<u64> {
         let (options, epoch) = (ctx.options(), token.position.epoch);
         // The local order must have no gap below this sequence number.
@@ -244,7 +239,7 @@ impl Process {
             self.undelivered.values().filter(needs_number).take(options.numbers_per_visit_max as usize).copied().collect();
         let first_number = token.next_number;
         for envelope in unsequenced {
-            self.accept_message(ctx, token.next_number, epoch, envelope, Stability::Tentative);
+            self.accept(ctx, token.next_number, epoch, envelope, Stability::Tentative);
             token.next_number += 1;
         }
         (first_number..token.next_number).collect()
@@ -273,11 +268,8 @@ impl Process {
 
     /// Passes the token to the next member. The only member of a ring keeps the token.
     pub(super) fn pass_token(&mut self, ctx: &mut Ctx<'_>) {
-        let Some(HeldToken { mut token, .. }) =
-            self.held_token.take_if(|held| !held.is_waiting_for_disk && held.token.ring.len() > 1)
-        else {
-            return;
-        };
+        let can_pass = |held: &mut HeldToken| !held.is_waiting_for_disk && held.token.ring.len() > 1;
+        let Some(HeldToken { mut token, .. }) = self.held_token.take_if(can_pass) else { return };
         ctx.cancel_timer(Timer::PassIdleToken);
         token.position.hop += 1;
         if ctx.options().regenerates_token() {
@@ -304,7 +296,7 @@ impl Process {
         self.passed_token = Some(PassedToken { token, to, send_attempts: 1 });
     }
 
-    /// Retransmits an unacknowledged token, or starts a probe after too many tries.
+    /// Retransmits an unacknowledged token. After `send_attempts_max` attempts, starts the probe that leads to regeneration.
     pub(super) fn resend_token(&mut self, ctx: &mut Ctx<'_>) {
         let Some(passed_token) = &mut self.passed_token else { return };
         if ctx.options().regenerates_token() && passed_token.send_attempts >= ctx.options().send_attempts_max {

@@ -7,7 +7,7 @@
 
 use super::message::{Entry, Envelope};
 use crate::order::MessageId;
-use crate::order::sequencer::epoch::{Epoch, recover_order};
+use crate::order::sequencer::epoch::{Epoch, OnGap, recover_order};
 use quorate::prelude::*;
 
 /// Whether a message's sequence number is known to be final.
@@ -142,13 +142,12 @@ impl TotalOrder {
         (self.delivered_upto + 1..end).filter(move |number| self.entry(*number, epoch).is_none())
     }
 
-    /// Returns the next message to deliver, with its number. With `requires_stable`, only stable messages are ready. With
-    /// `skips_gaps` (a deliberate bug), missing sequence numbers are ignored.
-    pub(super) fn next_delivery(&self, epoch: Epoch, requires_stable: bool, skips_gaps: bool) -> Option<(u64, Envelope)> {
-        let is_ready = |accepted: &AcceptedMessage| accepted.is_stable || (!requires_stable && accepted.epoch == epoch);
-        let mut ready = self.accepted.range(self.delivered_upto + 1..).filter(|(_, accepted)| is_ready(accepted));
-        let (number, accepted) = ready.next()?;
-        (*number == self.delivered_upto + 1 || skips_gaps).then_some((*number, accepted.envelope))
+    /// Returns the next message to deliver, with its number. A message is ready once it has the `required` stability.
+    pub(super) fn next_delivery(&self, epoch: Epoch, required: Stability, on_gap: OnGap) -> Option<(u64, Envelope)> {
+        let is_ready =
+            |accepted: &AcceptedMessage| accepted.is_stable || (required == Stability::Tentative && accepted.epoch == epoch);
+        let (number, accepted) = self.accepted.range(self.delivered_upto + 1..).find(|(_, accepted)| is_ready(accepted))?;
+        (*number == self.delivered_upto + 1 || on_gap == OnGap::Skip).then_some((*number, accepted.envelope))
     }
 
     /// Marks the message with this number as delivered. The record of the delivery need not be durable yet.
@@ -180,8 +179,7 @@ mod tests {
     }
 
     fn next_stable_delivery(order: &TotalOrder, epoch: Epoch) -> Option<(u64, Envelope)> {
-        let (requires_stable, skips_gaps) = (true, false);
-        order.next_delivery(epoch, requires_stable, skips_gaps)
+        order.next_delivery(epoch, Stability::Stable, OnGap::Stop)
     }
 
     #[test]

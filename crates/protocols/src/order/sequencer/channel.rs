@@ -1,7 +1,7 @@
 //! The state that a process keeps for one channel, which is an independently ordered stream of messages. An *epoch* is the term
 //! of one sequencer. A message is *accepted* once it is stored under a sequence number, and *stable* once a majority stores it.
 
-use super::epoch::Epoch;
+use super::epoch::{Epoch, OnGap};
 use super::message::{Entry, Envelope, Progress};
 use crate::order::MessageId;
 use quorate::prelude::*;
@@ -75,18 +75,11 @@ pub(super) struct SequencerState {
     pub(super) batch: Vec<Envelope>,
     pub(super) batch_ids: BTreeSet<MessageId>,
     /// Sequence numbers granted to senders whose messages have not arrived yet.
-    pub(super) open_grants: BTreeMap<MessageId, u64>,
+    pub(super) unused_grants: BTreeMap<MessageId, u64>,
     /// The first sequence number whose message was missing at the last heartbeat.
     pub(super) stalled_number: u64,
     /// For how many heartbeat intervals that message has been missing.
     pub(super) stalled_intervals: u32,
-}
-
-/// What delivery does when the next sequence number is missing.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum OnGap {
-    Stop,
-    Skip,
 }
 
 impl SequencerState {
@@ -96,7 +89,7 @@ impl SequencerState {
 
     /// Reserves `number` for the message `id`.
     pub(super) fn record_grant(&mut self, id: MessageId, number: u64) {
-        self.open_grants.insert(id, number);
+        self.unused_grants.insert(id, number);
         self.next_number = self.next_number.max(number + 1);
     }
 }
@@ -152,7 +145,7 @@ impl Channel {
         self.numbers_awaiting_body.remove(&number);
         self.highest_known = self.highest_known.max(number);
         if let Some(sequencer) = self.sequencer_state_mut() {
-            sequencer.open_grants.remove(&accepted.envelope.id);
+            sequencer.unused_grants.remove(&accepted.envelope.id);
         }
         self.accepted.insert(number, accepted);
     }
@@ -177,10 +170,10 @@ impl Channel {
     /// moved.
     pub(super) fn deliver_accepted(&mut self, on_gap: OnGap, may_deliver: impl Fn(u64, &AcceptedMessage) -> bool) -> bool {
         let length_before = self.deliveries.len();
-        while let Some((number, accepted)) = self.accepted.first_key_value().map(|(number, accepted)| (*number, *accepted)) {
-            if (number != self.last_delivered() + 1 && on_gap == OnGap::Stop) || !may_deliver(number, &accepted) {
-                break;
-            }
+        while let Some((&number, &accepted)) = self.accepted.first_key_value()
+            && (number == self.last_delivered() + 1 || on_gap == OnGap::Skip)
+            && may_deliver(number, &accepted)
+        {
             self.accepted.remove(&number);
             self.deliveries.push((number, accepted.envelope));
         }
@@ -190,11 +183,11 @@ impl Channel {
     /// All delivered and accepted entries with a sequence number above `number`.
     pub(super) fn entries_after(&self, number: u64) -> Vec<Entry> {
         let first = self.deliveries.partition_point(|(delivered, _)| *delivered <= number);
-        let delivered = self.deliveries[first..].iter().map(|(number, envelope)| (number, None, envelope));
+        let delivered = self.deliveries[first..].iter().map(|&(number, envelope)| Entry { number, epoch: None, envelope });
         let accepted = self.accepted.range(number + 1..);
-        let accepted = accepted.map(|(number, accepted)| (number, Some(accepted.epoch), &accepted.envelope));
-        let entries = delivered.chain(accepted);
-        entries.map(|(number, epoch, envelope)| Entry { number: *number, epoch, envelope: *envelope }).collect()
+        let accepted =
+            accepted.map(|(&number, &AcceptedMessage { epoch, envelope, .. })| Entry { number, epoch: Some(epoch), envelope });
+        delivered.chain(accepted).collect()
     }
 
     /// Becomes a follower in a later epoch and resets the per-epoch state.
@@ -209,10 +202,7 @@ impl Channel {
     }
 
     pub(super) fn sequencer_state_mut(&mut self) -> Option<&mut SequencerState> {
-        match &mut self.role {
-            Role::Sequencer(sequencer) => Some(sequencer),
-            _ => None,
-        }
+        if let Role::Sequencer(sequencer) = &mut self.role { Some(sequencer) } else { None }
     }
 
     pub(super) fn is_sequencer(&self) -> bool {

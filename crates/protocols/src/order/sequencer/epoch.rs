@@ -38,6 +38,13 @@ pub struct Entry<E> {
     pub envelope: E,
 }
 
+/// What delivery does when the next sequence number is missing.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OnGap {
+    Stop,
+    Skip,
+}
+
 /// Computes the entries with which a new epoch starts. `delivered_ids` are the messages up to sequence number `delivered_upto`,
 /// and `reported` are the entries of a majority. As in Paxos, each sequence number keeps its stable message, or else the message
 /// accepted in the latest epoch.
@@ -69,12 +76,8 @@ mod tests {
     /// `accepted` holds (sequence number, epoch round or `None` if stable, message).
     fn assert_recovers(delivered_upto: u64, accepted: &[(u64, Option<u32>, u32)], expected: &[u32]) {
         let epoch = |round| Epoch { round, node: NodeId(1) };
-        let entries = accepted.iter().map(|(number, round, message)| Entry {
-            number: *number,
-            epoch: round.map(epoch),
-            envelope: *message,
-        });
-        let entries: Vec<Entry<u32>> = entries.collect();
+        let to_entry = |&(number, round, envelope): &(u64, Option<u32>, u32)| Entry { number, epoch: round.map(epoch), envelope };
+        let entries: Vec<Entry<u32>> = accepted.iter().map(to_entry).collect();
         let id = |message: &u32| MessageId { origin: NodeId(0), number: *message };
         let order = recover_order(delivered_upto, BTreeSet::new(), entries.iter(), id);
         let messages: Vec<u32> = order.iter().map(|entry| entry.envelope).collect();

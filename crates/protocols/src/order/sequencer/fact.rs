@@ -1,10 +1,10 @@
-//! The facts (events reported for checking) of the sequencer protocols, and their translation for the shared broadcast monitor.
+//! The facts of the sequencer protocols, and their translation for the shared broadcast monitor.
 
 use super::epoch::Epoch;
 use super::message::Envelope;
 use super::node::Process;
 use super::options::Options;
-use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery};
+use crate::order::checks::{BroadcastActor, BroadcastEvent};
 use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]
@@ -29,12 +29,10 @@ pub enum Fact {
 impl BroadcastActor for Process {
     fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast(Envelope { id, channel, .. }) => Some(BroadcastEvent::Broadcast { id, channel }),
-            Fact::Delivered { number, envelope: Envelope { id, channel, .. } } => {
-                Some(BroadcastEvent::Delivered(Delivery { id, channel, sequence_number: Some(number) }))
-            }
-            Fact::RecoveredDelivery { number, envelope: Envelope { id, channel, .. } } => {
-                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: Some(number) }))
+            Fact::Broadcast(envelope) => Some(BroadcastEvent::broadcast(envelope.id, envelope.channel)),
+            Fact::Delivered { number, envelope } => Some(BroadcastEvent::delivered(envelope.id, envelope.channel, Some(number))),
+            Fact::RecoveredDelivery { number, envelope } => {
+                Some(BroadcastEvent::recovered(envelope.id, envelope.channel, Some(number)))
             }
             Fact::BecameSequencer { .. } | Fact::SealedEpoch { .. } => None,
         }

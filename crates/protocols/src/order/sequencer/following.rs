@@ -1,26 +1,29 @@
 //! The receiver role, which every process plays: accepts sequenced messages, requests missing ones, and delivers in order. An
 //! *epoch* is the term of one sequencer, and a message is *stable* once a majority stores it.
 
-use super::channel::{AcceptedMessage, OnGap};
-use super::epoch::Epoch;
+use super::channel::AcceptedMessage;
+use super::epoch::{Epoch, OnGap};
 use super::message::{Envelope, Message, Progress, Record};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
 use crate::order::MessageId;
 use quorate_engine::NodeId;
 
+/// A sequence number within a channel, as assigned in one epoch.
+pub(super) struct Slot {
+    pub(super) channel: u32,
+    pub(super) epoch: Epoch,
+    pub(super) number: u64,
+}
+
 impl Process {
     /// Returns whether a message from `epoch` should be handled. Adopts a later epoch, and rejects an earlier one with
     /// `OutdatedEpoch`.
     pub(super) fn check_message_epoch(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch) -> bool {
         let channel_state = self.channel_mut(channel);
-        if epoch < channel_state.epoch {
-            if ctx.options().mistake == Some(Mistake::SkipsSeal) {
-                return true;
-            }
-            let epoch = channel_state.epoch;
+        if epoch < channel_state.epoch && ctx.options().mistake != Some(Mistake::SkipsSeal) {
             if from != ctx.node() {
-                ctx.send(from, Message::OutdatedEpoch { channel, epoch });
+                ctx.send(from, Message::OutdatedEpoch { channel, epoch: channel_state.epoch });
             }
             return false;
         }
@@ -31,22 +34,15 @@ impl Process {
     }
 
     /// Accepts `messages` under consecutive sequence numbers starting at `first`.
-    pub(super) fn handle_sequenced(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        from: NodeId,
-        channel: u32,
-        epoch: Epoch,
-        first: u64,
-        messages: &[Envelope],
-    ) {
+    pub(super) fn handle_sequenced(&mut self, ctx: &mut Ctx<'_>, from: NodeId, first: Slot, messages: &[Envelope]) {
+        let Slot { channel, epoch, number: first_number } = first;
         if !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
         }
         if from == epoch.node {
             self.channel_mut(channel).missed_heartbeats = 0;
         }
-        for (number, envelope) in (first..).zip(messages) {
+        for (number, envelope) in (first_number..).zip(messages) {
             if self.channel_mut(channel).can_accept(number, epoch) {
                 self.accept_message(ctx, number, epoch, *envelope);
             }
@@ -55,27 +51,20 @@ impl Process {
     }
 
     /// Matches sequence numbers, starting at `first`, with the message bodies that their senders broadcast separately.
-    pub(super) fn handle_sequence_numbers(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        from: NodeId,
-        channel: u32,
-        epoch: Epoch,
-        first: u64,
-        ids: &[MessageId],
-    ) {
+    pub(super) fn handle_sequence_numbers(&mut self, ctx: &mut Ctx<'_>, from: NodeId, first: Slot, ids: &[MessageId]) {
+        let Slot { channel, epoch, number: first_number } = first;
         if !self.check_message_epoch(ctx, from, channel, epoch) {
             return;
         }
         let channel_state = self.channel_mut(channel);
         channel_state.missed_heartbeats = 0;
         let mut matched = Vec::new();
-        for (number, id) in (first..).zip(ids) {
+        for (number, id) in (first_number..).zip(ids) {
             if channel_state.can_accept(number, epoch) {
                 match channel_state.unsequenced_bodies.get(id) {
                     Some(envelope) => matched.push((number, *envelope)),
                     // The body may still be in flight. If it never arrives, `request_missing` fetches it.
-                    None => drop(channel_state.numbers_awaiting_body.insert(number, *id)),
+                    None => _ = channel_state.numbers_awaiting_body.insert(number, *id),
                 }
             }
         }
@@ -85,31 +74,23 @@ impl Process {
 
     /// Handles a message body, which may arrive before or after its sequence number.
     pub(super) fn handle_body(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
-        if self.channel_mut(envelope.channel).is_sequencer() {
+        let channel_state = self.channel_mut(envelope.channel);
+        if channel_state.is_sequencer() {
             return self.sequence_message(ctx, envelope);
         }
-        let channel_state = self.channel_mut(envelope.channel);
         if channel_state.number_by_id.contains_key(&envelope.id) {
             return;
         }
         let epoch = channel_state.epoch;
-        let number = channel_state.numbers_awaiting_body.iter().find(|(_, id)| **id == envelope.id).map(|(number, _)| *number);
-        match number {
-            Some(number) => self.accept_message(ctx, number, epoch, envelope),
-            None => drop(channel_state.unsequenced_bodies.insert(envelope.id, envelope)),
+        match channel_state.numbers_awaiting_body.iter().find(|(_, id)| **id == envelope.id) {
+            Some((&number, _)) => self.accept_message(ctx, number, epoch, envelope),
+            None => _ = channel_state.unsequenced_bodies.insert(envelope.id, envelope),
         }
     }
 
     /// Broadcasts one of this process's messages under the sequence number that the sequencer granted.
-    pub(super) fn handle_grant(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        from: NodeId,
-        channel: u32,
-        epoch: Epoch,
-        number: u64,
-        id: MessageId,
-    ) {
+    pub(super) fn handle_grant(&mut self, ctx: &mut Ctx<'_>, from: NodeId, granted: Slot, id: MessageId) {
+        let Slot { channel, epoch, number } = granted;
         let own_message = self.own_undelivered.get(&id).map(|own| own.envelope);
         let stored_message = || self.channels[channel as usize].message_at(number).filter(|envelope| envelope.id == id);
         let Some(envelope) = own_message.or_else(stored_message) else { return };
@@ -196,12 +177,8 @@ impl Process {
         let channel_state = self.channel_mut(channel);
         let stable = channel_state.stable_upto;
         let may_deliver = |number: u64, accepted: &AcceptedMessage| {
-            if needs_majority {
-                number <= stable && accepted.epoch == epoch
-            } else {
-                // Without takeovers, an accepted message is final once it is durable.
-                accepted.is_durable
-            }
+            // Without takeovers, an accepted message is final once it is durable.
+            if needs_majority { number <= stable && accepted.epoch == epoch } else { accepted.is_durable }
         };
         let on_gap = if mistake == Some(Mistake::SkipsGaps) { OnGap::Skip } else { OnGap::Stop };
         if !channel_state.deliver_accepted(on_gap, may_deliver) {

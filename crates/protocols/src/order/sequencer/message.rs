@@ -57,27 +57,20 @@ pub enum Message {
     },
     /// Answers `RequestNumber` with the reserved sequence number.
     Grant { channel: u32, epoch: Epoch, number: u64, id: MessageId },
-    /// Messages with consecutive sequence numbers.
+    /// Messages with consecutive sequence numbers, starting at `first`.
     #[kind("order")]
     #[kind("order-again", retry, is_retry: true)]
     Sequenced {
         channel: u32,
         epoch: Epoch,
-        /// The number of the first message.
         first: u64,
         messages: Rc<[Envelope]>,
         #[wire(skip)]
         is_retry: bool,
     },
-    /// Assigns consecutive sequence numbers to messages that were broadcast as `Body`.
+    /// Assigns consecutive sequence numbers, starting at `first`, to messages that were broadcast as `Body`.
     #[kind("numbers")]
-    SequenceNumbers {
-        channel: u32,
-        epoch: Epoch,
-        /// The number of the first message.
-        first: u64,
-        ids: Rc<[MessageId]>,
-    },
+    SequenceNumbers { channel: u32, epoch: Epoch, first: u64, ids: Rc<[MessageId]> },
     /// Tells the sequencer that the sender has all messages up to number `upto` on disk.
     Ack { channel: u32, epoch: Epoch, upto: u64 },
     /// Announces that a majority stores all messages up to [`Progress::stable`].
@@ -89,7 +82,6 @@ pub enum Message {
     #[kind(recovery)]
     Seal {
         channel: u32,
-        /// The new epoch.
         epoch: Epoch,
         /// The sender has delivered all messages up to this number, and needs only later entries.
         delivered_upto: u64,
@@ -98,18 +90,13 @@ pub enum Message {
     #[kind(recovery)]
     Sealed {
         channel: u32,
-        /// The new epoch.
         epoch: Epoch,
         /// The sender's entries with numbers above the `delivered_upto` of the `Seal`.
         entries: Rc<[Entry]>,
     },
-    /// Rejects a message from an earlier epoch.
+    /// Rejects a message from an earlier epoch, and names the latest epoch that the sender has promised.
     #[kind("refused", recovery)]
-    OutdatedEpoch {
-        channel: u32,
-        /// The latest epoch that the sender has promised.
-        epoch: Epoch,
-    },
+    OutdatedEpoch { channel: u32, epoch: Epoch },
     /// The heartbeat of a node, with the progress of each channel that it sequences.
     #[kind("beat", heartbeat)]
     Heartbeat(Rc<[Progress]>),

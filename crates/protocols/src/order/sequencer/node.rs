@@ -5,6 +5,7 @@
 use super::channel::Channel;
 use super::epoch::Epoch;
 use super::fact::Fact;
+use super::following::Slot;
 use super::message::{Envelope, Message, Progress, Record, Timer};
 use super::options::{MessagePattern, Options};
 use crate::order::MessageId;
@@ -57,26 +58,16 @@ pub(super) struct OwnMessage {
 pub(super) enum AfterSync {
     /// Submit a message of this process for the first time.
     Submit(Envelope, OpId),
+    /// Send to one node, which may be this one.
     Send(NodeId, Message),
+    /// Send to the other receivers of a channel.
     SendToChannel(u32, Message),
     /// Mark an accepted message as durable, unless a message from another epoch has replaced it.
-    MarkDurable {
-        channel: u32,
-        number: u64,
-        epoch: Epoch,
-    },
+    MarkDurable { channel: u32, number: u64, epoch: Epoch },
     /// Report the channel's first `delivery_count` deliveries.
-    ReportDeliveries {
-        channel: u32,
-        delivery_count: usize,
-    },
+    ReportDeliveries { channel: u32, delivery_count: usize },
     /// Answer the `Seal` of a takeover candidate with `Sealed`, which carries the entries after `delivered_upto`.
-    AnswerSeal {
-        candidate: NodeId,
-        channel: u32,
-        epoch: Epoch,
-        delivered_upto: u64,
-    },
+    AnswerSeal { candidate: NodeId, channel: u32, epoch: Epoch, delivered_upto: u64 },
 }
 
 impl Process {
@@ -122,7 +113,7 @@ impl Process {
     }
 
     /// Submits one of this process's messages for sequencing, by the route that the `form` option selects.
-    pub(super) fn submit(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, is_retry: bool) {
+    fn submit(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, is_retry: bool) {
         let (channel, id) = (envelope.channel, envelope.id);
         let sequencer = self.channel_mut(channel).epoch.node;
         match ctx.options().form {
@@ -137,6 +128,12 @@ impl Process {
         }
     }
 
+    /// Submits messages of this process again, because they are not delivered yet.
+    pub(super) fn resubmit(&mut self, ctx: &mut Ctx<'_>, envelopes: Vec<Envelope>) {
+        let is_retry = true;
+        envelopes.into_iter().for_each(|envelope| self.submit(ctx, envelope, is_retry));
+    }
+
     /// Runs the actions whose records are durable, and acknowledges the messages that have become durable.
     pub(super) fn run_durable_actions(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(action) = self.log.pop_ready_action() {
@@ -148,7 +145,8 @@ impl Process {
                     }
                     ctx.fact(Fact::Broadcast(envelope));
                     self.own_undelivered.insert(envelope.id, OwnMessage { envelope, was_sent_recently: true });
-                    self.submit(ctx, envelope, false);
+                    let is_retry = false;
+                    self.submit(ctx, envelope, is_retry);
                 }
                 AfterSync::Send(to, message) => self.send_or_handle(ctx, to, message),
                 AfterSync::SendToChannel(channel, message) => Process::send_to_channel(ctx, channel, message),
@@ -187,7 +185,7 @@ impl Process {
             }
             if let Some(operation) = self.operation_by_message.remove(&envelope.id) {
                 self.message_by_operation.remove(&operation);
-                ctx.reply(operation, Response::Delivered);
+                ctx.reply(operation, Response::Done);
             }
         }
         if ctx.options().placement.all_nodes_deliver() {
@@ -228,10 +226,9 @@ impl Process {
 
     /// Resubmits this process's messages that have stayed undelivered for a whole resend interval.
     fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
-        let messages = self.own_undelivered.values_mut();
-        let overdue = messages.filter_map(|own| (!std::mem::take(&mut own.was_sent_recently)).then_some(own.envelope));
-        let overdue: Vec<Envelope> = overdue.collect();
-        overdue.into_iter().for_each(|envelope| self.submit(ctx, envelope, true));
+        let if_overdue = |own: &mut OwnMessage| (!std::mem::take(&mut own.was_sent_recently)).then_some(own.envelope);
+        let overdue = self.own_undelivered.values_mut().filter_map(if_overdue).collect();
+        self.resubmit(ctx, overdue);
         self.run_durable_actions(ctx);
         ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
     }
@@ -256,11 +253,8 @@ impl Actor for Process {
         let is_sequencer = self.channels.iter().any(Channel::is_sequencer);
         let epoch = self.channels.iter().map(|channel| u64::from(channel.epoch.round)).max().unwrap_or(0);
         let delivered = self.channels.iter().map(|channel| channel.durable_delivery_count as u64).sum();
-        StateSummary {
-            role: if is_sequencer { "sequencer" } else { "" },
-            is_highlighted: is_sequencer,
-            values: [("epoch", epoch), ("delivered", delivered), ("", 0)],
-        }
+        let role = if is_sequencer { "sequencer" } else { "" };
+        StateSummary { role, is_highlighted: is_sequencer, values: [("epoch", epoch), ("delivered", delivered), ("", 0)] }
     }
 
     fn new(_: NodeId, nodes: u32, options: &Options) -> Process {
@@ -291,12 +285,12 @@ impl Actor for Process {
             Message::Submit { envelope, .. } => self.sequence_message(ctx, envelope),
             Message::Body { envelope, .. } => self.handle_body(ctx, envelope),
             Message::RequestNumber { channel, id, .. } => self.handle_request_number(ctx, from, channel, id),
-            Message::Grant { channel, epoch, number, id } => self.handle_grant(ctx, from, channel, epoch, number, id),
+            Message::Grant { channel, epoch, number, id } => self.handle_grant(ctx, from, Slot { channel, epoch, number }, id),
             Message::Sequenced { channel, epoch, first, messages, .. } => {
-                self.handle_sequenced(ctx, from, channel, epoch, first, &messages)
+                self.handle_sequenced(ctx, from, Slot { channel, epoch, number: first }, &messages)
             }
             Message::SequenceNumbers { channel, epoch, first, ids } => {
-                self.handle_sequence_numbers(ctx, from, channel, epoch, first, &ids)
+                self.handle_sequence_numbers(ctx, from, Slot { channel, epoch, number: first }, &ids)
             }
             Message::Ack { channel, epoch, upto } => self.handle_ack(ctx, from, channel, epoch, upto),
             Message::Stable(progress) => self.handle_stable(ctx, from, progress),
@@ -304,7 +298,7 @@ impl Actor for Process {
             Message::Seal { channel, epoch, delivered_upto } => self.handle_seal(ctx, from, channel, epoch, delivered_upto),
             Message::Sealed { channel, epoch, entries } => self.handle_sealed(ctx, from, channel, epoch, &entries),
             // Called only for its side effect of adopting the later epoch.
-            Message::OutdatedEpoch { channel, epoch } => drop(self.check_message_epoch(ctx, from, channel, epoch)),
+            Message::OutdatedEpoch { channel, epoch } => _ = self.check_message_epoch(ctx, from, channel, epoch),
             Message::Heartbeat(channels) => {
                 self.missed_heartbeats[from.index()] = 0;
                 channels.iter().for_each(|progress| self.handle_progress(ctx, from, *progress));
@@ -331,17 +325,13 @@ impl Actor for Process {
     }
 
     fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
-        if self.has_lost_disk {
-            return ctx.refuse(operation);
-        }
+        let options = ctx.options();
         match request {
-            Request::Broadcast { channel, value } => {
-                self.broadcast(ctx, operation, ctx.options().channel_for_key(channel), value)
-            }
-            Request::Read { channel } => {
-                let channel = ctx.options().channel_for_key(channel);
-                let values = self.channel_mut(channel).durable_deliveries().iter().map(|(_, envelope)| envelope.value).collect();
-                ctx.reply(operation, Response::Values(values));
+            _ if self.has_lost_disk => ctx.refuse(operation),
+            Request::Broadcast { channel: key, value } => self.broadcast(ctx, operation, options.channel_for_key(key), value),
+            Request::Read { channel: key } => {
+                let delivered = self.channel_mut(options.channel_for_key(key)).durable_deliveries();
+                ctx.reply(operation, Response::Values(delivered.iter().map(|(_, envelope)| envelope.value).collect()));
             }
         }
     }

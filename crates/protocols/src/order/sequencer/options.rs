@@ -1,4 +1,4 @@
-//! Options of the sequencer protocols, and their planted mistakes (deliberate bugs that the checks must find).
+//! Options of the sequencer protocols, and their planted mistakes.
 
 use super::placement::{Placement, PlacementOptions};
 use crate::options::OptionError;
@@ -96,7 +96,6 @@ impl Options {
         Ok(())
     }
 
-    /// Maps a workload key to its channel.
     pub(super) fn channel_for_key(&self, key: u32) -> u32 {
         key % self.placement.channel_count()
     }

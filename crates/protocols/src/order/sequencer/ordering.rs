@@ -13,7 +13,7 @@ use quorate_engine::NodeId;
 const RETRANSMIT_BATCH_MAX: usize = 64;
 
 impl Process {
-    /// Adds a message to the current batch. If it already has a sequence number, sends it back to its origin with that number.
+    /// Adds a message to the current batch. If the message is already numbered, retransmits it to its origin instead.
     pub(super) fn sequence_message(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope) {
         let Envelope { id, channel, .. } = envelope;
         if let Some(number) = self.assigned_number(ctx, channel, id) {
@@ -34,7 +34,7 @@ impl Process {
 
     /// The sequence number already assigned to the message, if any.
     fn assigned_number(&mut self, ctx: &mut Ctx<'_>, channel: u32, id: MessageId) -> Option<u64> {
-        // The deliberate bug `SequencesTwice` ignores numbers assigned in earlier epochs.
+        // `SequencesTwice` ignores numbers assigned in earlier epochs.
         let ignores_earlier_epochs = ctx.options().mistake == Some(Mistake::SequencesTwice);
         let channel_state = self.channel_mut(channel);
         let first_number = channel_state.sequencer_state_mut().map_or(1, |sequencer| sequencer.first_number);
@@ -43,7 +43,6 @@ impl Process {
 
     /// Assigns sequence numbers to the current batch and broadcasts it once it is durable.
     pub(super) fn flush_batch(&mut self, ctx: &mut Ctx<'_>, channel: u32) {
-        let form = ctx.options().form;
         let epoch = self.channel_mut(channel).epoch;
         let Some(sequencer) = self.channel_mut(channel).sequencer_state_mut() else { return };
         if sequencer.batch.is_empty() {
@@ -56,7 +55,8 @@ impl Process {
         for (number, envelope) in (first..).zip(&batch) {
             self.accept_message(ctx, number, epoch, *envelope);
         }
-        let message = if form == MessagePattern::BroadcastBroadcast {
+        let message = if ctx.options().form == MessagePattern::BroadcastBroadcast {
+            // The senders have already broadcast the payloads, so send only the numbers.
             Message::SequenceNumbers { channel, epoch, first, ids: batch.iter().map(|envelope| envelope.id).collect() }
         } else {
             Message::Sequenced { channel, epoch, first, messages: batch.into(), is_retry: false }
@@ -80,10 +80,10 @@ impl Process {
         }
         let epoch = self.channel_mut(channel).epoch;
         let Some(sequencer) = self.channel_mut(channel).sequencer_state_mut() else { return };
-        let earlier_grant = sequencer.open_grants.get(&id).copied();
+        let earlier_grant = sequencer.unused_grants.get(&id).copied();
         let number = earlier_grant.unwrap_or(sequencer.next_number);
         sequencer.record_grant(id, number);
-        // Without takeovers the sequencer resumes its epoch after a restart, so it must remember the grant.
+        // If no other node may take over, the sequencer resumes its epoch after a restart, so it must remember the grant.
         if earlier_grant.is_none() && !ctx.options().allows_takeover() {
             self.log.append(ctx, Record::Granted { channel, number, id });
         }
@@ -105,11 +105,10 @@ impl Process {
         let mut acked_numbers: Vec<u64> = sequencer.acked_upto.values().copied().collect();
         acked_numbers.sort_unstable_by(|a, b| b.cmp(a));
         // The median is the highest sequence number that a majority has acknowledged.
-        let stable = acked_numbers.get(replicas.len() / 2).copied().unwrap_or(0).max(old_stable);
+        let stable = acked_numbers.get(replicas.len() / 2).copied().unwrap_or(0);
         if stable > old_stable {
             channel_state.stable_upto = stable;
-            let progress = channel_state.progress(channel);
-            Process::send_to_channel(ctx, channel, Message::Stable(progress));
+            Process::send_to_channel(ctx, channel, Message::Stable(channel_state.progress(channel)));
             self.deliver_ready(ctx, channel, epoch);
         }
     }

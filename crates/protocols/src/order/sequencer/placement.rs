@@ -129,23 +129,15 @@ impl Placement {
 
 /// Builds a hash ring that maps the position of each virtual node to its owner.
 fn build_hash_ring(nodes: std::ops::Range<u32>) -> BTreeMap<u64, NodeId> {
-    nodes
-        .flat_map(|node| (0..VIRTUAL_NODES_PER_NODE).map(move |point| (mix(2, u64::from(node) << 32 | point), NodeId(node))))
-        .collect()
+    let positions = |node: u32| (0..VIRTUAL_NODES_PER_NODE).map(move |point| mix(2, u64::from(node) << 32 | point));
+    nodes.flat_map(|node| positions(node).map(move |position| (position, NodeId(node)))).collect()
 }
 
 /// Walks the ring clockwise from `position` and returns up to `nodes_max` distinct nodes.
 fn nodes_clockwise(ring: &BTreeMap<u64, NodeId>, position: u64, nodes_max: u32) -> Vec<NodeId> {
-    let mut nodes = Vec::new();
-    for (_, node) in ring.range(position..).chain(ring.range(..position)) {
-        if nodes.len() == nodes_max as usize {
-            break;
-        }
-        if !nodes.contains(node) {
-            nodes.push(*node);
-        }
-    }
-    nodes
+    let mut seen = BTreeSet::new();
+    let clockwise = ring.range(position..).chain(ring.range(..position)).map(|(_, node)| *node);
+    clockwise.filter(|node| seen.insert(*node)).take(nodes_max as usize).collect()
 }
 
 #[cfg(test)]
@@ -161,11 +153,9 @@ mod tests {
             let placement = Placement::new(PlacementOptions { channels, sequencers, ..OPTIONS });
             let mut loads = vec![0; sequencers as usize];
             (0..channels).for_each(|channel| loads[placement.replicas(channel)[0].index()] += 1);
-            assert!(
-                loads.iter().all(|load| *load <= placement.options.capacity(sequencers)),
-                "{channels} channels overload one of {sequencers} sequencers: {loads:?}"
-            );
-            assert_eq!(placement.options.capacity(sequencers), (channels * 5).div_ceil(sequencers * 4));
+            let capacity = placement.options.capacity(sequencers);
+            assert!(loads.iter().all(|load| *load <= capacity), "{channels} channels overload a sequencer: {loads:?}");
+            assert_eq!(capacity, (channels * 5).div_ceil(sequencers * 4));
         }
     }
 

@@ -1,6 +1,7 @@
 //! Crash recovery for the sequencer protocols: rebuilds a process's state from its log.
 
-use super::channel::{AcceptedMessage, OnGap, Role, SequencerState};
+use super::channel::{AcceptedMessage, Role, SequencerState};
+use super::epoch::OnGap;
 use super::fact::Fact;
 use super::message::{Entry, Record};
 use super::node::{Ctx, OwnMessage, Process};

@@ -7,25 +7,24 @@ use super::message::Envelope;
 use super::node::Process;
 use crate::harness::CONVERGES;
 use crate::order::MessageId;
-use crate::order::costs::{MessageTimelines, metric};
+use crate::order::costs::MessageTimelines;
 use crate::order::{checks, request};
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
-const TAKEOVERS: MetricInfo = metric("sequencer.takeovers", "", "Number of times that a new sequencer took over a channel");
+const TAKEOVERS: MetricInfo =
+    MetricInfo::count("sequencer.takeovers", "Number of times that a new sequencer took over a channel");
 const MOVED_CHANNELS: MetricInfo =
-    metric("sequencer.moved_channels", "", "Channels whose final sequencer differs from the initial one");
-const BUSIEST_SHARE: MetricInfo = metric(
+    MetricInfo::count("sequencer.moved_channels", "Channels whose final sequencer differs from the initial one");
+const BUSIEST_SHARE: MetricInfo = MetricInfo::ratio(
     "sequencer.busiest_share",
-    "ratio",
     "Share of all sequence numbers that the busiest node assigned: 1 with a single sequencer",
 );
 const DELIVERY_WAIT_MAX: MetricInfo =
-    metric("sequencer.longest_wait", "s", "Longest time from a broadcast until its first delivery, on any channel");
-const DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER: MetricInfo = metric(
+    MetricInfo::seconds("sequencer.longest_wait", "Longest time from a broadcast until its first delivery, on any channel");
+const DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER: MetricInfo = MetricInfo::seconds(
     "sequencer.wait_unmoved",
-    "s",
     "Longest time from a broadcast until its first delivery, on channels without a takeover",
 );
 
@@ -33,6 +32,12 @@ pub(super) const METRICS: [MetricInfo; 5] =
     [TAKEOVERS, MOVED_CHANNELS, BUSIEST_SHARE, DELIVERY_WAIT_MAX, DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER];
 
 const ENTRIES_SHOWN_MAX: usize = 20;
+
+struct Takeover {
+    channel: u32,
+    at: Time,
+    epoch: Epoch,
+}
 
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     if !run.options.placement.all_nodes_deliver() {
@@ -44,10 +49,10 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let placement = &run.options.placement;
     let initial_sequencer = |channel: u32| placement.replicas(channel)[0];
     let mut current_sequencers: Vec<NodeId> = (0..placement.channel_count()).map(initial_sequencer).collect();
-    // Each takeover as (channel, time, new epoch).
-    let mut takeovers: Vec<(u32, Time, Epoch)> = Vec::new();
-    // Per message: (channel, broadcast time, time of first delivery).
-    let mut broadcasts: BTreeMap<MessageId, (u32, Time, Option<Time>)> = BTreeMap::new();
+    let mut takeovers: Vec<Takeover> = Vec::new();
+    let mut broadcast_at: BTreeMap<MessageId, Time> = BTreeMap::new();
+    // The longest time from a broadcast until its first delivery, per channel.
+    let mut longest_waits: BTreeMap<u32, Nanos> = BTreeMap::new();
     // Number of sequence numbers assigned, per (channel, sequencer).
     let mut assigned_counts: BTreeMap<(u32, NodeId), u64> = BTreeMap::new();
     let mut delivered_ids: BTreeSet<MessageId> = BTreeSet::new();
@@ -55,32 +60,31 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         match *fact {
             Fact::BecameSequencer { channel, epoch } => {
                 current_sequencers[channel as usize] = epoch.node;
-                takeovers.extend((epoch.round > 0).then_some((channel, *time, epoch)));
+                takeovers.extend((epoch.round > 0).then_some(Takeover { channel, at: *time, epoch }));
             }
-            Fact::Broadcast(Envelope { id, channel, .. }) => drop(broadcasts.entry(id).or_insert((channel, *time, None))),
+            Fact::Broadcast(envelope) => _ = broadcast_at.entry(envelope.id).or_insert(*time),
             Fact::Delivered { envelope: Envelope { id, channel, .. }, .. }
             | Fact::RecoveredDelivery { envelope: Envelope { id, channel, .. }, .. } => {
                 if delivered_ids.insert(id) {
                     *assigned_counts.entry((channel, current_sequencers[channel as usize])).or_default() += 1;
-                    if let Some((.., delivered_at)) = broadcasts.get_mut(&id) {
-                        delivered_at.get_or_insert(*time);
+                    if let Some(sent_at) = broadcast_at.get(&id) {
+                        let longest_wait = longest_waits.entry(channel).or_default();
+                        *longest_wait = time.since(*sent_at).max(*longest_wait);
                     }
                 }
             }
             Fact::SealedEpoch { .. } => {}
         }
     }
-    takeovers.sort_by_key(|(channel, ..)| *channel);
+    takeovers.sort_by_key(|takeover| takeover.channel);
     let moved_channel_count =
         (0..).zip(&current_sequencers).filter(|(channel, sequencer)| **sequencer != initial_sequencer(*channel)).count();
     let assigned_by_node = count_assigned_numbers(run, &assigned_counts, &takeovers);
     let highest_count = assigned_by_node.values().copied().max().unwrap_or(0);
     let assigned_total: u64 = assigned_by_node.values().sum();
-    let delivery_wait = |(_, sent_at, delivered_at): &(u32, Time, Option<Time>)| Some(delivered_at.as_ref()?.since(*sent_at));
-    let longest_wait = broadcasts.values().filter_map(delivery_wait).max();
-    let has_no_takeover = |channel: u32| takeovers.iter().all(|(taken_over, ..)| *taken_over != channel);
-    let longest_wait_without_takeover =
-        broadcasts.values().filter(|(channel, ..)| has_no_takeover(*channel)).filter_map(delivery_wait).max();
+    let longest_wait = longest_waits.values().copied().max();
+    longest_waits.retain(|channel, _| takeovers.iter().all(|takeover| takeover.channel != *channel));
+    let longest_wait_without_takeover = longest_waits.into_values().max();
     report.metrics.extend([
         (TAKEOVERS.name, takeovers.len() as f64),
         (MOVED_CHANNELS.name, moved_channel_count as f64),
@@ -88,7 +92,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         (DELIVERY_WAIT_MAX.name, longest_wait.map_or(0.0, seconds)),
         (DELIVERY_WAIT_MAX_WITHOUT_TAKEOVER.name, longest_wait_without_takeover.map_or(0.0, seconds)),
     ]);
-    let describe_takeover = |(channel, at, epoch): &(u32, Time, Epoch)| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });
+    let describe_takeover = |Takeover { channel, at, epoch }: &Takeover| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });
     report.evidence = run.with_evidence(|| json!({
         "channels": placement.channel_count(),
         "sequencers": placement.sequencers().count(),
@@ -106,11 +110,11 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
 fn count_assigned_numbers(
     run: &RunView<'_, Process>,
     assigned_counts: &BTreeMap<(u32, NodeId), u64>,
-    takeovers: &[(u32, Time, Epoch)],
+    takeovers: &[Takeover],
 ) -> BTreeMap<NodeId, u64> {
     let mut by_node: BTreeMap<NodeId, u64> = BTreeMap::new();
     for channel in 0..run.options.placement.channel_count() {
-        if takeovers.iter().any(|(taken_over, ..)| *taken_over == channel) {
+        if takeovers.iter().any(|takeover| takeover.channel == channel) {
             for ((_, node), numbers) in assigned_counts.range((channel, NodeId(0))..=(channel, NodeId(u32::MAX))) {
                 *by_node.entry(*node).or_default() += numbers;
             }

@@ -58,8 +58,7 @@ impl Process {
         if stalled_intervals > timeout_intervals && allows_takeover {
             self.start_takeover(ctx, channel);
         } else if stalled_intervals > 0 {
-            let open_grants: Vec<(MessageId, u64)> = sequencer.open_grants.iter().map(|(id, number)| (*id, *number)).collect();
-            for (id, number) in open_grants {
+            for (id, number) in sequencer.unused_grants.clone() {
                 // Wait until the grant is durable: a sequencer that forgets a granted number would assign it to another message.
                 self.log.defer_until_durable(AfterSync::Send(id.origin, Message::Grant { channel, epoch, number, id }));
             }
@@ -72,12 +71,9 @@ impl Process {
         let (me, options) = (ctx.node(), ctx.options());
         let is_up = |node: &NodeId| *node == me || self.missed_heartbeats[node.index()] <= options.missed_heartbeats_max;
         let load = |node: NodeId| self.channels.iter().filter(|channel| channel.epoch.node == node).count() as u32;
-        let live_replicas: Vec<NodeId> = options.placement.replicas(channel).iter().copied().filter(is_up).collect();
-        let sequencers = options.placement.sequencers();
-        let capacity = options.placement.options.capacity(sequencers.filter(is_up).count() as u32);
-        let (underloaded, fully_loaded): (Vec<NodeId>, Vec<NodeId>) =
-            live_replicas.into_iter().partition(|node| load(*node) < capacity);
-        let candidates: Vec<NodeId> = underloaded.into_iter().chain(fully_loaded).collect();
+        let mut candidates: Vec<NodeId> = options.placement.replicas(channel).iter().copied().filter(is_up).collect();
+        let capacity = options.placement.options.capacity(options.placement.sequencers().filter(is_up).count() as u32);
+        candidates.sort_by_key(|node| load(*node) >= capacity); // stable
         candidates[attempt as usize % candidates.len()]
     }
 
@@ -109,10 +105,8 @@ impl Process {
             return ctx.send(from, Message::OutdatedEpoch { channel, epoch: current_epoch });
         }
         // While the sequencer sends heartbeats, accept a higher epoch only from the sequencer itself.
-        if epoch > current_epoch
-            && from != current_epoch.node
-            && channel_state.missed_heartbeats <= options.missed_heartbeats_max / 2
-        {
+        let is_sequencer_alive = channel_state.missed_heartbeats <= options.missed_heartbeats_max / 2;
+        if epoch > current_epoch && from != current_epoch.node && is_sequencer_alive {
             return;
         }
         if options.mistake != Some(Mistake::SkipsSeal) && epoch > current_epoch {
@@ -124,7 +118,6 @@ impl Process {
         self.log.force_if_needed(ctx);
     }
 
-    /// Records a replica's promise and its entries.
     pub(super) fn handle_sealed(&mut self, ctx: &mut Ctx<'_>, from: NodeId, channel: u32, epoch: Epoch, entries: &[Entry]) {
         if let Role::TakingOver(takeover) = &mut self.channel_mut(channel).role
             && takeover.epoch == epoch
@@ -168,9 +161,8 @@ impl Process {
             self.log.defer_until_durable(AfterSync::SendToChannel(channel, message));
         }
         self.log.force_if_needed(ctx);
-        let own_messages: Vec<_> =
-            self.own_undelivered.values().map(|own| own.envelope).filter(|envelope| envelope.channel == channel).collect();
-        let is_retry = true;
-        own_messages.into_iter().for_each(|envelope| self.submit(ctx, envelope, is_retry));
+        let own_messages = self.own_undelivered.values().map(|own| own.envelope);
+        let own_messages = own_messages.filter(|envelope| envelope.channel == channel).collect();
+        self.resubmit(ctx, own_messages);
     }
 }

@@ -1,9 +1,8 @@
-//! The facts (events reported for checking) of consensus-based broadcast, and their translation for the shared
-//! [`crate::order::checks::DeliveryMonitor`].
+//! The facts of consensus-based broadcast, and their translation for the shared [`crate::order::checks::DeliveryMonitor`].
 
 use super::node::Process;
 use crate::order::MessageId;
-use crate::order::checks::{BroadcastActor, BroadcastEvent, Delivery};
+use crate::order::checks::{BroadcastActor, BroadcastEvent};
 use quorate::prelude::*;
 
 /// A process emits broadcast and delivery facts only once they are durable. `number` is the sequence number in the channel.
@@ -27,13 +26,9 @@ pub enum Fact {
 impl BroadcastActor for Process {
     fn to_broadcast_event(fact: &Fact) -> Option<BroadcastEvent> {
         match *fact {
-            Fact::Broadcast { id, channel } => Some(BroadcastEvent::Broadcast { id, channel }),
-            Fact::Delivered { id, channel, number } => {
-                Some(BroadcastEvent::Delivered(Delivery { id, channel, sequence_number: Some(number) }))
-            }
-            Fact::RecoveredDelivery { id, channel, number } => {
-                Some(BroadcastEvent::RecoveredDelivery(Delivery { id, channel, sequence_number: Some(number) }))
-            }
+            Fact::Broadcast { id, channel } => Some(BroadcastEvent::broadcast(id, channel)),
+            Fact::Delivered { id, channel, number } => Some(BroadcastEvent::delivered(id, channel, Some(number))),
+            Fact::RecoveredDelivery { id, channel, number } => Some(BroadcastEvent::recovered(id, channel, Some(number))),
             Fact::Elected(_) | Fact::Deposed => None,
         }
     }

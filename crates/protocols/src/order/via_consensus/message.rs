@@ -2,8 +2,8 @@
 
 use crate::consensus::raft::message as raft;
 use crate::order::MessageId;
-use quorate_derive::{Message, Timer, Wire};
-use quorate_engine::{Message as _, NodeId, OpId};
+use quorate::prelude::*;
+use quorate_engine::Message as _;
 
 /// An application message with its id and channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
@@ -25,17 +25,12 @@ impl Envelope {
         OpId((self.value - 1) as u32)
     }
 
-    /// Packs the envelope into a `u64`, the element type of the per-channel lists in Raft's state machine.
-    ///
-    /// # Panics
-    ///
-    /// If a process has broadcast more than a million messages, or there are more than 4,096 processes.
+    /// Packs the envelope into a `u64`, the element type of the per-channel lists in Raft's state machine. Panics if a process
+    /// has broadcast more than a million messages, or there are more than 4,096 processes.
     pub(super) fn pack(&self) -> u64 {
         let MessageId { origin, number } = self.id;
-        assert!(
-            number < 1 << NUMBER_BITS && origin.0 < 1 << ORIGIN_BITS && self.value < 1 << VALUE_BITS,
-            "{self:?} does not fit into 64 bits"
-        );
+        let fits = number < 1 << NUMBER_BITS && origin.0 < 1 << ORIGIN_BITS && self.value < 1 << VALUE_BITS;
+        assert!(fits, "{self:?} does not fit into 64 bits");
         u64::from(origin.0) << (NUMBER_BITS + VALUE_BITS) | u64::from(number) << VALUE_BITS | self.value
     }
 
@@ -78,13 +73,12 @@ pub enum Timer {
 impl Message {
     /// Returns a corrupted copy for a Byzantine node to send. A proposal is moved to a channel to which no client sent it.
     fn corrupt(&self, choice: u64) -> Option<Message> {
-        let mut corrupted = self.clone();
-        match &mut corrupted {
-            Message::Raft(inner) => return inner.forge(choice).map(Message::Raft),
-            Message::Propose(envelope) | Message::ProposeRetry(envelope) => {
-                envelope.channel = envelope.channel.wrapping_add(1 + (choice % 8) as u32)
-            }
+        let moved =
+            |envelope: &Envelope| Envelope { channel: envelope.channel.wrapping_add(1 + (choice % 8) as u32), ..*envelope };
+        match self {
+            Message::Raft(inner) => inner.forge(choice).map(Message::Raft),
+            Message::Propose(envelope) => Some(Message::Propose(moved(envelope))),
+            Message::ProposeRetry(envelope) => Some(Message::ProposeRetry(moved(envelope))),
         }
-        Some(corrupted)
     }
 }

@@ -19,6 +19,7 @@ pub mod message;
 pub mod node;
 pub mod options;
 
+use crate::measurements::metrics_as_json;
 use crate::order::checks;
 use crate::order::costs::{self, MessageTimelines};
 use crate::order::request::{self, ChannelBroadcast};
@@ -59,7 +60,7 @@ impl Declaration for Process {
                 "processes": costs::describe_processes(run, |process| process.delivered.iter().map(|envelope| envelope.id).collect()),
                 "sent": costs::sent_by_kind(report),
                 "closed_form": { "messages": 2 * (node_count - 1), "messages_when_another_leads": 2 * (node_count - 1) + 1 },
-                "measured": costs::metrics_by_name(report),
+                "measured": metrics_as_json(&report.metrics),
             })
         });
     }

@@ -83,9 +83,8 @@ impl Process {
         let (count, digest) = self.digest_by_channel.entry(envelope.channel).or_default();
         *count += 1;
         *digest = (*digest, envelope).wire_digest();
-        let number = *count;
         ctx.report_accepted(envelope.operation(), envelope.id);
-        number
+        *count
     }
 
     /// Sums the digests of all channels. The result does not depend on how deliveries of different channels interleave.
@@ -130,15 +129,14 @@ impl Process {
         let MessageId { origin, number } = envelope.id;
         // Raft deduplicates by operation id, so derive a unique one from the message id.
         let raft_operation = OpId(number * ctx.nodes() + origin.0);
-        self.with_raft(ctx, |raft, ctx| {
-            raft.request(ctx, raft_operation, machine::Request::Write(envelope.channel, envelope.pack()))
-        });
+        let write = machine::Request::Write(envelope.channel, envelope.pack());
+        self.with_raft(ctx, |raft, ctx| raft.request(ctx, raft_operation, write));
     }
 
     /// Replies to the client of a delivered message, at most once.
     fn reply_if_waiting(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
         if self.waiting_clients.remove(&operation) {
-            ctx.reply(operation, Response::Delivered);
+            ctx.reply(operation, Response::Done);
         }
     }
 
@@ -255,8 +253,7 @@ impl Actor for Process {
             Timer::Raft(inner) => self.with_raft(ctx, |raft, ctx| raft.timer(ctx, inner)),
             Timer::Retry => {
                 self.is_retry_timer_set = false;
-                let own_undelivered: Vec<Envelope> = self.own_undelivered.values().copied().collect();
-                for envelope in own_undelivered {
+                for envelope in self.own_undelivered.clone().into_values() {
                     self.propose(ctx, envelope, Message::ProposeRetry);
                 }
             }
