@@ -60,7 +60,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     }
     let own_kinds = kinds.iter().map(|Kind { name, purpose, .. }| {
         let purpose = format_ident!("{purpose}");
-        quote! { ::quorate::derived::MessageKind { name: #name, purpose: ::quorate::derived::MessagePurpose::#purpose } }
+        quote! { ::quorate::derived::MessageKind { name: #name, role: ::quorate::derived::MessagePurpose::#purpose } }
     });
     let count = kinds.len();
     let all_kinds = match embedded {

@@ -15,6 +15,9 @@ use crate::wire::{Sink, Wire};
 use std::fmt::Debug;
 use std::hash::Hash;
 
+#[doc(hidden)]
+pub use crate::released::actor::*;
+
 /// The state machine that a protocol runs on each node.
 ///
 /// The exhaustive search copies and compares states, hence `Clone + Eq + Hash`. Parameters that all nodes share belong in
@@ -84,21 +87,23 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         UpdateGuarantee::All
     }
 
-    /// Chooses the replicas to which a client sends `request`, and pushes them to `targets`. `preferred` is the client's default
-    /// choice. This method and [`Actor::on_replies`] form the client side of the protocol, which may take several rounds.
+    /// Chooses the replicas to which a client sends `request`, and pushes them to `targets`. The default is `preferred`, the
+    /// client's own choice. This method and [`Actor::on_replies`] form the client side of the protocol, which may take several
+    /// rounds.
     fn request_targets(
-        _options: &Self::Options,
-        _nodes: u32,
-        _request: &Self::Request,
+        options: &Self::Options,
+        nodes: u32,
+        request: &Self::Request,
         preferred: NodeId,
         targets: &mut Vec<NodeId>,
     ) {
-        targets.push(preferred);
+        Self::ask(options, nodes, request, preferred, targets);
     }
 
-    /// Decides a client's next step. `replies` holds the current round's responses so far, in order of arrival.
-    fn on_replies(_options: &Self::Options, _request: &Self::Request, replies: &[(NodeId, Self::Response)]) -> ClientStep<Self> {
-        ClientStep::Complete(replies[replies.len() - 1].1.clone())
+    /// Decides a client's next step. `replies` holds the current round's responses so far, in order of arrival. By default
+    /// the first response completes the operation.
+    fn on_replies(options: &Self::Options, request: &Self::Request, replies: &[(NodeId, Self::Response)]) -> ClientStep<Self> {
+        Self::heard(options, request, replies)
     }
 
     /// Returns a falsified response for a byzantine node to send to a client. `choice` is a random number that selects among the
@@ -114,8 +119,8 @@ pub trait Actor: Clone + Eq + Hash + 'static {
 
     /// Extracts (register, value) from a response. The client uses the value as the expected value of a later compare-and-set.
     /// For a lock, returns (lock, fencing token), with token 0 if the client does not hold the lock.
-    fn observed_value(_request: &Self::Request, _response: &Self::Response) -> Option<(u32, u64)> {
-        None
+    fn observed_value(request: &Self::Request, response: &Self::Response) -> Option<(u32, u64)> {
+        Self::told(request, response)
     }
 
     /// The part of the state that traces show.
@@ -161,6 +166,24 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     fn observed_value_with(_options: &Self::Options, request: &Self::Request, response: &Self::Response) -> Option<(u32, u64)> {
         Self::observed_value(request, response)
     }
+
+    // The names of `request_targets`, `on_replies` and `observed_value` in version 0.1. The default bodies are here so that an
+    // actor can override either name.
+
+    #[doc(hidden)]
+    fn ask(_options: &Self::Options, _nodes: u32, _request: &Self::Request, preferred: NodeId, targets: &mut Vec<NodeId>) {
+        targets.push(preferred);
+    }
+
+    #[doc(hidden)]
+    fn heard(_options: &Self::Options, _request: &Self::Request, replies: &[(NodeId, Self::Response)]) -> ClientStep<Self> {
+        ClientStep::Answer(replies[replies.len() - 1].1.clone())
+    }
+
+    #[doc(hidden)]
+    fn told(_request: &Self::Request, _response: &Self::Response) -> Option<(u32, u64)> {
+        None
+    }
 }
 
 /// A client's next step after a response.
@@ -169,9 +192,9 @@ pub enum ClientStep<A: Actor> {
     /// Wait for more responses.
     Wait,
     /// The operation is complete, with this response.
-    Complete(A::Response),
+    Answer(A::Response),
     /// Begin the next round with this request.
-    NextRound(A::Request),
+    Next(A::Request),
 }
 
 /// A message between replicas.
@@ -201,13 +224,13 @@ pub struct MessageKind {
     /// The name in reports.
     pub name: &'static str,
     /// The purpose of the message.
-    pub purpose: MessagePurpose,
+    pub role: MessagePurpose,
 }
 
 impl MessageKind {
     /// A kind of message that is part of the protocol's normal operation.
     pub const fn protocol(name: &'static str) -> MessageKind {
-        MessageKind { name, purpose: MessagePurpose::Protocol }
+        MessageKind { name, role: MessagePurpose::Protocol }
     }
 
     /// Concatenates `inner` and `own`, for an actor that wraps another actor's messages and adds some of its own.
@@ -368,7 +391,3 @@ impl Wire for NoMessage {
         match *self {}
     }
 }
-
-// Names from version 0.1, kept for existing programs.
-#[doc(hidden)]
-pub use self::MessageKind as Kind;

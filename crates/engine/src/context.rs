@@ -338,7 +338,10 @@ pub trait Embeds<B: Actor>: Actor {
     /// Whether to forward the inner actor's replies to clients and its reports on the replicated state. If `false`, they are
     /// dropped, and the outer actor reads results from the inner actor's state. The outer actor may then submit operations that
     /// no client invoked.
-    const FORWARDS_RESULTS: bool = true;
+    const FORWARDS_RESULTS: bool = Self::SPEAKS;
+    /// The name of [`Embeds::FORWARDS_RESULTS`] in version 0.1. An actor can override either name.
+    #[doc(hidden)]
+    const SPEAKS: bool = true;
     /// The inner actor's options, taken from the outer actor's.
     fn inner_options(options: &Self::Options) -> &B::Options;
     /// Wraps an inner message.

@@ -3,6 +3,9 @@
 use crate::time::Nanos;
 use std::ops::Range;
 
+#[doc(hidden)]
+pub use crate::released::histogram::*;
+
 /// A histogram grows by this many buckets at a time.
 const GROWTH_STEP_BUCKETS: usize = 64;
 
@@ -64,7 +67,8 @@ impl Histogram {
 /// Statistics of queueing times. An item that did not wait is recorded as 0.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct WaitTimes {
-    pub histogram: Histogram,
+    /// The histogram of the waits, in ns.
+    pub spread: Histogram,
     /// The longest wait, in ns.
     pub longest: Nanos,
     /// The sum of all waits, in ns.
@@ -74,12 +78,12 @@ pub struct WaitTimes {
 impl WaitTimes {
     /// The mean wait in seconds; `None` if nothing was recorded.
     pub fn mean_s(&self) -> Option<f64> {
-        let count = self.histogram.count();
+        let count = self.spread.count();
         (count > 0).then(|| self.total as f64 / 1e9 / count as f64)
     }
 
     pub fn record(&mut self, wait: Nanos) {
-        self.histogram.record(wait);
+        self.spread.record(wait);
         self.longest = self.longest.max(wait);
         self.total += u128::from(wait);
     }

@@ -9,6 +9,9 @@ use crate::random::mix;
 use crate::time::Nanos;
 use std::iter::Sum;
 
+#[doc(hidden)]
+pub use crate::released::ledger::*;
+
 /// A category of links whose traffic is counted together, such as the links between regions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LinkClass(pub(crate) u8);
@@ -255,13 +258,13 @@ impl Ledger {
 
     /// The counts of all messages between replicas: the protocol's cost of coordination. Excludes clients and loopback.
     pub fn between_replicas(&self) -> MessageCounts {
-        self.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client).map(|(_, counts)| counts).sum()
+        self.by_kind().filter(|(kind, _)| kind.role != MessagePurpose::Client).map(|(_, counts)| counts).sum()
     }
 
     /// Equals `self.between_replicas().sent`, but does not sum the other counts.
     pub(crate) fn sent_between_replicas(&self) -> u64 {
         let by_kind = self.kinds.iter().zip(self.counts_by_kind_and_class.chunks_exact(self.classes.len()));
-        let replica_kinds = by_kind.filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
+        let replica_kinds = by_kind.filter(|(kind, _)| kind.role != MessagePurpose::Client);
         // Skip the first class, which is loopback.
         replica_kinds.flat_map(|(_, by_class)| &by_class[1..]).map(|counts| counts.sent).sum()
     }
@@ -274,8 +277,8 @@ impl Ledger {
 
 /// The kinds of client messages, which are numbered after the protocol's own kinds.
 pub const CLIENT_KINDS: [MessageKind; 2] = [
-    MessageKind { name: "request", purpose: MessagePurpose::Client },
-    MessageKind { name: "response", purpose: MessagePurpose::Client },
+    MessageKind { name: "request", role: MessagePurpose::Client },
+    MessageKind { name: "response", role: MessagePurpose::Client },
 ];
 
 impl Observer for Ledger {
@@ -375,7 +378,3 @@ impl Observer for Ledger {
 
 /// An odd multiplier that spreads a small timestamp over all 64 bits, so that XOR with a message's source cannot cancel it.
 const TIME_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
-
-// Names from version 0.1, kept for existing programs.
-#[doc(hidden)]
-pub use self::DropCause as Cause;

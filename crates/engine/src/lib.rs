@@ -56,10 +56,5 @@ pub use time::{Nanos, Time};
 pub use timers::TimerSlot;
 pub use wire::{SharedContent, Sink, Wire};
 
-// Names from version 0.1, kept for existing programs.
 #[doc(hidden)]
-pub use actor::{ClientStep as Heard, MessageKind as Kind, MessagePurpose as Role};
-#[doc(hidden)]
-pub use monitor::PropertyViolation as Broken;
-#[doc(hidden)]
-pub use wire::SharedContent as Content;
+pub use released::{actor::*, monitor::*, reach, wire::*};

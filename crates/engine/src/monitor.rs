@@ -10,6 +10,9 @@ use crate::time::Time;
 use std::fmt::Debug;
 use std::hash::Hash;
 
+#[doc(hidden)]
+pub use crate::released::monitor::*;
+
 /// Checks the facts of one protocol. Exploration copies and compares the monitor along with the nodes, hence the trait bounds.
 pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// The names of the properties that the monitor checks.
@@ -60,7 +63,3 @@ pub struct Violation {
     /// The violated property and the evidence.
     pub broken: PropertyViolation,
 }
-
-// Names from version 0.1, kept for existing programs.
-#[doc(hidden)]
-pub use self::PropertyViolation as Broken;

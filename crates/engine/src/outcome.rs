@@ -14,6 +14,9 @@ use crate::topology::InvalidTopology;
 use crate::workload::Access;
 use std::fmt;
 
+#[doc(hidden)]
+pub use crate::released::outcome::*;
+
 /// The protocol-independent result of a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Outcome {
@@ -21,7 +24,8 @@ pub struct Outcome {
     pub digest: Digest,
     /// When the run ended.
     pub ended: Time,
-    pub stop_reason: StopReason,
+    /// The reason why the run stopped.
+    pub stopped: StopReason,
     /// The number of messages delivered and timers fired.
     pub events: u64,
     /// The counts of messages, bytes and forced writes.
@@ -39,7 +43,7 @@ pub struct Outcome {
     /// One entry per clock with a configured error bound.
     pub clock_bounds: Vec<ClockBound>,
     /// All nodes that were byzantine at any time. Convergence ignores them.
-    pub byzantine_nodes: Vec<NodeId>,
+    pub faulty: Vec<NodeId>,
     pub signatures: SignatureTotals,
     pub disks: DiskTotals,
     /// How long forced writes queued, at disks where they take time.
@@ -90,10 +94,10 @@ pub struct NodeTotals {
 pub struct ClockBound {
     pub node: NodeId,
     pub bound_ns: u64,
-    /// The largest error seen, sampled at every change of the clock and at the end of the run.
-    pub max_error_ns: u64,
-    /// When the error first exceeded the bound.
-    pub exceeded_at: Option<Time>,
+    /// The maximum error, sampled at every change of the clock and at the end of the run.
+    pub most_ns: u64,
+    /// The time at which the error first exceeded the bound; `None` if it never did.
+    pub broken: Option<Time>,
 }
 
 /// Totals over the disks of all replicas. For the number of forced writes, see [`Ledger::forced_writes`].
@@ -260,14 +264,15 @@ pub struct FaultRecord {
     /// The fault as configured. If its target is chosen at run time, `planned.fault` names the most recently chosen nodes.
     pub planned: ScheduledFault,
     /// How often the fault was applied. 0 if the run ended first, the trigger never fired, or no node matched the target.
-    pub times_applied: u32,
-    pub first_applied: Option<Time>,
+    pub times: u32,
+    /// The time of the first application.
+    pub first: Option<Time>,
     /// The time of each of the first [`APPLICATIONS_KEPT_MAX`] applications, and its target if that was chosen at run time.
-    pub applications: Vec<(Time, Option<NodeId>)>,
+    pub instants: Vec<(Time, Option<NodeId>)>,
     /// If the target is chosen at run time: the fault before any target was filled in.
     pub template: Option<Fault>,
     /// The number of nodes affected, summed over all applications. For a fault that repairs links: the faults that it ended.
-    pub changed_count: u64,
+    pub touched: u64,
     pub changed_nodes: NodeSetUnion,
     pub messages_lost: u64,
     /// Messages that the fault delayed, duplicated or falsified.
@@ -275,18 +280,18 @@ pub struct FaultRecord {
     pub records_lost: u64,
 }
 
-/// The maximum length of [`FaultRecord::applications`].
+/// The maximum length of [`FaultRecord::instants`].
 pub const APPLICATIONS_KEPT_MAX: usize = 1_000;
 
 impl FaultRecord {
     pub(crate) fn new(scheduled_fault: &ScheduledFault) -> FaultRecord {
         FaultRecord {
             planned: scheduled_fault.clone(),
-            times_applied: 0,
-            first_applied: None,
-            applications: Vec::new(),
+            times: 0,
+            first: None,
+            instants: Vec::new(),
             template: scheduled_fault.target.is_some().then(|| scheduled_fault.fault.clone()),
-            changed_count: 0,
+            touched: 0,
             changed_nodes: NodeSetUnion::default(),
             messages_lost: 0,
             messages_changed: 0,
@@ -304,7 +309,7 @@ impl FaultRecord {
 
     /// Whether the fault was applied at least once.
     pub fn was_applied(&self) -> bool {
-        self.times_applied > 0
+        self.times > 0
     }
 }
 

@@ -155,6 +155,9 @@ impl Network {
 
 pub use crate::network::LinkTableCache;
 
+#[doc(hidden)]
+pub use crate::released::setup::*;
+
 /// How messages reach replicas that are not neighbours.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Routing {
@@ -348,11 +351,3 @@ pub struct ClockJumps {
     /// The signed size of a jump, in ns.
     pub by_ns: Spread,
 }
-
-// Names from version 0.1, kept for existing programs.
-#[doc(hidden)]
-pub use self::ClockGroup as Clocks;
-#[doc(hidden)]
-pub use self::PlannedOperation as Planned;
-#[doc(hidden)]
-pub use self::TieBreak as Ties;

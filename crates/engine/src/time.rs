@@ -5,6 +5,9 @@
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 
+#[doc(hidden)]
+pub use crate::released::time::*;
+
 /// A duration in nanoseconds; at most 584 years.
 pub type Nanos = u64;
 

@@ -10,6 +10,9 @@ use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 use std::rc::Rc;
 
+#[doc(hidden)]
+pub use crate::released::wire::*;
+
 /// A value with a canonical, portable encoding: two values are equal if and only if their encodings are equal.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` has no wire encoding, which messages, records, requests and responses need",
@@ -52,6 +55,12 @@ pub trait Sink {
     /// Writes eight bytes in two's complement.
     fn i64(&mut self, value: i64) {
         self.u64(value as u64);
+    }
+
+    /// The name of [`Sink::precomputed`] in version 0.1.
+    #[doc(hidden)]
+    fn known(&mut self, length: u64, digest: u64) {
+        self.precomputed(length, digest);
     }
 }
 

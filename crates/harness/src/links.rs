@@ -242,10 +242,8 @@ impl<B: Clone> Links<B> {
 }
 
 impl Message for LinkKinds {
-    const KINDS: &'static [MessageKind] = &[
-        MessageKind { name: "ack", purpose: MessagePurpose::Retry },
-        MessageKind { name: "again", purpose: MessagePurpose::Retry },
-    ];
+    const KINDS: &'static [MessageKind] =
+        &[MessageKind { name: "ack", role: MessagePurpose::Retry }, MessageKind { name: "again", role: MessagePurpose::Retry }];
 
     fn kind(&self) -> usize {
         match *self {}

@@ -294,6 +294,10 @@ pub struct ScheduledOperation {
 
 pub use quorate_engine::workload::ClientOperation;
 
+/// The name of [`ClientOperation`] in version 0.1.
+#[doc(hidden)]
+pub use self::ClientOperation as Ask;
+
 /// The name of [`ReportDetail`] in version 0.1.
 #[doc(hidden)]
 pub use self::ReportDetail as Keep;

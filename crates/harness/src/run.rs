@@ -103,10 +103,10 @@ pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) ->
 
 /// Applies all checks to a finished run.
 fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Actor>) -> Report {
-    let Run { outcome, replicas, exchanges, facts, fact_depths: depths, monitor } = run;
+    let Run { outcome, replicas, answers: exchanges, facts, depths, monitor } = run;
     let mut report =
         Report { outcome, checks: Vec::new(), metrics: Vec::new(), evidence: serde_json::Value::Null, history: None };
-    let byzantine_nodes = report.outcome.byzantine_nodes.clone();
+    let byzantine_nodes = report.outcome.faulty.clone();
     let view = RunView {
         byzantine_nodes: &byzantine_nodes,
         job,
@@ -176,7 +176,7 @@ fn prepare<D: Declaration>(job: &Job<'_>) -> Result<(OptionsOf<D>, Workload<Requ
     let make_request = move |number, operation: &ClientOperation| {
         D::request(&captured_options, number, operation).expect("every kind of operation was validated before the run")
     };
-    Ok((options, Workload { planned, make_request: Rc::new(make_request) }))
+    Ok((options, Workload { planned, make: Rc::new(make_request) }))
 }
 
 /// Returns one sample of each kind of operation that the population can generate, so that unsupported kinds are rejected before
@@ -228,10 +228,8 @@ fn check_convergence<A: Actor>(run: &RunView<'_, A>, report: &Report) -> Check {
     let replicas: Vec<eventual::Replica> = run.live().filter_map(digest_of).collect();
     let must_keep_all_updates = A::update_guarantee(run.options) == UpdateGuarantee::All;
     // Replicas need not hold a superseded update, unless some replica overwrote it with an older one (`lost`).
-    let required_updates = convergence
-        .updates
-        .iter()
-        .filter(|update| must_keep_all_updates && update.required && (update.lost || !update.superseded));
+    let required_updates =
+        convergence.updates.iter().filter(|update| must_keep_all_updates && update.owed && (update.lost || !update.superseded));
     let describe = |update: &UpdateCoverage| {
         let name = describe_update(run, update);
         eventual::AcknowledgedUpdate { name, holders: update.holders, lost: update.lost }

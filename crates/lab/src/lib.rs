@@ -8,6 +8,7 @@ pub mod expect;
 pub mod figures;
 pub mod metrics;
 pub mod plan;
+mod released;
 pub mod report;
 mod resolved;
 pub mod run;

@@ -4,6 +4,9 @@
 use crate::statistics::Support;
 use quorate_harness::registry::{MetricInfo, Protocol};
 
+#[doc(hidden)]
+pub use crate::released::metrics::*;
+
 /// The unit in which a metric is measured and reported.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unit {

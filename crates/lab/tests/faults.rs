@@ -237,7 +237,7 @@ fn every_fault_parses_and_round_trips() {
     let all_names: Vec<&str> =
         quorate_engine::fault::FAULTS.iter().map(|(name, _)| *name).filter(|name| *name != "drift").collect();
     assert!(all_names.iter().all(|name| names.contains(name)), "{names:?}");
-    let bursts = plan.engine_network.links.iter().filter_map(|link| link.bursts);
+    let bursts = plan.links.links.iter().filter_map(|link| link.bursts);
     assert_eq!(bursts.map(|bursts| bursts.loss_bad.to_f64()).collect::<Vec<_>>(), [0.9, 0.9, 1.0]);
     assert_eq!(
         (plan.hosts[0].overflow, plan.hosts[1].overflow),

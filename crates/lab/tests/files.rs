@@ -227,11 +227,8 @@ fn a_matrix_can_have_hundreds_of_regions() {
     let row = |from: u32| (0..count).map(|to| (2 * (from * count + to)).to_string()).collect::<Vec<_>>().join(" ");
     let contents: Vec<String> = (0..count).map(row).collect();
     let plan = parse_with_files(text, &[], &single_file("m", contents.join("\n"))).unwrap();
-    let link = plan.engine_network.sites.between[(299 * count + 298) as usize];
-    assert_eq!(
-        plan.engine_network.links[link as usize].latency,
-        Distribution::Constant { ns: 1_000 * u64::from(299 * count + 298) }
-    );
+    let link = plan.links.sites.between[(299 * count + 298) as usize];
+    assert_eq!(plan.links.links[link as usize].latency, Distribution::Constant { ns: 1_000 * u64::from(299 * count + 298) });
     assert!(link > u32::from(u16::MAX));
 
     let regions: String = (0..501).map(|region| format!("r{region} = {region}\n")).collect();

@@ -20,6 +20,7 @@ mod parameters;
 mod recovery;
 mod regions;
 mod released;
+mod released_actor;
 mod reports;
 mod scaling;
 mod schedule;

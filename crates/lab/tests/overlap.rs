@@ -11,8 +11,7 @@ const HEADER: &str = "schema = 1\nname = \"x\"\nduration = \"40s\"\nnodes = 3\n"
 /// number of nodes affected)`.
 fn run(lines: &str) -> (Vec<OperationStatus>, Vec<(Vec<u64>, u64)>) {
     let outcome = run_seed(&parse_valid(format!("{HEADER}{lines}")), 1, Verify::Always).unwrap().outcome;
-    let summarise_fault =
-        |record: &FaultRecord| (record.applications.iter().map(|(at, _)| at.0 / SECOND).collect(), record.changed_count);
+    let summarise_fault = |record: &FaultRecord| (record.instants.iter().map(|(at, _)| at.0 / SECOND).collect(), record.touched);
     (outcome.operations.iter().map(|operation| operation.status).collect(), outcome.strikes.iter().map(summarise_fault).collect())
 }
 

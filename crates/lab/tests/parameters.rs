@@ -28,7 +28,7 @@ fn every_type_of_value_can_be_an_expression() {
     let halves = Partition::Groups(vec![NodeSet::range(0, 2), NodeSet::range(2, 7)]);
     assert_eq!(plan.faults[0].action, FaultAction::Single(Fault::Partition(0, halves)));
     assert_eq!(plan.faults[1].action, FaultAction::Single(Fault::Crash(NodeSet::range(2, 4), UnsyncedTail::Lost)));
-    let operation = &plan.planned_operations[0];
+    let operation = &plan.asks[0];
     assert_eq!((operation.at, operation.count, operation.every), (Time(6 * SECOND), 1, Some(50 * MILLISECOND)));
     let bounds = plan.expectations.iter().filter_map(|expectation| match &expectation.claim {
         Claim::Compare(comparison) => Some(comparison.bound),

@@ -10,7 +10,7 @@ const HEADER: &str = "schema = 1\nname = \"places\"\nduration = \"30s\"\n";
 
 /// Parses [`HEADER`] followed by `text`, and returns the engine's network.
 fn parse_network(text: &str) -> Network {
-    parse_valid(format!("{HEADER}{text}\n[protocol.gossip]\n")).engine_network
+    parse_valid(format!("{HEADER}{text}\n[protocol.gossip]\n")).links
 }
 
 /// Returns `(latency in ms, class)` of the link between two nodes, before any move.

@@ -46,7 +46,7 @@ fn assert_report_is_correct(protocol: &Protocol, world: World, seed: u64, values
     assert!(report.outcome.mismatches.is_empty(), "{name} seed {seed}");
     if world == World::Partition {
         assert!(
-            report.outcome.strikes.iter().all(|fault| fault.was_applied() && fault.changed_count > 0),
+            report.outcome.strikes.iter().all(|fault| fault.was_applied() && fault.touched > 0),
             "{name}: every fault must have an effect"
         );
         let unknown = report.outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Unknown).count();

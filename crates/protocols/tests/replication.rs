@@ -200,7 +200,7 @@ fn primary_backup_survives_the_loss_of_either_disk() {
         assert_passed(&report, format_args!("seed {seed}"));
         let disk_faults =
             report.outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Wipe(_) | Fault::Corrupt(..)));
-        damaged_disks += disk_faults.filter(|record| record.changed_count > 0).count();
+        damaged_disks += disk_faults.filter(|record| record.touched > 0).count();
         takeovers += metric(&report, "replication.takeovers");
         let is_ok = |operation: &&quorate_engine::outcome::OperationOutcome| operation.status == OperationStatus::Ok;
         let final_reads =

@@ -51,7 +51,7 @@ fn message_counts_match_the_removal_rules() {
         let expected = heard_count(&live) - 1 + k_value * heard_count(&live);
         assert_eq!((sent(&live, "rumor"), sent(&live, "feedback")), (expected, expected), "{case}");
         for report in [&blind, &live] {
-            assert_eq!(report.outcome.stop_reason, StopReason::Quiet, "{case}: nodes must fall silent once they lose interest");
+            assert_eq!(report.outcome.stopped, StopReason::Quiet, "{case}: nodes must fall silent once they lose interest");
             let residue = 1.0 - heard_count(report) as f64 / f64::from(nodes);
             assert_eq!(metric(report, "rumor.residue"), residue, "{case}");
             assert_eq!(metric(report, "rumor.traffic"), sent(report, "rumor") as f64 / f64::from(nodes), "{case}");
@@ -69,7 +69,7 @@ fn two_nodes_exchange_the_expected_messages() {
     let pulled = run(2, 1, 100, &[MODE_PULL]);
     assert_eq!((sent(&pulled, "pull-reply"), sent(&pulled, "feedback")), (3, 3));
     assert_eq!(
-        (sent(&pulled, "pull"), pulled.outcome.stop_reason),
+        (sent(&pulled, "pull"), pulled.outcome.stopped),
         (2 * 99, StopReason::Duration),
         "nodes that pull never stop asking"
     );

@@ -182,7 +182,7 @@ fn append_protocol_page(text: &mut String, protocol: &'static Protocol) {
         (fact.name, format!("{}{leader_note}", sentence(fact.summary)))
     });
     append_section(text, "Facts: when = \"NAME\" waits for one; \"fact:NAME\" is the last node to state it", facts);
-    let kinds = protocol.kinds.iter().map(|kind| (kind.name, format!("Purpose: {}.", kind.purpose.name())));
+    let kinds = protocol.kinds.iter().map(|kind| (kind.name, format!("Purpose: {}.", kind.role.name())));
     append_section(text, "Message kinds: when = { sent = \"NAME\" } waits for one", kinds);
     let metrics = protocol.metrics.iter().map(|metric| {
         let unit = if metric.unit.is_empty() { String::new() } else { format!(" In {}.", unit_in_words(metric.unit)) };

@@ -31,7 +31,7 @@ pub(crate) fn format_errors(errors: &Errors, texts: &SourceTexts) -> String {
 fn format_plain(name: &str, problem: &Problem, bytes: &[u8]) -> String {
     let position = problem.span.as_ref().map(|span| line_column(bytes, span.start));
     let mut text = match (&problem.origin, position) {
-        (Origin::Override(_), _) => format!("error: {problem}\n"),
+        (Origin::Flag(_), _) => format!("error: {problem}\n"),
         (_, Some((line, column))) => format!("{name}:{line}:{column}: error: {problem}\n"),
         (_, None) => format!("{name}: error: {problem}\n"),
     };

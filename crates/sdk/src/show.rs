@@ -35,7 +35,7 @@ pub(crate) fn print_scenario(registry: &Registry, flags: &ShowFlags) -> Result<S
 
 /// Replaces the inlined editing session with the path of its file. Returns whether anything was replaced.
 fn replace_session_by_path(plan: &mut Plan) -> Result<bool, CliError> {
-    let Some(session) = &mut plan.editing_session else { return Ok(false) };
+    let Some(session) = &mut plan.trace else { return Ok(false) };
     let Some(file) = &session.file else { return Ok(false) };
     let path = Path::new(file);
     session.written = match library::read(path) {

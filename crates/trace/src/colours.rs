@@ -54,7 +54,7 @@ pub(crate) fn arrow_styles<'a>(trace: &Trace, used: impl Iterator<Item = &'a Arr
     let used_kinds: BTreeSet<usize> = used.map(|arrow| arrow.kind).collect();
     let mut next_style = 0;
     let kinds = trace.kinds.iter().enumerate().map(|(kind_index, kind)| {
-        if kind.purpose == MessagePurpose::Client || !used_kinds.contains(&kind_index) {
+        if kind.role == MessagePurpose::Client || !used_kinds.contains(&kind_index) {
             return ArrowStyle { colour: CLIENT_COLOUR, text_colour: MUTED_COLOUR, dashes: "", head: ArrowHead::Filled };
         }
         let style_index = next_style;

@@ -29,7 +29,7 @@ pub fn selection_for(outcome: &Outcome, nodes: Option<NodeSet>) -> TraceSelectio
         return whole_run;
     }
     let violation = outcome.violations.first().map(|violation| violation.at);
-    let first_fault = outcome.strikes.iter().filter_map(|strike| strike.first_applied).min();
+    let first_fault = outcome.strikes.iter().filter_map(|strike| strike.first).min();
     let first_operation = outcome.operations.iter().filter_map(|operation| operation.invoked()).min();
     // Estimate how much time fits into the trace, assuming a constant event rate.
     let span_ns = (u128::from(outcome.ended.0) * u128::from(events_max) / u128::from(outcome.events)) as Nanos;

@@ -184,7 +184,7 @@ fn option(scenario: &Scenario<'_>, written: &Plan, field: &Field) -> Option<Cont
         }
         _ => (false, vec![Step::plain(&false), Step::plain(&true)]),
     };
-    let is_random = plan.random_options.iter().any(|(name, _)| *name == field.name);
+    let is_random = plan.drawn.iter().any(|(name, _)| *name == field.name);
     let own_value = if is_random { "by seed".to_string() } else { value.to_string() };
     let is_written =
         scenario.request.text().lines().any(|line| line.split('=').next().is_some_and(|key| key.trim() == field.name));

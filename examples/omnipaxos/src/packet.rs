@@ -14,7 +14,7 @@ use std::hash::{Hash, Hasher};
 pub struct Packet(pub Content<Entry>);
 
 const fn kind(name: &'static str, purpose: MessagePurpose) -> MessageKind {
-    MessageKind { name, purpose }
+    MessageKind { name, role: purpose }
 }
 
 impl Message for Packet {

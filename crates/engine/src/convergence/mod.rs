@@ -17,6 +17,9 @@ pub use curves::CURVES_KEPT;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
 use updates::UpdateTracker;
 
+#[doc(hidden)]
+pub use crate::released::convergence::*;
+
 /// Which acknowledged updates a protocol promises to keep.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UpdateGuarantee {

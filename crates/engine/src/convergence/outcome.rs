@@ -52,8 +52,8 @@ pub struct UpdateCoverage {
     pub at: Time,
     /// Whether the client was told that the update took effect.
     pub acknowledged: bool,
-    /// Whether the final state must reflect the update, because it was acknowledged or replaced a required update.
-    pub required: bool,
+    /// Whether the update is required in the final state, because it was acknowledged or replaced a required update.
+    pub owed: bool,
     /// Whether a later or concurrent update replaced this update on some replica.
     pub superseded: bool,
     /// Whether an older update overwrote this update on some replica.

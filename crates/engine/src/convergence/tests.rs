@@ -166,7 +166,7 @@ fn only_the_responders_update_is_required_if_an_operation_has_two() {
         convergence.accept(Time(2), B, OpId(0), update(B, 1)).unwrap();
         convergence.acknowledge(Time(3), OpId(0), responder);
         let outcome = convergence.finish();
-        (outcome.updates[0].required, outcome.updates[1].required, outcome.missing)
+        (outcome.updates[0].owed, outcome.updates[1].owed, outcome.missing)
     };
     assert_eq!(required_after_response_of(A), (true, false, 1));
     assert_eq!(required_after_response_of(B), (false, true, 1));

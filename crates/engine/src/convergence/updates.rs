@@ -254,7 +254,7 @@ impl UpdateTracker {
             operation: tracked.operation,
             at: tracked.accepted_at,
             acknowledged: tracked.acknowledged,
-            required: tracked.required,
+            owed: tracked.required,
             superseded: tracked.successor.is_some(),
             lost: tracked.lost,
             gone: tracked.is_gone(guarantee),

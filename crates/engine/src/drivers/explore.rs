@@ -19,6 +19,9 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+#[doc(hidden)]
+pub use crate::released::explore::*;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SearchBounds {
     /// The maximum length of a path.
@@ -348,7 +351,3 @@ fn hasher_with_seed(seed: u64) -> Hasher64 {
     hasher.write_u64(seed);
     hasher
 }
-
-/// The name of [`SearchBounds`] in version 0.1.
-#[doc(hidden)]
-pub use self::SearchBounds as Bounds;

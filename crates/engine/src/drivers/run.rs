@@ -12,11 +12,11 @@ pub struct Run<A: Actor> {
     /// The final state of each replica; `None` if the replica is down.
     pub replicas: Vec<Option<A>>,
     /// Indexed by `OpId`: each client request, and its response if one arrived. See [`Run::history`].
-    pub exchanges: Vec<(A::Request, Option<A::Response>)>,
+    pub answers: Vec<(A::Request, Option<A::Response>)>,
     /// The facts (such as "elected") that actors reported, in order. Includes only the facts retained for reports.
     pub facts: Vec<(Time, NodeId, A::Fact)>,
     /// The causal depth of each fact: the length of the chain of messages since an operation began or a timer fired.
-    pub fact_depths: Vec<u16>,
+    pub depths: Vec<u16>,
     /// The final state of the invariant monitor. The monitor saw every fact, including those missing from `facts`.
     pub monitor: A::Monitor,
 }
@@ -27,8 +27,8 @@ pub struct HistoryEntry<'a, A: Actor> {
     /// The client's id. An open-loop client may have several operations in flight.
     pub client: u32,
     pub request: &'a A::Request,
-    /// `None` unless the status is [`OperationStatus::Ok`].
-    pub response: Option<&'a A::Response>,
+    /// The response. `None` unless the status is [`OperationStatus::Ok`].
+    pub answer: Option<&'a A::Response>,
     pub invoked: Time,
     /// When the client learned the result. If `None`, the operation may take effect at any time after `invoked`, or never.
     pub returned: Option<Time>,
@@ -38,7 +38,7 @@ pub struct HistoryEntry<'a, A: Actor> {
 impl<A: Actor> Run<A> {
     /// The operations that were sent, ordered by [`OpId`].
     pub fn history(&self) -> impl Iterator<Item = HistoryEntry<'_, A>> {
-        history::<A>(&self.outcome.operations, &self.exchanges)
+        history::<A>(&self.outcome.operations, &self.answers)
     }
 }
 
@@ -52,7 +52,7 @@ pub fn history<'a, A: Actor>(
             operation: OpId(number),
             client: outcome.client,
             request,
-            response: response.as_ref(),
+            answer: response.as_ref(),
             invoked: outcome.invoked()?,
             returned: outcome.completed(),
             status: outcome.status,

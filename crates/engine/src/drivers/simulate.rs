@@ -15,6 +15,9 @@ use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
 pub use crate::world::FACTS_KEPT_MAX;
 use crate::world::{Envelope, NodeStatus, TimelineEvent, World};
 
+#[doc(hidden)]
+pub use crate::released::simulate::*;
+
 /// Simulates protocol `A` under `setup` until the run ends.
 ///
 /// # Errors
@@ -45,7 +48,7 @@ pub fn trace<A: Actor>(
     simulation.run()?;
     let recorder = std::mem::replace(&mut simulation.world.recorder, Recorder::new(None));
     let run = simulation.finish();
-    let trace = recorder.finish(setup.nodes, &run.outcome, describe_operations(&run.exchanges));
+    let trace = recorder.finish(setup.nodes, &run.outcome, describe_operations(&run.answers));
     Ok((run, trace.expect("the recorder was enabled above")))
 }
 
@@ -314,7 +317,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let outcome = Outcome {
             digest,
             ended: *now,
-            stop_reason: self.stop_reason.unwrap_or(StopReason::Duration),
+            stopped: self.stop_reason.unwrap_or(StopReason::Duration),
             events: self.world.events,
             ledger: self.world.observer,
             busiest: (NodeId(busiest as u32), totals_of(busiest)),
@@ -324,7 +327,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             overflows: self.world.overflows,
             leaderless: self.world.leaders.finish(*now),
             clock_bounds: self.world.clock_bounds.outcomes(),
-            byzantine_nodes: self.world.byzantine.ever_byzantine().to_vec(),
+            faulty: self.world.byzantine.ever_byzantine().to_vec(),
             signatures: self.world.signatures.totals,
             disks: self.world.disks.totals,
             disk_waits: self.world.disks.waits(self.world.now).unwrap_or_default(),
@@ -343,7 +346,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let fact_depths = std::mem::take(&mut self.world.fact_depths);
         let replicas = self.world.nodes.drain(..).map(|node| (node.status != NodeStatus::Down).then_some(node.actor)).collect();
         let monitor = std::mem::take(&mut self.world.monitor);
-        Run { outcome, replicas, exchanges, facts, fact_depths, monitor }
+        Run { outcome, replicas, answers: exchanges, facts, depths: fact_depths, monitor }
     }
 
     /// The counts of messages, bytes and forced writes so far.

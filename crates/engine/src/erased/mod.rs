@@ -108,7 +108,7 @@ impl ErasedJob<'_> {
 }
 
 fn erase_workload<R: values::WireValue>(workload: Workload<R>) -> Workload<ErasedValue> {
-    let Workload { planned, make_request } = workload;
+    let Workload { planned, make: make_request } = workload;
     let erase = |PlannedOperation { at, client, to, request, timeout }| PlannedOperation {
         at,
         client,
@@ -118,7 +118,7 @@ fn erase_workload<R: values::WireValue>(workload: Workload<R>) -> Workload<Erase
     };
     Workload {
         planned: planned.into_iter().map(erase).collect(),
-        make_request: Rc::new(move |number, operation| ErasedValue::new(make_request(number, operation))),
+        make: Rc::new(move |number, operation| ErasedValue::new(make_request(number, operation))),
     }
 }
 
@@ -126,9 +126,9 @@ fn restore_run<A: Actor>(run: Run<ErasedActor>) -> Run<A> {
     Run {
         outcome: run.outcome,
         replicas: run.replicas.into_iter().map(|replica| replica.map(ErasedActor::into_inner)).collect(),
-        exchanges: restore_exchanges::<A>(run.exchanges),
+        answers: restore_exchanges::<A>(run.answers),
         facts: run.facts.into_iter().map(|(at, node, fact)| (at, node, fact.into_inner())).collect(),
-        fact_depths: run.fact_depths,
+        depths: run.depths,
         monitor: run.monitor.into_inner::<A>(),
     }
 }

@@ -87,8 +87,8 @@ impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
         };
         match step {
             ClientStep::Wait => ClientStep::Wait,
-            ClientStep::Complete(response) => ClientStep::Complete(ErasedValue::new(response)),
-            ClientStep::NextRound(request) => ClientStep::NextRound(ErasedValue::new(request)),
+            ClientStep::Answer(response) => ClientStep::Answer(ErasedValue::new(response)),
+            ClientStep::Next(request) => ClientStep::Next(ErasedValue::new(request)),
         }
     }
 

@@ -15,6 +15,9 @@ use std::fmt;
 pub use target::{DynamicTarget, TargetSelector};
 pub use trigger::{Trigger, TriggerEvent};
 
+#[doc(hidden)]
+pub use crate::released::fault::*;
+
 #[derive(Clone, PartialEq, Debug)]
 pub struct ScheduledFault {
     /// When the fault happens or, if it has a trigger, when the trigger is armed.
@@ -256,9 +259,3 @@ fn format_thousandths(factor: u32) -> String {
     let text = format!("{}.{:03}", factor / 1000, factor % 1000);
     text.trim_end_matches('0').trim_end_matches('.').to_string()
 }
-
-// Names from version 0.1, kept for existing programs.
-#[doc(hidden)]
-pub use self::ScheduledFault as Timed;
-#[doc(hidden)]
-pub use self::UnsyncedTail as Tail;

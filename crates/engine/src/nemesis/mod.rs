@@ -31,6 +31,9 @@ pub use partitions::{PartitionShape, RING_MAX};
 pub use pattern::{Absence, PATTERNS, Pattern, TargetNodes};
 use planned_fault::{FaultEffect, PlannedFault};
 
+#[doc(hidden)]
+pub use crate::released::nemesis::*;
+
 /// The configuration of a nemesis: when it is active, and which kinds of faults it injects.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Nemesis {

@@ -31,3 +31,6 @@ pub use mixer::{StreamKey, lane, mix};
 pub use permutation::Permutation;
 pub(crate) use probability::TWO_POW_64;
 pub use probability::{InvalidProbability, Probability};
+
+#[doc(hidden)]
+pub use crate::released::random::*;

@@ -15,6 +15,9 @@ pub(crate) use request_generator::RequestGenerator;
 use std::rc::Rc;
 pub use zipf::Zipf;
 
+#[doc(hidden)]
+pub use crate::released::workload::*;
+
 /// A protocol-independent client operation. Each protocol converts it into its own request type or rejects it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum ClientOperation {
@@ -175,7 +178,7 @@ impl ClientOperation {
 pub struct Workload<R> {
     pub planned: Vec<PlannedOperation<R>>,
     /// Converts the operations that populations generate into requests of the protocol.
-    pub make_request: RequestFactory<R>,
+    pub make: RequestFactory<R>,
 }
 
 /// Builds a protocol request from an operation's unique number and the operation.
@@ -185,9 +188,7 @@ impl<R> From<Vec<PlannedOperation<R>>> for Workload<R> {
     fn from(planned: Vec<PlannedOperation<R>>) -> Workload<R> {
         Workload {
             planned,
-            make_request: Rc::new(|_, operation| {
-                panic!("this workload has only planned operations and cannot convert {operation:?}")
-            }),
+            make: Rc::new(|_, operation| panic!("this workload has only planned operations and cannot convert {operation:?}")),
         }
     }
 }

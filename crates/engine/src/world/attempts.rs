@@ -109,8 +109,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 let request = open_operation.request.as_ref().unwrap_or(&self.operations.exchanges[operation.index()].0);
                 match A::on_replies(&self.options, request, &open_operation.responses) {
                     ClientStep::Wait => {}
-                    ClientStep::Complete(response) => self.complete_operation(operation, from, response),
-                    ClientStep::NextRound(request) => {
+                    ClientStep::Answer(response) => self.complete_operation(operation, from, response),
+                    ClientStep::Next(request) => {
                         open_operation.round += 1;
                         open_operation.request = Some(request);
                         open_operation.responses.clear();

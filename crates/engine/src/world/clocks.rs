@@ -108,7 +108,7 @@ impl ClockBounds {
     pub(crate) fn outcomes(&self) -> Vec<ClockBound> {
         let outcome = |(node, bound): (usize, &Option<BoundCheck>)| {
             let BoundCheck { bound_ns, max_error_ns, exceeded_at, .. } = (*bound)?;
-            Some(ClockBound { node: NodeId(node as u32), bound_ns, max_error_ns, exceeded_at })
+            Some(ClockBound { node: NodeId(node as u32), bound_ns, most_ns: max_error_ns, broken: exceeded_at })
         };
         self.by_node.iter().enumerate().filter_map(outcome).collect()
     }

@@ -61,10 +61,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         let record = &mut self.fault_records[index];
         record.planned.fault = fault;
-        record.times_applied += 1;
-        record.first_applied.get_or_insert(self.now);
-        if record.applications.len() < APPLICATIONS_KEPT_MAX {
-            record.applications.push((self.now, target));
+        record.times += 1;
+        record.first.get_or_insert(self.now);
+        if record.instants.len() < APPLICATIONS_KEPT_MAX {
+            record.instants.push((self.now, target));
         }
         let changed_count = match effect {
             FaultEffect::Nodes(nodes) => {
@@ -73,7 +73,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             FaultEffect::EndedCount(count) => count,
         };
-        record.changed_count += changed_count;
+        record.touched += changed_count;
         if let Some(DynamicTarget { selector: TargetSelector::LastToState(_), number, .. }) = self.setup.faults[index].target
             && changed_count == 0
         {

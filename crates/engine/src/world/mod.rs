@@ -240,7 +240,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             partitions: Partitions::new(setup.nodes as usize + clients.len()),
             clients,
             populations,
-            make_request: workload.make_request,
+            make_request: workload.make,
             operations: Operations::new(workload.planned),
             open_operation_count: 0,
             scheduled_operation_count: 0,

@@ -140,7 +140,7 @@ fn clients_have_separate_queues() {
     assert_eq!(remote_entries.len(), 2);
     for entry in remote_entries {
         // The encoding of a response has an additional byte for its kind.
-        let response_bytes = entry.response.unwrap().wire_len() + 1;
+        let response_bytes = entry.answer.unwrap().wire_len() + 1;
         let transmission_time: Nanos =
             bandwidth.transmission_time(entry.request.wire_len()) + bandwidth.transmission_time(response_bytes);
         assert_eq!(entry.returned.unwrap().since(entry.invoked), 30 * MILLISECOND + transmission_time);

@@ -72,7 +72,7 @@ impl Actor for Counter {
 
 /// Each request carries the number of its operation.
 fn workload() -> setup::Workload<u64> {
-    setup::Workload { planned: Vec::new(), make_request: std::rc::Rc::new(|number, _| number) }
+    setup::Workload { planned: Vec::new(), make: std::rc::Rc::new(|number, _| number) }
 }
 
 /// Two attempts at different replicas, 1 ms apart.

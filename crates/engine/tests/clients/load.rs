@@ -26,7 +26,7 @@ fn open_loops_have_fixed_intervals_and_use_clients_round_robin() {
     assert_eq!(times_ms(operations), [110, 120, 130, 140, 150].map(|ms| (ms, None)));
     assert_eq!(operations.iter().map(|op| op.client).collect::<Vec<_>>(), [0, 1, 2, 0, 1]);
     assert_eq!(operations.iter().map(|op| op.to.0).collect::<Vec<_>>(), [0, 1, 0, 0, 1], "homes are assigned round robin");
-    assert_eq!((run.outcome.stop_reason, run.outcome.ended), (StopReason::Quiet, Time(155 * MILLISECOND)));
+    assert_eq!((run.outcome.stopped, run.outcome.ended), (StopReason::Quiet, Time(155 * MILLISECOND)));
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn closed_loops_end_after_the_configured_operations() {
     let outcome = run_default(&setup).outcome;
     // Each client thinks for 20 ms and waits 10 ms for the response.
     assert_eq!(times_ms(&outcome.operations), [20, 20, 50, 50, 80, 80].map(|start_ms| (start_ms, Some(start_ms + 10))));
-    assert_eq!((outcome.stop_reason, outcome.ended), (StopReason::Quiet, Time(90 * MILLISECOND)));
+    assert_eq!((outcome.stopped, outcome.ended), (StopReason::Quiet, Time(90 * MILLISECOND)));
     let until_converged = run_default(&Setup { until: StopCondition::Converged, ..setup }).outcome;
     assert_eq!(until_converged.digest, outcome.digest);
 }
@@ -198,7 +198,7 @@ fn compare_and_set_expects_the_value_last_seen() {
     let mix = OperationMix { cas: 1, ..OperationMix::EMPTY };
     let single_client = Population { mix, operations: Some(20), ..closed_loop(0, 1, 1, constant_ms(1)) };
     let uncontended_run = run_default(&cluster_setup(1, 5, vec![single_client.clone()]));
-    let failed_count = uncontended_run.history().filter(|entry| entry.response.unwrap().1 == 1).count();
+    let failed_count = uncontended_run.history().filter(|entry| entry.answer.unwrap().1 == 1).count();
     let writes = uncontended_run.replicas[0].as_ref().unwrap().writes;
     assert_eq!((failed_count, writes), (0, 20), "a single client always knows the current value");
     let other_client = Population { number: 1, ..single_client.clone() };

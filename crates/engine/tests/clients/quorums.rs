@@ -110,19 +110,19 @@ impl Actor for Register {
         let latest = responses[responses.len() - 1].1;
         match (options.rule, request) {
             (QuorumRule::Matching(needed), _) => match responses.iter().filter(|(_, response)| *response == latest).count() {
-                equal_count if equal_count >= needed => ClientStep::Complete(latest),
+                equal_count if equal_count >= needed => ClientStep::Answer(latest),
                 _ => ClientStep::Wait,
             },
             // Three of five replicas are a majority.
             (QuorumRule::TwoRounds, _) if responses.len() < 3 => ClientStep::Wait,
             (QuorumRule::TwoRounds, Request::Read(write)) => {
                 let newest = responses.iter().map(|(_, response)| *response).max().expect("a majority has responded");
-                ClientStep::NextRound(Request::Store(match write {
+                ClientStep::Next(Request::Store(match write {
                     Some(value) => (newest.0 + 1, *value),
                     None => newest,
                 }))
             }
-            (QuorumRule::TwoRounds, Request::Store(version)) => ClientStep::Complete(*version),
+            (QuorumRule::TwoRounds, Request::Store(version)) => ClientStep::Answer(*version),
         }
     }
 }
@@ -130,7 +130,7 @@ impl Actor for Register {
 fn run_register(setup: &Setup, options: Options) -> Run<Register> {
     let read_or_write =
         |value, operation: &ClientOperation| Request::Read(matches!(operation, ClientOperation::Update { .. }).then_some(value));
-    simulate_and_replay(setup, &options, Workload { planned: Vec::new(), make_request: Rc::new(read_or_write) })
+    simulate_and_replay(setup, &options, Workload { planned: Vec::new(), make: Rc::new(read_or_write) })
 }
 
 fn matching(needed: usize, faulty_count: u32) -> Options {
@@ -143,8 +143,7 @@ fn equal_responses_outvote_faulty_replicas() {
     let setup = cluster_setup(4, 5, vec![clients]);
     let run_with_faulty = |faulty_count| {
         let run = run_register(&setup, matching(2, faulty_count));
-        let responses: Vec<Version> =
-            run.history().map(|entry| *entry.response.expect("two equal responses are enough")).collect();
+        let responses: Vec<Version> = run.history().map(|entry| *entry.answer.expect("two equal responses are enough")).collect();
         assert_eq!((message_counts(&run, "request").sent, message_counts(&run, "response").delivered), (40, 40));
         assert!(run.outcome.operations.iter().all(|operation| operation.delays == 2 && operation.attempts == 1));
         responses
@@ -177,7 +176,7 @@ const TWO_ROUNDS: Options = Options { rule: QuorumRule::TwoRounds, faulty_count:
 /// Checks real-time order: if one operation returned before another was invoked, the later one must not return an older version.
 fn assert_atomic(run: &Run<Register>) {
     let completed_operations: Vec<_> =
-        run.history().filter_map(|entry| Some((entry.invoked, entry.returned?, *entry.response?))).collect();
+        run.history().filter_map(|entry| Some((entry.invoked, entry.returned?, *entry.answer?))).collect();
     for (invoked, _, version) in &completed_operations {
         let earlier_versions =
             completed_operations.iter().filter(|(_, returned, _)| returned < invoked).map(|(.., version)| version);

@@ -146,9 +146,9 @@ pub(crate) const fn constant_backoff(wait_ms: u64) -> Backoff {
 /// Runs the scenario, and checks that it can be replayed and that the history is consistent.
 pub(crate) fn run_checked(setup: &Setup, options: &Config) -> Run<Store> {
     let make_request = |number, operation: &ClientOperation| Request { number, operation: operation.clone() };
-    let run = simulate_and_replay::<Store>(setup, options, Workload { planned: Vec::new(), make_request: Rc::new(make_request) });
+    let run = simulate_and_replay::<Store>(setup, options, Workload { planned: Vec::new(), make: Rc::new(make_request) });
     for (entry, operation) in run.history().zip(&run.outcome.operations) {
-        assert_eq!(entry.response.is_some(), entry.status == OperationStatus::Ok);
+        assert_eq!(entry.answer.is_some(), entry.status == OperationStatus::Ok);
         assert_eq!(entry.returned.is_some(), matches!(entry.status, OperationStatus::Ok | OperationStatus::Refused));
         assert!(entry.returned.is_none_or(|at| at >= entry.invoked) && operation.attempts > 0);
     }

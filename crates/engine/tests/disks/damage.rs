@@ -54,7 +54,7 @@ fn only_durable_records_can_be_corrupted() {
     }
     let faults = vec![fault_at(105, corrupt(5)), fault_at(200, crash), fault_at(201, Fault::Restart)];
     let run = run_node(10, faults, &operations);
-    assert_eq!((recoveries(&run), run.outcome.strikes[0].changed_count), (vec![(vec![0, 1, 2], None)], 0));
+    assert_eq!((recoveries(&run), run.outcome.strikes[0].touched), (vec![(vec![0, 1, 2], None)], 0));
     assert_eq!(run.outcome.disks.bits_flipped, 0);
 }
 
@@ -134,6 +134,6 @@ fn nodes_that_join_get_a_new_disk() {
 fn wiping_or_corrupting_an_empty_disk_has_no_effect() {
     let faults = vec![fault_at(50, Fault::Wipe), fault_at(60, corrupt(3))];
     let run = run_node(1, faults, &[append(100, 0)]);
-    assert!(run.outcome.strikes.iter().all(|strike| strike.changed_count == 0 && strike.times_applied == 1));
+    assert!(run.outcome.strikes.iter().all(|strike| strike.touched == 0 && strike.times == 1));
     assert_eq!((run.outcome.disks.wiped, acknowledged(&run)), (0, vec![0]));
 }

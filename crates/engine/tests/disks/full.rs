@@ -62,7 +62,7 @@ fn only_durable_entries_are_acknowledged_for_every_capacity() {
             let first_rejected =
                 events(&run).into_iter().find_map(|(_, event)| if let Event::Full(from) = event { Some(from) } else { None });
             assert_eq!(first_rejected.is_some(), capacity < ENTRY_SIZES.iter().sum(), "{case}");
-            assert_eq!(run.outcome.strikes[0].changed_count, 1, "{case}: the crash also affects a stopped node");
+            assert_eq!(run.outcome.strikes[0].touched, 1, "{case}: the crash also affects a stopped node");
             assert!(run.outcome.disks.refused >= u64::from(first_rejected.is_some()));
             assert_eq!(run.outcome.disks.bytes, used_bytes, "{case}");
         }
@@ -95,7 +95,7 @@ fn freeing_space_restarts_only_nodes_that_a_full_disk_stopped() {
     assert_eq!(statuses(&run), [Ok, Refused, Refused, Ok]);
     assert_eq!(recoveries(&run), [(vec![0], None)]);
     assert_eq!(run.replicas.iter().map(Option::is_some).collect::<Vec<_>>(), [true, false, true]);
-    assert_eq!(run.outcome.strikes.iter().map(|strike| strike.changed_count).collect::<Vec<_>>(), [3, 1, 3]);
+    assert_eq!(run.outcome.strikes.iter().map(|strike| strike.touched).collect::<Vec<_>>(), [3, 1, 3]);
     assert!(!events(&run).iter().any(|(_, event)| *event == Event::AfterAppend(1)), "the handler stops at the append");
     assert_eq!(run.outcome.disks.refused, 1);
 }

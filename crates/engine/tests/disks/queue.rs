@@ -21,7 +21,7 @@ fn forced_writes_are_executed_in_order() {
     let outcome = &run.outcome;
     assert_eq!((outcome.ledger.forced_writes, outcome.disks.records, outcome.disks.bytes), (4, 4, 4 * ENTRY_BYTES));
     // The waiting times are 0, 7, 17 and 0 ms.
-    assert_eq!(outcome.disk_waits.histogram.count(), 4);
+    assert_eq!(outcome.disk_waits.spread.count(), 4);
     assert_eq!((outcome.disk_waits.longest, outcome.disk_waits.total), (17 * MILLISECOND, 24 * u128::from(MILLISECOND)));
 }
 
@@ -32,7 +32,7 @@ fn forced_writes_take_no_time_by_default() {
     let options = Options { sends_messages: true, ..Options::default() };
     let baseline_run = run_checked(&without_disks, options, &operations);
     assert_eq!(syncs_ms(&baseline_run), [(100, 1), (101, 2), (102, 3), (103, 4), (104, 5)]);
-    assert_eq!(baseline_run.outcome.disk_waits.histogram.count(), 0);
+    assert_eq!(baseline_run.outcome.disk_waits.spread.count(), 0);
     for instant_disks in [
         disk_groups(3, None, None),
         disk_groups(1, None, Some(u64::MAX)),
@@ -74,7 +74,7 @@ fn slow_disks_take_longer_until_the_next_change() {
     let faults = vec![fault_at(150, slow_disk(2_500)), fault_at(250, slow_disk(400)), fault_at(350, slow_disk(1_000))];
     let run = run_node(10, faults, &appends([100, 200, 300, 400]));
     assert_eq!(syncs_ms(&run), [(110, 1), (225, 2), (304, 3), (410, 4)]);
-    assert!(run.outcome.strikes.iter().all(|strike| strike.changed_count == 1));
+    assert!(run.outcome.strikes.iter().all(|strike| strike.touched == 1));
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn disks_stay_slow_after_a_crash_or_when_they_are_wiped() {
 fn disks_without_write_times_cannot_be_slow() {
     let faults = vec![fault_at(50, slow_disk(9_000))];
     let run = run_checked(&Setup { faults, disks: Vec::new(), ..cluster_setup(1, 0) }, Options::default(), &[append(100, 0)]);
-    assert_eq!((syncs_ms(&run), run.outcome.strikes[0].changed_count), (vec![(100, 1)], 0));
+    assert_eq!((syncs_ms(&run), run.outcome.strikes[0].touched), (vec![(100, 1)], 0));
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn byzantine_behaviour_only_affects_messages_of_its_node() {
         let (faulty, run) = run_with_faults(vec![start, fault_at(8_000, Fault::Honest(single_node(1)))]);
         assert_same_except(&base, &faulty, |fact| fact.0 >= FAULT_START && is_received_from(fact, 1));
         let fault_record = &run.outcome.strikes[0];
-        assert_eq!(run.outcome.byzantine_nodes, [NodeId(1)]);
+        assert_eq!(run.outcome.faulty, [NodeId(1)]);
         let expected: Vec<_> = received(&base).filter(|receipt| receipt.from == 1).collect();
         let actual: Vec<_> = received(&faulty).filter(|receipt| receipt.from == 1).collect();
         let received_by = |receiver: u32| actual.iter().filter(move |receipt| receipt.to == receiver);

@@ -15,7 +15,7 @@ fn clock_jumps_do_not_affect_timers() {
     let (base, _) = run_with_faults(Vec::new());
     let (faulty, run) = run_with_faults(vec![fault_at(2_000, Fault::ClockJump(single_node(1), 5_000_000_000))]);
     assert_same_except(&base, &faulty, |_| false);
-    assert_eq!(run.outcome.strikes[0].changed_count, 1);
+    assert_eq!(run.outcome.strikes[0].touched, 1);
 }
 
 #[test]
@@ -45,8 +45,7 @@ fn violations_of_clock_bounds_are_reported_with_their_time() {
     let jump = |at_ms| fault_at(at_ms, Fault::ClockJump(single_node(1), 9 * MILLISECOND as i64));
     let run = run_checked(&Setup { clocks, ..cluster_setup(4, vec![jump(1_000), jump(3_000)]) }, DEFAULT_OPTIONS);
     let clock_bounds = run.outcome.clock_bounds.iter();
-    let reported_bounds: Vec<_> =
-        clock_bounds.map(|bound| (bound.node.0, bound.max_error_ns / MILLISECOND, bound.exceeded_at)).collect();
+    let reported_bounds: Vec<_> = clock_bounds.map(|bound| (bound.node.0, bound.most_ns / MILLISECOND, bound.broken)).collect();
     assert_eq!(reported_bounds[1..], [(1, 18, Some(Time(3 * SECOND))), (2, 0, None)]);
     let (0, 20, Some(exceeded_at)) = reported_bounds[0] else { panic!("{:?}", reported_bounds[0]) };
     assert!(exceeded_at.0.abs_diff(5 * SECOND) < 1_000, "{exceeded_at}");

@@ -41,7 +41,7 @@ fn crashed_nodes_stop_and_recover_synced_records() {
     let expected = received(&base).filter(|receipt| receipt.to == 1 && is_during_fault(receipt.at)).count() as u64;
     let total = run.outcome.ledger.between_replicas();
     assert_eq!((total.lost(), total.dropped[DropCause::Down as usize]), (expected, expected));
-    let effects: Vec<_> = run.outcome.strikes.iter().map(|fault| (fault.times_applied, fault.changed_count)).collect();
+    let effects: Vec<_> = run.outcome.strikes.iter().map(|fault| (fault.times, fault.touched)).collect();
     assert_eq!(effects, [(1, 1), (1, 1)]);
 }
 
@@ -102,7 +102,7 @@ fn slow_hosts_take_longer_only_during_the_fault() {
     assert!(extra_time.abs_diff(slowed_count as u64 * 15 * MILLISECOND) <= 30 * MILLISECOND, "{extra_time} for {slowed_count}");
     // Hosts without service times are not affected.
     let (_, run) = run_with_faults(vec![slow_host(2_000, 2_500)]);
-    assert_eq!((run.outcome.strikes[0].times_applied, run.outcome.strikes[0].changed_count), (1, 0));
+    assert_eq!((run.outcome.strikes[0].times, run.outcome.strikes[0].touched), (1, 0));
 }
 
 #[test]

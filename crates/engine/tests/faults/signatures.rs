@@ -184,5 +184,5 @@ fn a_crash_discards_pending_signatures_and_their_messages() {
 #[test]
 fn only_a_byzantine_node_forges_responses() {
     let run = run_requests(&[(100, 0, 7), (200, 1, 7)], vec![forging(0)]);
-    assert_eq!(run.exchanges, [(7, Some(8)), (7, Some(7))]);
+    assert_eq!(run.answers, [(7, Some(8)), (7, Some(7))]);
 }

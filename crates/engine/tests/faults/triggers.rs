@@ -31,7 +31,7 @@ fn facts_trigger_faults_once_or_every_time_and_with_a_delay() {
     let (faulty, run) = run_with_faults(vec![crash_on(trigger(TriggerEvent::Fact("counted"), Some(7), 0))]);
     let &(crash_time, crashed_node, _) = increments.nth(6).unwrap();
     let fault_record = &run.outcome.strikes[0];
-    assert_eq!((fault_record.times_applied, fault_record.first_applied, fault_record.changed_count), (1, Some(crash_time), 1));
+    assert_eq!((fault_record.times, fault_record.first, fault_record.touched), (1, Some(crash_time), 1));
     assert_eq!(fault_record.planned.fault, Fault::Crash(NodeSet::one(crashed_node), UnsyncedTail::Lost));
     assert!(run.replicas[crashed_node.index()].is_none());
     let is_after_crash = |at, event: &Event| at > crash_time || at == crash_time && matches!(event, Event::Synced(_));
@@ -42,7 +42,7 @@ fn facts_trigger_faults_once_or_every_time_and_with_a_delay() {
     assert!(!received(&faulty).any(|receipt| receipt.from == crashed_node.0 && receipt.number >= last_count));
     // With a delay of 30 ms, the node sends the value first.
     let (faulty, run) = run_with_faults(vec![crash_on(trigger(TriggerEvent::Fact("counted"), Some(7), 30))]);
-    assert_eq!(run.outcome.strikes[0].first_applied, Some(crash_time + 30 * MILLISECOND));
+    assert_eq!(run.outcome.strikes[0].first, Some(crash_time + 30 * MILLISECOND));
     assert_eq!(received(&faulty).filter(|receipt| receipt.from == crashed_node.0 && receipt.number == last_count).count(), 3);
     // From 3 s on, node 2 pauses for 10 ms after each increment.
     let after_increment_at_node_2 = |delay_ms, fault| {
@@ -56,8 +56,8 @@ fn facts_trigger_faults_once_or_every_time_and_with_a_delay() {
     let increment_count =
         events_of_node(&faulty, 2).filter(|(at, event)| at.0 >= 3 * SECOND && matches!(event, Event::Counted(_))).count() as u32;
     assert!(increment_count > 50);
-    assert_eq!(run.outcome.strikes[0].times_applied, increment_count);
-    assert!(run.outcome.strikes[1].times_applied + 1 >= increment_count);
+    assert_eq!(run.outcome.strikes[0].times, increment_count);
+    assert!(run.outcome.strikes[1].times + 1 >= increment_count);
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn nodes_can_crash_between_two_messages_of_a_handler() {
     let count_of = |(_, event): (Time, &Event)| if let Event::Counted(number) = event { Some(*number) } else { None };
     let last_count = events_of_node(&faulty, crashed_node).filter_map(count_of).last().unwrap();
     assert_eq!(received(&faulty).filter(|receipt| receipt.from == crashed_node && receipt.number == last_count).count(), 2);
-    assert_eq!(run.outcome.strikes[0].times_applied, 1);
+    assert_eq!(run.outcome.strikes[0].times, 1);
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn received_messages_trigger_faults_after_they_are_handled() {
     let run = run_checked(&cluster_setup(4, vec![crash_on(trigger)]), options);
     let (last_time, last_event) = events_of_node(&run.facts, 3).last().unwrap();
     assert!(matches!(last_event, Event::Received { .. }));
-    assert_eq!(run.outcome.strikes[0].first_applied, Some(last_time));
+    assert_eq!(run.outcome.strikes[0].first, Some(last_time));
     let is_count = |event: &Event| matches!(event, Event::Received { payload: Payload::Count(_), .. });
     assert_eq!(events_of_node(&run.facts, 3).filter(|(_, event)| is_count(event)).count(), 2);
     let is_ack_from_node_3 = |event: &Event| matches!(event, Event::Received { from: NodeId(3), payload: Payload::Ack(_) });

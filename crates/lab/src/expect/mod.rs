@@ -23,12 +23,6 @@ pub(crate) use parse::{FILTERABLE, parse_metric, parse_over_operations, parse_st
 pub use sequential_test::SequentialTest;
 pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
-// Aliases for the names that version 0.1 exported.
-#[doc(hidden)]
-pub use metric_ref::{MetricRef as Reading, MetricSource as Of};
-#[doc(hidden)]
-pub use verdict::{ExpectationVerdict as Judged, RunResults as Seen, VerdictStatus as Standing};
-
 use crate::arithmetic::Parameters;
 use crate::metrics::Unit;
 use crate::statistics::Quantile;
@@ -36,6 +30,9 @@ use quorate_engine::time::Nanos;
 use quorate_harness::options::Values;
 use quorate_harness::registry::Protocol;
 use std::fmt;
+
+#[doc(hidden)]
+pub use crate::released::expect::*;
 
 /// An entry of the scenario's `[expect]` table.
 #[derive(Clone, PartialEq, Debug)]

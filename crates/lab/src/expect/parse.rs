@@ -241,7 +241,7 @@ fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_>) -> Resul
         let is_duplicate = match key.text {
             "per_op" => std::mem::replace(&mut filter.per_op, true),
             "kind" => {
-                let kinds = scope.protocol.kinds.iter().filter(|kind| kind.purpose != MessagePurpose::Client);
+                let kinds = scope.protocol.kinds.iter().filter(|kind| kind.role != MessagePurpose::Client);
                 let names: Vec<&str> = kinds.map(|kind| kind.name).collect();
                 filter.kind.replace(parse_filter_value(key.text, cursor, &names)?).is_some()
             }

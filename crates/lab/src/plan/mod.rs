@@ -31,6 +31,9 @@ use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use crate::released::plan::*;
+
 /// Version of the scenario format.
 pub const SCHEMA: u32 = 1;
 
@@ -55,7 +58,7 @@ pub struct Plan {
     /// The protocol's options. Each is within its bounds; the protocol validates their combination when it starts.
     pub options: Values,
     /// Options that are chosen at random for each seed, with their candidate values (at least two). `options` holds the first.
-    pub random_options: Vec<(&'static str, Vec<Value>)>,
+    pub drawn: Vec<(&'static str, Vec<Value>)>,
     /// `right` for the correct protocol, or the name of a variant with a planted mistake.
     pub variant: &'static str,
     /// How simultaneous events are ordered.
@@ -70,7 +73,7 @@ pub struct Plan {
     /// `[network]` as written.
     pub network: NetworkPlan,
     /// The network for the engine. Derived from `network` and `regions`.
-    pub engine_network: Network,
+    pub links: Network,
     /// Processing times, inbox limits and egress bandwidths of hosts.
     pub hosts: Vec<HostGroup>,
     /// Write latencies and capacities of disks.
@@ -84,16 +87,16 @@ pub struct Plan {
     pub nemesis: Option<Nemesis>,
     pub populations: Vec<PopulationEntry>,
     /// The entries of `[workload]` with planned operations.
-    pub planned_operations: Vec<OperationEntry>,
+    pub asks: Vec<OperationEntry>,
     /// The recorded editing session to replay.
-    pub editing_session: Option<SessionEntry>,
-    /// All planned operations, in ascending order of time. Derived from `planned_operations` and `editing_session`.
+    pub trace: Option<SessionEntry>,
+    /// All planned operations, in ascending order of time. Derived from `asks` and `trace`.
     pub workload: Vec<ScheduledOperation>,
     /// Scripted outcomes that replace random draws.
     pub schedule: Schedule,
     pub expectations: Vec<Expectation>,
     /// Filtered message counts, such as `messages(kind = append)`, that every run measures as extra metrics. No duplicates.
-    pub message_counts: Vec<MetricRef>,
+    pub slices: Vec<MetricRef>,
     pub ci: Ci,
 }
 
@@ -165,8 +168,8 @@ pub struct Ci {
 impl Plan {
     /// Makes every run measure `metric` if it is a filtered message count. Ignores other metrics and duplicates.
     pub(crate) fn add_message_count(&mut self, metric: &MetricRef) {
-        if matches!(metric.of, MetricSource::Messages(_)) && !self.message_counts.contains(metric) {
-            self.message_counts.push(metric.clone());
+        if matches!(metric.of, MetricSource::Messages(_)) && !self.slices.contains(metric) {
+            self.slices.push(metric.clone());
         }
     }
 
@@ -179,7 +182,7 @@ impl Plan {
             duration: self.duration,
             until: self.until,
             ties: self.ties,
-            network: self.engine_network.clone(),
+            network: self.links.clone(),
             populations: self.populations_of(seed),
             hosts: self.hosts.clone(),
             disks: self.disks.clone(),
@@ -232,11 +235,11 @@ impl Plan {
     /// The protocol's options in the run with this seed. Each random option is chosen independently of the others.
     pub fn options_of(&self, seed: u64) -> Values {
         let mut options = self.options.clone();
-        if self.random_options.is_empty() {
+        if self.drawn.is_empty() {
             return options;
         }
         let stream = RandomStreams::from_seed(seed).stream(Purpose::Options);
-        for (name, values) in &self.random_options {
+        for (name, values) in &self.drawn {
             let index = Draw(stream.draw(name.wire_digest() as u32, 0)).below(values.len() as u64);
             options.set(name, values[index as usize].clone());
         }
@@ -253,14 +256,14 @@ impl Plan {
 
     /// Number of combinations of random options.
     pub fn option_combinations(&self) -> u64 {
-        self.random_options.iter().map(|(_, values)| values.len() as u64).product()
+        self.drawn.iter().map(|(_, values)| values.len() as u64).product()
     }
 
     /// Returns the options of one combination in `0..`[`Plan::option_combinations`]. The index is read as a mixed-radix number
     /// with one digit per random option.
     pub fn options_of_combination(&self, mut combination: u64) -> Values {
         let mut options = self.options.clone();
-        for (name, values) in &self.random_options {
+        for (name, values) in &self.drawn {
             options.set(name, values[(combination % values.len() as u64) as usize].clone());
             combination /= values.len() as u64;
         }
@@ -270,7 +273,7 @@ impl Plan {
     /// Builds the job for one run. `setup` and `options` must come from [`Plan::setup`] and [`Plan::options_of`] with the same
     /// seed.
     pub fn job<'a>(&'a self, setup: &'a Setup, options: &'a Values) -> Job<'a> {
-        let text = self.editing_session.as_ref().map(|entry| entry.session.end.as_str());
+        let text = self.trace.as_ref().map(|entry| entry.session.end.as_str());
         Job { setup, options, variant: self.variant, workload: &self.workload, text, keep: ReportDetail::Metrics }
     }
 }

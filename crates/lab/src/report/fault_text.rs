@@ -15,7 +15,7 @@ pub fn describe_injected(record: &FaultRecord, facts: &[FactKind]) -> String {
     // `fault` holds the most recently selected nodes; `template` is the fault as written in the scenario.
     let ScheduledFault { target, fault, .. } = &record.planned;
     let (Some(target), Some(template)) = (target, &record.template) else { return describe_planned(&record.planned, facts) };
-    let hit_nodes: BTreeSet<u32> = record.applications.iter().filter_map(|(_, selected)| Some(selected.as_ref()?.0)).collect();
+    let hit_nodes: BTreeSet<u32> = record.instants.iter().filter_map(|(_, selected)| Some(selected.as_ref()?.0)).collect();
     let hit_nodes = NodeSet::from_ranges(hit_nodes.into_iter().map(|node| (node, node + 1)));
     // For a repair, do not name the role: the role may have moved to another node since the fault began.
     let role = if ends_another_fault(fault) { "the same node".to_string() } else { describe_selector(target.selector, facts) };

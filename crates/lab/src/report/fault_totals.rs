@@ -24,7 +24,7 @@ impl FaultResult {
     /// Classifies a fault, given the time at which the run ended.
     pub fn of(record: &FaultRecord, ended: Time) -> FaultResult {
         match &record.planned {
-            _ if record.was_applied() && record.changed_count > 0 => FaultResult::Effective,
+            _ if record.was_applied() && record.touched > 0 => FaultResult::Effective,
             _ if record.was_applied() => FaultResult::NoEffect,
             ScheduledFault { at, .. } if *at >= ended => FaultResult::TooLate,
             ScheduledFault { trigger: Some(_), .. } => FaultResult::NotTriggered,
@@ -91,10 +91,10 @@ impl FaultTotals {
         self.merge(&FaultTotals {
             planned: 1,
             without_effect: u64::from(FaultResult::of(record, ended) != FaultResult::Effective),
-            injections: u64::from(record.times_applied),
-            first: record.first_applied,
-            last: record.applications.last().map(|(at, _)| *at),
-            changed_count: record.changed_count,
+            injections: u64::from(record.times),
+            first: record.first,
+            last: record.instants.last().map(|(at, _)| *at),
+            changed_count: record.touched,
             changed_nodes: record.changed_nodes.clone(),
             messages_lost: record.messages_lost,
             messages_changed: record.messages_changed,

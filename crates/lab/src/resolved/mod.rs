@@ -85,7 +85,7 @@ impl From<JsonTable> for Value {
 impl Plan {
     /// Serializes the plan as a valid scenario, with all defaults filled in and the keys in a fixed order.
     pub fn to_json(&self) -> Value {
-        let option_value = |name: &str, value| match self.random_options.iter().find(|(random_name, _)| *random_name == name) {
+        let option_value = |name: &str, value| match self.drawn.iter().find(|(random_name, _)| *random_name == name) {
             Some((_, values)) => json!({ "any": values.iter().map(option_json).collect::<Vec<_>>() }),
             None => option_json(value),
         };
@@ -214,7 +214,7 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 
 fn workload_json(plan: &Plan) -> JsonTable {
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
-        plan.planned_operations.iter().filter(|entry| is_kind(&entry.ask)).map(operation_json).collect::<Vec<Value>>()
+        plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(operation_json).collect::<Vec<Value>>()
     };
     JsonTable::default()
         .with("updates", entries_of_kind(|operation| matches!(operation, ClientOperation::Update { .. })))
@@ -225,7 +225,7 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("moves", entries_of_kind(|operation| matches!(operation, ClientOperation::Move { .. })))
         .with_items("transactions", entries_of_kind(|operation| matches!(operation, ClientOperation::Transaction(_))))
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
-        .with_some("trace", plan.editing_session.as_ref().map(|entry| entry.written.as_str()))
+        .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
         .with_items("clients", plan.populations.iter().map(clients::population_json))
 }
 

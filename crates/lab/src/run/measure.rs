@@ -69,7 +69,7 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
         "messages.dropped" => count(messages.lost()),
         "messages.duplicated" => count(messages.duplicated),
         "messages.client" => {
-            let client_kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose == MessagePurpose::Client);
+            let client_kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.role == MessagePurpose::Client);
             count(client_kinds.map(|(_, messages)| messages.sent).sum())
         }
         "messages.relayed" => count(outcome.ledger.relayed),
@@ -134,9 +134,9 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs) -> Option
 pub(super) fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
     let MetricSource::Messages(filter) = &metric.of else { return None };
     let selected = outcome.ledger.by_kind().filter(|(kind, _)| {
-        kind.purpose != MessagePurpose::Client
+        kind.role != MessagePurpose::Client
             && filter.kind.is_none_or(|name| name == kind.name)
-            && filter.role.is_none_or(|role| role == kind.purpose)
+            && filter.role.is_none_or(|role| role == kind.role)
     });
     let amount = selected.map(|(_, messages)| if filter.bytes { messages.bytes } else { messages.sent }).sum();
     if filter.per_op { per_operation(amount, outcome) } else { Some(amount as f64) }
@@ -144,7 +144,7 @@ pub(super) fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64
 
 /// Whether every live replica should hold this update. An update that a newer one overwrote is not required.
 fn is_required(update: &UpdateCoverage) -> bool {
-    update.required && !update.gone && (update.lost || !update.superseded)
+    update.owed && !update.gone && (update.lost || !update.superseded)
 }
 
 /// The fraction of live replicas that hold an update, averaged over the required updates. An update that was overwritten by an
@@ -163,8 +163,8 @@ pub(crate) fn count_with_status(outcome: &Outcome, status: OperationStatus) -> u
 /// Returns the times at which faults began or ended, in ascending order. Ends count because they can disrupt service too: a
 /// restarted server may force the leader to step down.
 fn fault_times(outcome: &Outcome) -> Vec<Time> {
-    let effective = outcome.strikes.iter().filter(|record| record.changed_count > 0);
-    let mut times: Vec<Time> = effective.flat_map(|record| &record.applications).map(|(at, _)| *at).collect();
+    let effective = outcome.strikes.iter().filter(|record| record.touched > 0);
+    let mut times: Vec<Time> = effective.flat_map(|record| &record.instants).map(|(at, _)| *at).collect();
     times.sort_unstable();
     times
 }

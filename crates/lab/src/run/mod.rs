@@ -21,13 +21,6 @@ pub use multi_run::{CheckSummary, MultiRunReport, OperationLatencies, summarise}
 pub(crate) use multi_run::{combined_digest, digest_of_runs, summarise_checks};
 pub use sequential::SequentialRuns;
 
-// Names from version 0.1, kept for existing programs.
-#[doc(hidden)]
-pub use self::{
-    CheckSummary as Tallied, MultiRunReport as ManyReport, ReportDetail as Keep, check_with_protocol as try_out,
-    run_seed_result as run_briefly, run_seed_with_detail as run_seed_keeping, simulate as outcome,
-};
-
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::plan::Plan;
 use crate::statistics::Latencies;
@@ -44,6 +37,9 @@ use std::borrow::Cow;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+
+#[doc(hidden)]
+pub use crate::released::run::*;
 
 /// Whether to verify the state hashes that replicas report, by recomputing them from the replicas' actual states.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,7 +65,7 @@ pub struct RunReport<'p> {
     pub checks: Vec<Check>,
     /// The value of each metric, in the order of [`crate::metrics::for_protocol`]; `None` if this run has no value for it.
     pub metrics: Vec<(&'static str, Option<f64>)>,
-    /// The value of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::message_counts`].
+    /// The value of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`].
     pub slices: Vec<(Arc<str>, Option<f64>)>,
     /// Everything that the engine recorded.
     pub outcome: Outcome,
@@ -92,7 +88,7 @@ pub struct SeedResult {
     pub checks: Vec<(&'static str, Verdict)>,
     /// The value of each metric, in the order of [`crate::metrics::for_protocol`].
     pub metrics: Vec<(&'static str, Option<f64>)>,
-    /// The value of each filtered message count, in the order of [`Plan::message_counts`].
+    /// The value of each filtered message count, in the order of [`Plan::slices`].
     pub slices: Vec<(Arc<str>, Option<f64>)>,
     /// The latencies of the answered operations.
     pub latencies: Latencies,
@@ -192,7 +188,7 @@ fn measure_run(
     }
     let metrics = measure::metrics(plan, &report.outcome, &report.metrics);
     let message_count = |metric: &MetricRef| (metric.name.clone(), measure::message_count(&report.outcome, metric));
-    let slices = plan.message_counts.iter().map(message_count).collect();
+    let slices = plan.slices.iter().map(message_count).collect();
     Ok(RunReport {
         plan,
         seed,
@@ -380,8 +376,7 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
         JobError::Workload(index, message) => {
             let operation = &plan.workload[index];
             // Each membership change is a separate entry in the file, so the error can point to the exact entry.
-            let membership_changes =
-                plan.planned_operations.iter().filter(|entry| matches!(entry.ask, ClientOperation::Administer(_)));
+            let membership_changes = plan.asks.iter().filter(|entry| matches!(entry.ask, ClientOperation::Administer(_)));
             let index = membership_changes
                 .clone()
                 .position(|entry| entry.ask == operation.ask && entry.from.contains(operation.to) && entry.at <= operation.at);

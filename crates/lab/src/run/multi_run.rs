@@ -29,7 +29,7 @@ pub struct MultiRunReport<'p> {
     pub checks: Vec<CheckSummary>,
     /// The summary of each metric, in the order of [`metrics::for_protocol`]; `None` if no run has a value for it.
     pub metrics: Vec<(&'static str, Option<Summary>)>,
-    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::message_counts`].
+    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`].
     pub slices: Vec<Option<Summary>>,
     /// Latencies of the operations of all runs; `None` if none was answered.
     pub operations: Option<OperationLatencies>,
@@ -78,7 +78,7 @@ pub(crate) trait NumberedRun: RunResults {
     fn checks(&self) -> &[(&'static str, Verdict)];
     /// Returns the metric at this position in [`metrics::for_protocol`].
     fn metric_at(&self, index: usize) -> Option<f64>;
-    /// Returns the filtered message count at this position in [`Plan::message_counts`].
+    /// Returns the filtered message count at this position in [`Plan::slices`].
     fn slice_at(&self, index: usize) -> Option<f64>;
     fn stored_latencies(&self) -> &Latencies;
 }
@@ -146,7 +146,7 @@ pub(super) fn summarise_runs<'p>(plan: &'p Plan, runs: &[impl NumberedRun], rule
         verdict,
         checks,
         metrics: metrics.map(summarise_metric).collect(),
-        slices: plan.message_counts.iter().enumerate().map(summarise_slice).collect(),
+        slices: plan.slices.iter().enumerate().map(summarise_slice).collect(),
         operations: OperationLatencies::of(runs),
         first_failed_seed,
         expectations,

@@ -116,7 +116,7 @@ impl Sides {
 pub(crate) fn applied_faults(nodes: u32, outcome: &Outcome, is_wanted: fn(&Fault) -> bool) -> Vec<(Time, Fault)> {
     let wanted = outcome.strikes.iter().filter(|record| is_wanted(&record.planned.fault));
     let applied =
-        wanted.flat_map(|record| record.applications.iter().map(move |(at, target)| (*at, record.fault_at(*target, nodes))));
+        wanted.flat_map(|record| record.instants.iter().map(move |(at, target)| (*at, record.fault_at(*target, nodes))));
     let mut faults: Vec<(Time, Fault)> = applied.collect();
     // The sort is stable, so simultaneous faults keep their order.
     faults.sort_by_key(|(at, _)| *at);

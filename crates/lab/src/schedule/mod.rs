@@ -34,8 +34,7 @@ pub fn write_out(plan: &Plan, seed: u64, scope: ScheduleScope) -> Result<Plan, R
     for (population, operation) in record.operations {
         operations[drawn_populations[population as usize]].push(operation);
     }
-    let mut explicit_plan =
-        Plan { seed, options: plan.options_of(seed), random_options: Vec::new(), nemesis: None, ..plan.clone() };
+    let mut explicit_plan = Plan { seed, options: plan.options_of(seed), drawn: Vec::new(), nemesis: None, ..plan.clone() };
     explicit_plan.populations =
         plan.populations.iter().zip(operations).map(|(entry, sent)| with_listed_operations(plan, entry, sent)).collect();
     // Keep populations that this seed did not draw, but disable them: removing one could renumber the others.
@@ -79,8 +78,8 @@ pub(crate) fn parse_json_scenario(plan: &Plan, scenario: &Value) -> Result<Plan,
 pub(crate) fn rebuild(plan: &Plan) -> Result<Plan, Errors> {
     let mut rebuilt = parse_json_scenario(plan, &plan.to_json())?;
     // Reuse the sampling tables of unchanged distributions, because building them takes longer than a short run.
-    if rebuilt.engine_network == plan.engine_network {
-        rebuilt.engine_network = plan.engine_network.clone();
+    if rebuilt.links == plan.links {
+        rebuilt.links = plan.links.clone();
     }
     if rebuilt.disks == plan.disks {
         rebuilt.disks = plan.disks.clone();

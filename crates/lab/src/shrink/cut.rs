@@ -29,7 +29,7 @@ impl Shrinker<'_> {
     /// Keeps only a suffix of the run, trying the shortest suffix first. Returns whether the run got shorter.
     pub(super) fn cut_start(&mut self, seed_count: u64) -> bool {
         let plan = &self.plan;
-        if plan.editing_session.is_some() || !plan.network.changes.is_empty() {
+        if plan.trace.is_some() || !plan.network.changes.is_empty() {
             return false;
         }
         let duration = plan.duration;
@@ -50,7 +50,7 @@ pub(super) fn truncate_after(plan: &mut Plan, end: Nanos) {
         // A fault that would end after the run needs no duration.
         entry.duration = entry.duration.filter(|duration| entry.at.0 + duration <= end);
     }
-    plan.planned_operations.retain(|entry| entry.at.0 < end);
+    plan.asks.retain(|entry| entry.at.0 < end);
     plan.network.changes.retain(|entry| entry.at.0 < end);
     for entry in &mut plan.populations {
         entry.population.until = Time(end);
@@ -74,8 +74,8 @@ pub(super) fn truncate_before(plan: &mut Plan, from: Nanos) {
         entry.duration = end.map(|end| end.saturating_sub(shift + entry.at.0).max(1));
         true
     });
-    plan.planned_operations.retain(|entry| entry.at.0 >= from);
-    plan.planned_operations.iter_mut().for_each(|entry| entry.at = Time(entry.at.0 - shift));
+    plan.asks.retain(|entry| entry.at.0 >= from);
+    plan.asks.iter_mut().for_each(|entry| entry.at = Time(entry.at.0 - shift));
     for entry in &mut plan.populations {
         entry.population.until = Time(plan.duration);
         if let LoadModel::Listed { operations } = &mut entry.population.load_model {

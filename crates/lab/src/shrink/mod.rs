@@ -134,7 +134,7 @@ pub fn shrink_with(
     shrinker.cut_to_violation();
     // Start with few seeds per candidate, because most entries are irrelevant and easy to remove.
     shrinker.reduce(8);
-    let original_run = OriginalRun { plan: &explicit_plan, listed_fault_count: plan.faults.len(), options: &plan.random_options };
+    let original_run = OriginalRun { plan: &explicit_plan, listed_fault_count: plan.faults.len(), options: &plan.drawn };
     for round in 0..SAMPLING_ROUNDS {
         shrinker.sample_excerpts(&original_run, round);
         shrinker.reduce(32);
@@ -175,7 +175,7 @@ impl Shrinker<'_> {
                 index += 1;
                 !range.contains(&(index - 1))
             };
-            plan.planned_operations.retain(|_| is_kept());
+            plan.asks.retain(|_| is_kept());
             for entry in &mut plan.populations {
                 if let LoadModel::Listed { operations } = &mut entry.population.load_model {
                     operations.retain(|_| is_kept());

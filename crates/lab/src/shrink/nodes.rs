@@ -66,7 +66,7 @@ pub(super) fn remove_node(plan: &mut Plan, removed: NodeId) {
             _ => nonempty_sets > 0,
         }
     });
-    plan.planned_operations.retain_mut(|entry| renumber_command(&mut entry.ask, removed) && renumber_set(&mut entry.from));
+    plan.asks.retain_mut(|entry| renumber_command(&mut entry.ask, removed) && renumber_set(&mut entry.from));
     for entry in &mut plan.populations {
         if !renumber_set(&mut entry.population.homes) {
             entry.population.homes = NodeSet::one(NodeId(0));

@@ -35,10 +35,7 @@ impl Shrinker<'_> {
     /// Searches for a failing excerpt with fewer faults than the current best, in order of increasing fault count. Each `round`
     /// draws different excerpts.
     pub(super) fn sample_excerpts(&mut self, original_run: &OriginalRun<'_>, round: u64) {
-        if original_run.plan.editing_session.is_some()
-            || !original_run.plan.network.changes.is_empty()
-            || self.plan.faults.len() < 2
-        {
+        if original_run.plan.trace.is_some() || !original_run.plan.network.changes.is_empty() || self.plan.faults.len() < 2 {
             return;
         }
         for fault_count in 0..=FAULTS_MAX {

@@ -28,7 +28,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, property: &str) {
             vec![Expectation { name: property.to_string(), text: check.name.to_string(), claim: Claim::Check(check.name) }];
         plan.parameters.clear();
     }
-    plan.message_counts.clear();
+    plan.slices.clear();
     // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };
 }
@@ -157,7 +157,7 @@ fn renumber_keys(plan: &mut Plan) {
 }
 
 fn for_each_key(plan: &mut Plan, change: &mut impl FnMut(&mut u32)) {
-    plan.planned_operations.iter_mut().for_each(|entry| for_each_key_in(&mut entry.ask, change));
+    plan.asks.iter_mut().for_each(|entry| for_each_key_in(&mut entry.ask, change));
     for entry in &mut plan.populations {
         if let LoadModel::Listed { operations } = &mut entry.population.load_model {
             operations.iter_mut().for_each(|listed| for_each_key_in(&mut listed.operation, change));
@@ -215,7 +215,7 @@ fn for_each_time(plan: &mut Plan, mut change: impl FnMut(usize, &mut Nanos)) {
         }
     };
     let mut change_instant = |at: &mut Time| change_next(&mut at.0, 0, end - 1);
-    for entry in &mut plan.planned_operations {
+    for entry in &mut plan.asks {
         change_instant(&mut entry.at);
     }
     for entry in &mut plan.populations {

@@ -36,7 +36,7 @@ pub(super) fn merge_columns(plans: &[Plan]) -> (Vec<Column>, Vec<Vec<usize>>) {
 fn columns_of_plan(plan: &Plan) -> impl Iterator<Item = Column> {
     let metrics = metrics::for_protocol(plan.protocol.0)
         .map(|metric| Column { name: metric.name.to_string(), unit: Unit::of_metric(metric) });
-    metrics.chain(plan.message_counts.iter().map(|count| Column { name: count.name.to_string(), unit: count.unit }))
+    metrics.chain(plan.slices.iter().map(|count| Column { name: count.name.to_string(), unit: count.unit }))
 }
 
 /// Returns the values of a run, in the order of its plan's columns.

@@ -177,7 +177,7 @@ impl<'a> CellScope<'a> {
         let mut parameters = Parameters::default();
         plan.parameters.iter().for_each(|(name, value)| parameters.add(name, *value));
         let mut fixed_options = plan.options.clone();
-        plan.random_options.iter().for_each(|(name, _)| fixed_options.remove(name));
+        plan.drawn.iter().for_each(|(name, _)| fixed_options.remove(name));
         CellScope { plan, parameters, fixed_options }
     }
 

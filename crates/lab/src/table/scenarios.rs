@@ -169,7 +169,7 @@ impl TableScenario {
     /// from the scenario or a flag.
     pub fn errors_in_table(&self, errors: &Errors) -> Option<Errors> {
         let problems = errors.problems.iter().filter_map(|problem| {
-            let Origin::Override(flag) = &problem.origin else { return None };
+            let Origin::Flag(flag) = &problem.origin else { return None };
             let is_source_of_problem =
                 |setting: &&ScenarioChange| format!("{}={}", setting.change.key, setting.change.value) == *flag;
             let setting = self.table_changes.iter().find(is_source_of_problem)?;

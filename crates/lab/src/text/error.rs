@@ -30,7 +30,7 @@ pub enum Origin {
     /// The scenario file.
     File,
     /// An override on the command line, as typed: `network.loss=2`.
-    Override(String),
+    Flag(String),
     /// A file that the scenario refers to.
     Included(RequiredFile),
 }
@@ -71,7 +71,7 @@ impl Problem {
 impl fmt::Display for Problem {
     /// Formats the problem as `path: message`, prefixed with the `--set` flag if an override caused it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Origin::Override(flag) = &self.origin {
+        if let Origin::Flag(flag) = &self.origin {
             write!(f, "--set {flag}: ")?;
         }
         if !self.path.is_empty() {

@@ -55,7 +55,7 @@ impl Files {
     pub fn source_of<'a>(&'a self, origin: &Origin, scenario: &Source<'a>) -> (String, &'a [u8]) {
         let included = match origin {
             Origin::Included(file) => self.contents.get(file),
-            Origin::File | Origin::Override(_) => None,
+            Origin::File | Origin::Flag(_) => None,
         };
         match included {
             Some(FileContent { name, bytes: Ok(bytes) }) => (name.clone(), bytes),

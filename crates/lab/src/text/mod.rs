@@ -36,7 +36,6 @@ mod parameters;
 mod prices;
 mod protocol;
 mod regions;
-mod released;
 mod samples;
 mod scenario;
 pub(crate) mod schedule;
@@ -57,8 +56,6 @@ pub use error::{Errors, Origin, Problem, line_column};
 pub use files::{Files, INCLUDED_BYTES_MAX, PathBase, RequiredFile};
 pub(crate) use prices::parse_price_file;
 pub(crate) use protocol::RIGHT_VARIANT;
-#[doc(hidden)]
-pub use released::{Base, Needed, files_needed};
 pub(crate) use table::UnparsedValue;
 pub use table::{is_table, parse_table_file};
 pub(crate) use timeline::ending_fault;
@@ -72,6 +69,9 @@ use error::{ParseResult, Problems};
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use tree::SyntaxNode;
+
+#[doc(hidden)]
+pub use crate::released::text::*;
 
 /// Maximum size of a scenario: 16 MiB.
 pub const SOURCE_BYTES_MAX: usize = 16 << 20;

@@ -50,7 +50,7 @@ impl Position {
     pub(crate) fn problem(&self, path: &str, message: impl Into<String>) -> Box<Problem> {
         let (span, origin) = match self {
             Position::File(span) => (Some(span.clone()), Origin::File),
-            Position::Override(flag) => (None, Origin::Override(flag.clone())),
+            Position::Override(flag) => (None, Origin::Flag(flag.clone())),
         };
         Box::new(Problem { span, origin, path: path.to_string(), ..*Problem::without_position(message) })
     }

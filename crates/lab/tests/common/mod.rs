@@ -46,7 +46,7 @@ pub(crate) fn parse_with_files(text: impl AsRef<[u8]>, flags: &[&str], files: &F
         for problem in &errors.problems {
             let (_, bytes) = files.source_of(&problem.origin, &source);
             assert!(
-                problem.span.is_none() || !matches!(problem.origin, Origin::Override(_)),
+                problem.span.is_none() || !matches!(problem.origin, Origin::Flag(_)),
                 "an error in an override must not have a span: {problem}"
             );
             let span = problem.span.clone().unwrap_or(0..0);

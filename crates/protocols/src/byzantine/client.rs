@@ -19,7 +19,7 @@ pub(super) fn on_replies<A: BftActor>(options: &Options, replies: &[(NodeId, Res
         Some((_, latest))
             if replies.iter().filter(|(_, response)| response == latest).count() >= matching_replies_needed as usize =>
         {
-            ClientStep::Complete(latest.clone())
+            ClientStep::Answer(latest.clone())
         }
         _ => ClientStep::Wait,
     }

@@ -164,8 +164,7 @@ const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 /// pause or a slowdown never ends.
 fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
     let is_byzantine_toggle = |record: &FaultRecord| matches!(record.planned.fault, Fault::Byzantine(..) | Fault::Honest(_));
-    let last_applied_at =
-        |record: &FaultRecord| record.applications.iter().map(|(time, _)| *time).chain(record.first_applied).max();
+    let last_applied_at = |record: &FaultRecord| record.instants.iter().map(|(time, _)| *time).chain(record.first).max();
     let mut applied: Vec<(Time, &FaultRecord)> = faults
         .iter()
         .filter(|record| !is_byzantine_toggle(record))

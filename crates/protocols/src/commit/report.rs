@@ -172,7 +172,7 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
 
     let ledger = &report.outcome.ledger;
     let is_commit_protocol_message =
-        |kind: &MessageKind| kind.purpose == MessagePurpose::Protocol && !["work", "worked"].contains(&kind.name);
+        |kind: &MessageKind| kind.role == MessagePurpose::Protocol && !["work", "worked"].contains(&kind.name);
     let messages: u64 = ledger.by_kind().filter(|(kind, _)| is_commit_protocol_message(kind)).map(|(_, tally)| tally.sent).sum();
     // A long run records only the facts of its first transactions, so take the totals from the monitor.
     let (decided, committed) = run.monitor.count_decisions();

@@ -28,8 +28,7 @@ pub(crate) fn count_unserved<A: Actor>(
 ) -> f64 {
     let outcome = &report.outcome;
     let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
-    let last_fault =
-        applied_faults.flat_map(|fault| fault.applications.iter().map(|(time, _)| *time).chain(fault.first_applied)).max();
+    let last_fault = applied_faults.flat_map(|fault| fault.instants.iter().map(|(time, _)| *time).chain(fault.first)).max();
     let last_fault_time = last_fault.unwrap_or(Time::ZERO);
     let late_operations = outcome.operations.iter().zip(view.exchanges).filter(|(operation, (request, _))| {
         operation.invoked().is_some_and(|time| time >= last_fault_time) && is_counted(request, operation)

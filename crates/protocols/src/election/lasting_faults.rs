@@ -27,9 +27,9 @@ pub(super) fn find_lasting_fault(outcome: &Outcome, node_count: u32) -> Option<S
 fn has_network_fault(outcome: &Outcome) -> bool {
     // Each fault that began counts as +1, and each repair as -1.
     let net_changes = outcome.strikes.iter().map(|record| match record.planned.fault {
-        Fault::Partition(..) | Fault::Degrade(..) if record.changed_count > 0 => i64::from(record.times_applied),
-        Fault::Byzantine(..) => record.changed_count as i64,
-        Fault::Heal(_) | Fault::Mend(_) | Fault::Honest(_) => -(record.changed_count as i64),
+        Fault::Partition(..) | Fault::Degrade(..) if record.touched > 0 => i64::from(record.times),
+        Fault::Byzantine(..) => record.touched as i64,
+        Fault::Heal(_) | Fault::Mend(_) | Fault::Honest(_) => -(record.touched as i64),
         _ => 0,
     });
     net_changes.sum::<i64>() > 0
@@ -39,7 +39,7 @@ fn has_network_fault(outcome: &Outcome) -> bool {
 fn find_slow_node(outcome: &Outcome, node_count: u32) -> Option<(NodeId, &'static str)> {
     let mut speed_changes = Vec::new();
     for record in outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Slow(..) | Fault::SlowDisk(..))) {
-        speed_changes.extend(record.applications.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
+        speed_changes.extend(record.instants.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
     }
     speed_changes.sort_by_key(|(at, _)| *at);
     let mut final_factors = BTreeMap::new();

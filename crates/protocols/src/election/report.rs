@@ -82,7 +82,7 @@ pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: 
 
 /// Returns the reason why the run's timeline is incomplete, or `None` if it is complete.
 fn incompleteness_reason(facts: &[(Time, NodeId, Fact)], outcome: &Outcome) -> Option<&'static str> {
-    if facts.len() >= FACTS_KEPT_MAX || outcome.strikes.iter().any(|fault| fault.times_applied as usize > APPLICATIONS_KEPT_MAX) {
+    if facts.len() >= FACTS_KEPT_MAX || outcome.strikes.iter().any(|fault| fault.times as usize > APPLICATIONS_KEPT_MAX) {
         return Some("the run has too many role changes or faults to record; shorten it or use fewer nodes");
     }
     (outcome.overflows > 0).then_some("a full inbox crashed a host at an unrecorded time; write overflow = \"shed\"")
@@ -139,7 +139,7 @@ fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarante
 
 /// The last time at which a fault began or ended.
 fn last_fault_time(outcome: &Outcome) -> Time {
-    outcome.strikes.iter().filter_map(|record| record.applications.last()).map(|(at, _)| *at).max().unwrap_or(Time::ZERO)
+    outcome.strikes.iter().filter_map(|record| record.instants.last()).map(|(at, _)| *at).max().unwrap_or(Time::ZERO)
 }
 
 fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str, f64)> {
@@ -153,7 +153,7 @@ fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str,
         (LEADERS_MAX.name, leaders_max as f64),
     ];
     if won_count > 0 {
-        let election_kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose == MessagePurpose::Protocol);
+        let election_kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.role == MessagePurpose::Protocol);
         metrics.push((
             MESSAGES_PER_ELECTION.name,
             election_kinds.map(|(_, counts)| counts.sent).sum::<u64>() as f64 / won_count as f64,
@@ -172,7 +172,7 @@ fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str,
 fn build_evidence(outcome: &Outcome, timeline: &Timeline) -> Value {
     let won_elections = timeline.won_elections.iter().take(ITEMS_SHOWN_MAX);
     let overlaps = timeline.overlaps.iter().take(ITEMS_SHOWN_MAX);
-    let sent = outcome.ledger.by_kind().filter(|(kind, counts)| kind.purpose != MessagePurpose::Client && counts.sent > 0);
+    let sent = outcome.ledger.by_kind().filter(|(kind, counts)| kind.role != MessagePurpose::Client && counts.sent > 0);
     json!({
         "first_elections": won_elections
             .map(|election| json!({

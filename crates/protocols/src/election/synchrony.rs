@@ -14,7 +14,7 @@ const BILLION: u128 = 1_000_000_000;
 /// that cannot have happened. The ledger does not record when messages were lost or late, so all such messages of the run count.
 pub(super) fn find_synchrony_violation(setup: &Setup, outcome: &Outcome, round_trip_max: Nanos, until: Time) -> Option<String> {
     let earlier_faults =
-        || outcome.strikes.iter().filter(|record| record.changed_count > 0 && record.first_applied.is_some_and(|at| at <= until));
+        || outcome.strikes.iter().filter(|record| record.touched > 0 && record.first.is_some_and(|at| at <= until));
     let breaks_synchrony = |cause| match cause {
         DropCause::Down => false,
         DropCause::Partition => earlier_faults().any(|record| matches!(record.planned.fault, Fault::Partition(..))),

@@ -26,7 +26,7 @@ pub(super) fn merge_events(
 ) -> Vec<(Time, NodeId, Event)> {
     let mut events: Vec<_> = facts.iter().map(|&(at, node, fact)| (at, node, Event::Reported(fact))).collect();
     for record in faults {
-        for &(at, target) in &record.applications {
+        for &(at, target) in &record.instants {
             let (nodes, event) = match record.fault_at(target, node_count) {
                 Fault::Crash(nodes, _) | Fault::Leave(nodes) => (nodes, Event::Crash),
                 Fault::Restart(nodes) | Fault::Join(nodes) => (nodes, Event::Restart),

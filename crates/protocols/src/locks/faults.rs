@@ -13,8 +13,8 @@ impl NodeFaults {
         let is_relevant =
             |fault: &Fault| matches!(fault, Fault::Crash(..) | Fault::Leave(_) | Fault::Corrupt(..) | Fault::Drift(..));
         let mut faults = Vec::new();
-        for record in outcome.strikes.iter().filter(|record| record.changed_count > 0 && is_relevant(&record.planned.fault)) {
-            faults.extend(record.applications.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
+        for record in outcome.strikes.iter().filter(|record| record.touched > 0 && is_relevant(&record.planned.fault)) {
+            faults.extend(record.instants.iter().map(|&(at, target)| (at, record.fault_at(target, node_count))));
         }
         faults.sort_by_key(|(at, _)| *at);
         NodeFaults(faults)

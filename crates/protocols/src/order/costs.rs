@@ -88,7 +88,7 @@ impl MessageTimelines {
     ) {
         let ledger = &report.outcome.ledger;
         let is_counted = |kind: &MessageKind| {
-            matches!(kind.purpose, MessagePurpose::Protocol | MessagePurpose::Retry) && !excluded_kinds.contains(&kind.name)
+            matches!(kind.role, MessagePurpose::Protocol | MessagePurpose::Retry) && !excluded_kinds.contains(&kind.name)
         };
         let counted_kinds = || ledger.by_kind().filter(|(kind, _)| is_counted(kind));
         let broadcast_count = run.monitor.broadcasts.len();

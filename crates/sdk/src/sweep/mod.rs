@@ -191,7 +191,7 @@ fn describe_error_at_point(axes: &[Axis], varied: &[Override], error: CliError) 
     let mut text = String::new();
     if let CliError::InvalidFile(errors, _) = &error {
         for problem in &errors.problems {
-            let Origin::Override(flag) = &problem.origin else { continue };
+            let Origin::Flag(flag) = &problem.origin else { continue };
             let axis_index = varied.iter().position(|setting| *flag == format!("{}={}", setting.key, setting.value));
             let Some(axis_index) = axis_index else { continue };
             let path = if problem.path.is_empty() { String::new() } else { format!("{}: ", problem.path) };

@@ -40,7 +40,7 @@ impl MultiRunReport<'_> {
             }))
         };
         let metrics = self.metrics.iter().map(|(name, summary)| (name.to_string(), summary));
-        let message_counts = plan.message_counts.iter().map(|count| count.name.to_string()).zip(&self.slices);
+        let message_counts = plan.slices.iter().map(|count| count.name.to_string()).zip(&self.slices);
         let to_json = |(name, summary): (String, &Option<Summary>)| (name, summary.as_ref().map_or(Value::Null, summary_json));
         let metrics: Map<String, Value> = metrics.chain(message_counts).map(to_json).collect();
         json!({
@@ -145,8 +145,7 @@ pub(crate) fn number_json(value: f64) -> Value {
 /// Maps metric names to values. `counts` holds the filtered counts, such as `messages(kind = append)`. Whole counts and
 /// sizes are written without a decimal point.
 fn metrics_json(plan: &Plan, metrics: &[(&'static str, Option<f64>)], counts: &[(Arc<str>, Option<f64>)]) -> Map<String, Value> {
-    let units =
-        metrics::for_protocol(plan.protocol.0).map(Unit::of_metric).chain(plan.message_counts.iter().map(|count| count.unit));
+    let units = metrics::for_protocol(plan.protocol.0).map(Unit::of_metric).chain(plan.slices.iter().map(|count| count.unit));
     let metrics = metrics.iter().map(|(name, value)| (*name, *value));
     let measured = metrics.chain(counts.iter().map(|(name, value)| (&**name, *value)));
     let to_entry = |(unit, (name, value)): (Unit, (&str, Option<f64>))| {

@@ -48,11 +48,11 @@ impl RunReport<'_> {
             "faults": outcome.strikes.iter().map(|fault| fault_json(fault, outcome.ended)).collect::<Vec<_>>(),
             "faults_by_kind": totals_by_kind(&outcome.strikes, outcome.ended).iter().map(kind_totals_json).collect::<Vec<_>>(),
             "overflows": outcome.overflows,
-            "byzantine": outcome.byzantine_nodes.iter().map(|node| node.0).collect::<Vec<_>>(),
+            "byzantine": outcome.faulty.iter().map(|node| node.0).collect::<Vec<_>>(),
             "clock_bounds": clock_bounds_json(&outcome.clock_bounds),
             "changes": changes.collect::<Vec<_>>(),
             "evidence": self.evidence,
-            "ended": { "at": outcome.ended.seconds(), "because": outcome.stop_reason.name(), "events": outcome.events },
+            "ended": { "at": outcome.ended.seconds(), "because": outcome.stopped.name(), "events": outcome.events },
             "verified": { "digests": outcome.verified, "wrong": outcome.mismatches.len() },
         })
     }
@@ -97,8 +97,14 @@ fn histogram_json(delays: &Histogram) -> Value {
 }
 
 fn waits_json(waits: &WaitTimes) -> Value {
-    let quantile = |q| waits.histogram.quantile(q).map(seconds);
-    json!({ "count": waits.histogram.count(), "mean": waits.mean_s(), "p50": quantile(0.5), "p99": quantile(0.99), "max": seconds(waits.longest) })
+    let quantile = |q| waits.spread.quantile(q).map(seconds);
+    json!({
+        "count": waits.spread.count(),
+        "mean": waits.mean_s(),
+        "p50": quantile(0.5),
+        "p99": quantile(0.99),
+        "max": seconds(waits.longest),
+    })
 }
 
 /// Counts messages per link class between replicas (within a region, between regions, …), omitting unused classes.
@@ -118,7 +124,7 @@ fn kinds_json(ledger: &Ledger) -> Vec<Value> {
         is_used.then(|| (ledger.name(class).to_string(), Value::Object(message_counts_json(counts))))
     };
     let kind_json = |(index, (message_kind, total)): (usize, (quorate_engine::MessageKind, MessageCounts))| {
-        let mut entry = into_map(json!({ "name": message_kind.name, "role": message_kind.purpose.name() }));
+        let mut entry = into_map(json!({ "name": message_kind.name, "role": message_kind.role.name() }));
         entry.extend(message_counts_json(&total));
         entry.insert("links".into(), Value::Object(ledger.of(index).filter_map(link_class_entry).collect()));
         entry.into()
@@ -249,9 +255,9 @@ fn fault_json(record: &FaultRecord, ended: Time) -> Value {
         "fault": fault.name(),
         "what": fault.to_string(),
         "struck": record.was_applied(),
-        "times": record.times_applied,
-        "first": record.first_applied.map(Time::seconds),
-        "touched": record.changed_count,
+        "times": record.times,
+        "first": record.first.map(Time::seconds),
+        "touched": record.touched,
         "nodes": record.changed_nodes.nodes().to_string(),
         "messages_lost": record.messages_lost,
         "messages_changed": record.messages_changed,
@@ -279,18 +285,18 @@ fn kind_totals_json((kind, totals): &(&'static str, FaultTotals)) -> Value {
 /// Serializes the configured error bounds of the nodes' clocks. Bounds that were exceeded are listed first.
 fn clock_bounds_json(bounds: &[ClockBound]) -> Value {
     let mut listed: Vec<&ClockBound> = bounds.iter().collect();
-    listed.sort_by_key(|bound| (bound.exceeded_at.unwrap_or(Time::NEVER), bound.node));
+    listed.sort_by_key(|bound| (bound.broken.unwrap_or(Time::NEVER), bound.node));
     let bound_json = |bound: &&ClockBound| {
         json!({
             "node": bound.node.0,
             "bound": seconds(bound.bound_ns),
-            "most": seconds(bound.max_error_ns),
-            "broken": bound.exceeded_at.map(Time::seconds),
+            "most": seconds(bound.most_ns),
+            "broken": bound.broken.map(Time::seconds),
         })
     };
     json!({
         "said": bounds.len(),
-        "broken": bounds.iter().filter(|bound| bound.exceeded_at.is_some()).count(),
+        "broken": bounds.iter().filter(|bound| bound.broken.is_some()).count(),
         "listed": listed.iter().take(LISTED_MAX).map(bound_json).collect::<Vec<_>>(),
     })
 }

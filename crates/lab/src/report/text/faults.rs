@@ -153,7 +153,7 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
     if outcome.overflows > 0 {
         lines.push(format!("{} because an inbox was full", count_with_noun(outcome.overflows.into(), "crash")));
     }
-    let mut exceeded_bounds: Vec<_> = outcome.clock_bounds.iter().filter_map(|bound| Some((bound.exceeded_at?, bound))).collect();
+    let mut exceeded_bounds: Vec<_> = outcome.clock_bounds.iter().filter_map(|bound| Some((bound.broken?, bound))).collect();
     exceeded_bounds.sort_by_key(|(at, bound)| (*at, bound.node));
     if let Some((at, first)) = exceeded_bounds.first() {
         let more = match exceeded_bounds.len() - 1 {
@@ -165,7 +165,7 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
             first.node,
             format_nanos(first.bound_ns.into()),
             format_time(*at),
-            format_duration(first.max_error_ns)
+            format_duration(first.most_ns)
         ));
     }
     lines

@@ -50,7 +50,7 @@ fn scenario_lines(plan: &Plan, seed: Option<u64>) -> String {
 /// `seed`, or all candidate values if `seed` is `None`.
 pub fn describe_setting(plan: &Plan, seed: Option<u64>) -> String {
     let options = seed.map_or_else(|| plan.options.clone(), |seed| plan.options_of(seed));
-    let option_text = |name: &str, value: &Value| match plan.random_options.iter().find(|(random_name, _)| *random_name == name) {
+    let option_text = |name: &str, value: &Value| match plan.drawn.iter().find(|(random_name, _)| *random_name == name) {
         Some((_, values)) if seed.is_none() => values.iter().map(Value::to_string).collect::<Vec<_>>().join(" or "),
         _ => value.to_string(),
     };

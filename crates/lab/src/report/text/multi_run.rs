@@ -114,7 +114,7 @@ impl MultiRunReport<'_> {
             }
         }
         let mut message_count_rows = Vec::new();
-        for (message_count, summary) in self.plan.message_counts.iter().zip(&self.slices) {
+        for (message_count, summary) in self.plan.slices.iter().zip(&self.slices) {
             match summary {
                 Some(summary) => message_count_rows.push(metric_row(&message_count.name, summary, message_count.unit)),
                 None => missing_notes.push(format!("{} (all)", message_count.name)),

@@ -35,7 +35,7 @@ impl RunReport<'_> {
         text += &self.metrics().to_text(style);
         text += &evidence_section(style, &self.evidence);
         let outcome = &self.outcome;
-        let (ended, reason) = (numbers::format_seconds(outcome.ended.seconds()), outcome.stop_reason.name());
+        let (ended, reason) = (numbers::format_seconds(outcome.ended.seconds()), outcome.stopped.name());
         let events = count_with_noun(outcome.events, "event");
         text += &format!("\nThe run ended at {ended} ({reason}) after {events}.\ndigest {}\n", outcome.digest);
         text + &replay_line(replay_command)
@@ -204,7 +204,7 @@ impl RunReport<'_> {
         let metrics = metrics.filter(|(_, (name, value))| is_shown(name, *value));
         let rows: Vec<Vec<String>> = metrics.map(|(unit, (name, value))| row(name, *value, unit)).collect();
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
-        let counts = self.plan.message_counts.iter().zip(&self.slices);
+        let counts = self.plan.slices.iter().zip(&self.slices);
         let count_rows: Vec<Vec<String>> = counts.map(|(count, (name, value))| row(name, *value, count.unit)).collect();
         Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(count_rows)] }
     }

@@ -128,7 +128,7 @@ impl RunReport<'_> {
         {
             let ends_outage = |fault: &Fault| matches!(fault, Fault::Heal(_) | Fault::Restart(_) | Fault::Resume(_));
             let was_last_heal = |record: &&FaultRecord| {
-                ends_outage(&record.planned.fault) && record.applications.iter().any(|(at, _)| *at == healed_at)
+                ends_outage(&record.planned.fault) && record.instants.iter().any(|(at, _)| *at == healed_at)
             };
             if after_heal > 0 {
                 let last_heal = self.outcome.strikes.iter().rfind(was_last_heal);
@@ -196,7 +196,7 @@ impl MultiRunReport<'_> {
     /// Looks up the statistics of a metric or of a filtered message count by name.
     fn summary_of(&self, name: &str) -> Option<&Summary> {
         let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
-        let message_counts = self.plan.message_counts.iter().map(|count| &*count.name).zip(&self.slices);
+        let message_counts = self.plan.slices.iter().map(|count| &*count.name).zip(&self.slices);
         metrics.chain(message_counts).find(|(metric, _)| *metric == name)?.1.as_ref()
     }
 

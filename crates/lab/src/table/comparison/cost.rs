@@ -39,7 +39,7 @@ struct Flow {
 impl Traffic {
     fn of(ledger: &Ledger) -> Traffic {
         let mut flows = Vec::new();
-        for (index, _) in ledger.kinds().iter().enumerate().filter(|(_, kind)| kind.purpose != MessagePurpose::Client) {
+        for (index, _) in ledger.kinds().iter().enumerate().filter(|(_, kind)| kind.role != MessagePurpose::Client) {
             for (class, counts) in ledger.of(index).filter(|(class, _)| class.joins_replicas()) {
                 // Special links have their own classes, which have no price. Count them as the first class, in-zone.
                 let class = TRAFFIC_CLASSES.iter().position(|name| *name == ledger.name(class)).unwrap_or(0);

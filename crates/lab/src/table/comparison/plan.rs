@@ -231,5 +231,5 @@ fn protocol_of(flag: &Override) -> Option<&str> {
 }
 
 fn flag_problem(flag: &Override, message: String) -> Box<Problem> {
-    Box::new(Problem { origin: Origin::Override(format!("{}={}", flag.key, flag.value)), ..*Problem::without_position(message) })
+    Box::new(Problem { origin: Origin::Flag(format!("{}={}", flag.key, flag.value)), ..*Problem::without_position(message) })
 }

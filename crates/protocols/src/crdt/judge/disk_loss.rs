@@ -26,11 +26,11 @@ mod tests {
     fn applied_fault(fault: Fault, changed_nodes: &NodeSet) -> FaultRecord {
         let mut record = FaultRecord {
             planned: ScheduledFault::new(Time::ZERO, fault),
-            times_applied: 1,
-            first_applied: Some(Time::ZERO),
-            applications: vec![(Time::ZERO, None)],
+            times: 1,
+            first: Some(Time::ZERO),
+            instants: vec![(Time::ZERO, None)],
             template: None,
-            changed_count: changed_nodes.len(),
+            touched: changed_nodes.len(),
             changed_nodes: Default::default(),
             messages_lost: 0,
             messages_changed: 0,

@@ -91,7 +91,7 @@ fn find_undecided_reason(run: &RunView<'_, RiakNode>, report: &Report) -> Option
     if run.live().count() < run.job.setup.nodes as usize {
         return Some("a node was down at the end".to_string());
     }
-    let fault_times = report.outcome.strikes.iter().flat_map(|fault| fault.applications.iter().map(|(time, _)| *time));
+    let fault_times = report.outcome.strikes.iter().flat_map(|fault| fault.instants.iter().map(|(time, _)| *time));
     let operation_times = report.outcome.operations.iter().flat_map(|operation| [operation.invoked(), operation.completed()]);
     let last_activity = fault_times.chain(operation_times.flatten()).max().unwrap_or(Time::ZERO);
     let vnodes_differ = run.live().any(|(_, node)| node.counters.keys().any(|key| !vnodes_agree(run, *key)));

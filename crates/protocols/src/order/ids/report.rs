@@ -25,7 +25,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let received_count = received.len() as u64;
     let ledger = &report.outcome.ledger;
     let sent_count_for =
-        |purpose| ledger.by_kind().filter(move |(kind, _)| kind.purpose == purpose).map(|(_, counts)| counts.sent).sum();
+        |purpose| ledger.by_kind().filter(move |(kind, _)| kind.role == purpose).map(|(_, counts)| counts.sent).sum();
     let (messages, retries): (u64, u64) = (sent_count_for(MessagePurpose::Protocol), sent_count_for(MessagePurpose::Retry));
     let forced_writes = ledger.forced_writes;
     let scheme = run.options.scheme;

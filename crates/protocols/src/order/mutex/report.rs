@@ -87,7 +87,7 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     report.checks.push(Check { name: SECTIONS_DISJOINT, verdict });
     report.checks.push(Check { name: NO_STARVATION, verdict: check_no_starvation(run, report, &timeline) });
     let entry_count = timeline.sections.len();
-    let protocol_messages = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose == MessagePurpose::Protocol);
+    let protocol_messages = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.role == MessagePurpose::Protocol);
     let messages: u64 = protocol_messages.map(|(_, counts)| counts.sent).sum();
     let messages_per_entry = (entry_count > 0).then(|| messages as f64 / entry_count as f64);
     let (wait, sync_delay) = (mean_seconds(&timeline.wait_durations), mean_seconds(&timeline.sync_delays));
@@ -96,7 +96,7 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
         [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, wait), (MEAN_SYNC_DELAY.name, sync_delay)];
     costs::add_optional_metrics(report, optional_metrics);
     report.evidence = run.with_evidence(|| {
-        let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
+        let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.role != MessagePurpose::Client);
         json!({
             "nodes": run.job.setup.nodes,
             "entries": entry_count,
@@ -153,14 +153,13 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
         return Verdict::NotJudged(format!("the network was configured as lossless, but lost {lost_count} of its messages"));
     }
     let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
-    let last_fault_at =
-        applied_faults.flat_map(|fault| fault.applications.iter().map(|(time, _)| *time).chain(fault.first_applied)).max();
+    let last_fault_at = applied_faults.flat_map(|fault| fault.instants.iter().map(|(time, _)| *time).chain(fault.first)).max();
     let idle_ns_max = IDLE_TIME_MAX.max(IDLE_TIME_MAX_IN_RESENDS * run.options.resend_interval);
     for (node, requested_at) in &timeline.waiting_since {
         let since = last_fault_at.unwrap_or(Time::ZERO).max(*requested_at);
         let idle_ns: Nanos = timeline.idle_intervals.iter().map(|(from, to)| to.0.saturating_sub(from.max(&since).0)).sum();
         let is_deadlocked =
-            outcome.stop_reason == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
+            outcome.stopped == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
         if is_deadlocked {
             return Verdict::Violation(format!(
                 "{node} requested the critical section at {requested_at} and is deadlocked: no events remain"

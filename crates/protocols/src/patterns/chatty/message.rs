@@ -103,8 +103,8 @@ impl quorate_engine::Message for Message {
         MessageKind::protocol("committed"),
         MessageKind::protocol("batch"),
         MessageKind::protocol("batch-done"),
-        MessageKind { name: "said-again", purpose: MessagePurpose::Retry },
-        MessageKind { name: "lost", purpose: MessagePurpose::Recovery },
+        MessageKind { name: "said-again", role: MessagePurpose::Retry },
+        MessageKind { name: "lost", role: MessagePurpose::Recovery },
     ];
 
     /// The message's index in `KINDS`.
