@@ -91,7 +91,7 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     let means = [(MESSAGES_PER_ENTRY.name, messages_per_entry), (MEAN_WAIT.name, wait), (MEAN_SYNC_DELAY.name, sync_delay)];
     report.metrics.extend(with_value(means));
     report.evidence = run.with_evidence(|| {
-        let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose != MessagePurpose::Client);
+        let inter_node_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.role != MessagePurpose::Client);
         json!({
             "nodes": run.job.setup.nodes,
             "entries": entry_count,
@@ -143,8 +143,7 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
         return Verdict::NotJudged(format!("the network was configured as lossless, but lost {lost_count} of its messages"));
     }
     let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
-    let last_fault_at =
-        applied_faults.flat_map(|fault| fault.applications.iter().map(|(time, _)| *time).chain(fault.first_applied)).max();
+    let last_fault_at = applied_faults.flat_map(|fault| fault.instants.iter().map(|(time, _)| *time).chain(fault.first)).max();
     let idle_ns_max = IDLE_TIME_MAX.max(IDLE_TIME_MAX_IN_RESENDS * run.options.resend_interval);
     let is_deadlocked =
         outcome.stop_reason == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
