@@ -10,8 +10,7 @@ use quorate_engine::{Actor, Time};
 pub(crate) const UNSERVED: MetricInfo =
     MetricInfo::count("consensus.unserved", "Operations that started after the last fault and never got a response");
 
-/// The name of the metric for the longest unavailability. It exposes planted mistakes (deliberate bugs) that only delay
-/// responses.
+/// The name of the metric for the longest unavailability. It exposes planted mistakes that only delay responses.
 pub(crate) const LONGEST_GAP: &str = "availability.longest_gap";
 
 /// Counts the operations that started after the last fault and never got a response, excluding admin commands. A refusal counts

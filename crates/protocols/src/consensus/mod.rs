@@ -4,3 +4,12 @@ pub(crate) mod liveness;
 pub mod paxos;
 pub mod raft;
 mod reads;
+
+use quorate_engine::PropertyViolation;
+
+type CheckResult = Result<(), PropertyViolation>;
+
+/// Reports a violation of `property` unless it `holds`.
+fn ensure(property: &'static str, holds: bool, evidence: impl FnOnce() -> String) -> CheckResult {
+    if holds { Ok(()) } else { Err(PropertyViolation { property, evidence: evidence() }) }
+}

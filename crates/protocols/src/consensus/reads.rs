@@ -7,6 +7,12 @@ use quorate_engine::OpId;
 use quorate_engine::time::Nanos;
 use std::collections::VecDeque;
 
+/// The duration of a lease on the leader's clock, for voters that stay loyal for `election_min` on theirs.
+pub(super) fn lease_duration_ns(election_min: Nanos, drift_ppm: u64) -> Nanos {
+    // In the worst case a voter's clock runs fast and the leader's runs slow, each by the maximum drift.
+    (u128::from(election_min) * 1_000_000u128.saturating_sub(2 * u128::from(drift_ppm)) / 1_000_000) as Nanos
+}
+
 /// A leader's pending reads, and the rounds that confirm its leadership.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct PendingReads {
@@ -42,9 +48,7 @@ impl PendingReads {
 
     /// Sets the read index of all reads that have none.
     pub(super) fn set_read_index(&mut self, index: u64) {
-        self.pending.iter_mut().for_each(|read| {
-            read.index.get_or_insert(index);
-        });
+        self.pending.iter_mut().for_each(|read| read.index = read.index.or(Some(index)));
     }
 
     pub(super) fn round(&self) -> u64 {
@@ -70,10 +74,7 @@ impl PendingReads {
 
     /// Assigns the latest round to all reads that have none.
     pub(super) fn assign_round(&mut self) {
-        let round = self.latest_round;
-        self.pending.iter_mut().for_each(|read| {
-            read.round.get_or_insert(round);
-        });
+        self.pending.iter_mut().for_each(|read| read.round = read.round.or(Some(self.latest_round)));
     }
 
     /// Removes and returns the first read if it can be answered: the state machine has applied its index, and a majority has
@@ -96,7 +97,7 @@ impl PendingReads {
         self.round_starts.front().is_some_and(|(round, started_at)| *round <= confirmed_round && now < started_at + lease)
     }
 
-    /// Implements a deliberate bug: restarts the lease at `now` if the confirmed round is new. This is unsafe, because another
+    /// Implements a planted mistake: restarts the lease at `now` if the confirmed round is new. This is unsafe, because another
     /// leader may have been elected while this one was paused.
     pub(super) fn restart_lease(&mut self, confirmed_round: u64, now: u64) {
         while self.round_starts.len() > 1 && self.round_starts[1].0 <= confirmed_round {

@@ -1,6 +1,5 @@
 //! The acceptor of Lamport's "Paxos made simple", §2.2. It stores the accepted proposals and one promise, which covers either a
-//! single instance or a whole log. The caller persists the state and sends the replies. A [`Mistake`] is a deliberate bug that a
-//! scenario can enable.
+//! single instance or a whole log. The caller persists the state and sends the replies.
 
 use super::ballot::{Ballot, Proposal};
 use super::options::{Mistake, STATE_TTL_NS};
@@ -15,7 +14,6 @@ pub struct Acceptor<I: Ord, V> {
     accepted_proposals: BTreeMap<I, Accepted<V>>,
 }
 
-/// A proposal that the acceptor has accepted.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Accepted<V> {
     proposal: Proposal<V>,

@@ -14,8 +14,7 @@ pub struct Ballot {
 }
 
 impl Ballot {
-    /// Returns the ballot of `proposer` in round `round + 1`, which is higher than every ballot of `round`. `mistake` is the
-    /// deliberate bug that the scenario enables, if any.
+    /// Returns the ballot of `proposer` in round `round + 1`, which is higher than every ballot of `round`.
     pub(crate) fn above(round: u64, proposer: NodeId, mistake: Option<Mistake>) -> Ballot {
         let proposer = if mistake == Some(Mistake::BallotReuse) { 0 } else { proposer.0 };
         Ballot { round: round + 1, proposer }

@@ -3,7 +3,8 @@
 
 use super::ballot::Ballot;
 use super::is_majority;
-use quorate_engine::{NodeId, PropertyViolation};
+use crate::consensus::{CheckResult, ensure};
+use quorate_engine::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The hash of an encoded value; `None` for a no-op.
@@ -18,14 +19,8 @@ pub enum Step {
     Promised { scope: u64, ballot: Ballot },
     /// A proposer asks the acceptors to accept a value.
     Proposed { instance: u64, ballot: Ballot, value: Digest },
-    /// An acceptor reports an acceptance that it has persisted.
-    Accepted {
-        /// The scope of the promise that this acceptance implies; see `Promised`.
-        scope: u64,
-        instance: u64,
-        ballot: Ballot,
-        value: Digest,
-    },
+    /// An acceptor reports an acceptance that it has persisted. It implies a promise for `scope`.
+    Accepted { scope: u64, instance: u64, ballot: Ballot, value: Digest },
     /// A learner considers the value chosen.
     Learned { instance: u64, value: Digest },
 }
@@ -49,7 +44,6 @@ pub struct ConsensusMonitor {
     instances: BTreeMap<u64, Instance>,
 }
 
-/// Everything proposed, accepted and chosen in one instance.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct Instance {
     /// The first value proposed in each ballot.
@@ -61,7 +55,7 @@ struct Instance {
 
 impl ConsensusMonitor {
     /// Checks and records one step of `node`.
-    pub(super) fn check_step(&mut self, acceptor_count: u32, node: NodeId, step: &Step) -> Result<(), PropertyViolation> {
+    pub(super) fn check_step(&mut self, acceptor_count: u32, node: NodeId, step: &Step) -> CheckResult {
         match *step {
             Step::Requested(value) => {
                 self.requested_values.insert(value);
@@ -71,79 +65,50 @@ impl ConsensusMonitor {
             Step::Proposed { instance, ballot, value } => self.check_proposed(node, instance, ballot, value),
             Step::Accepted { scope, instance, ballot, value } => {
                 let promise_result = self.check_promised(node, scope, ballot);
-                self.check_accepted(acceptor_count, node, instance, (ballot, value)).and(promise_result)
+                self.check_accepted(acceptor_count, node, instance, ballot, value).and(promise_result)
             }
-            Step::Learned { instance, value } => match self.instances.entry(instance).or_default().chosen {
-                Some(chosen) if chosen == value => Ok(()),
-                Some(_) => violation(
-                    AGREEMENT,
-                    format!("{node} learns a value in instance {instance} that differs from the chosen value"),
-                ),
-                None => violation(AGREEMENT, format!("{node} learns a value in instance {instance} before any value is chosen")),
-            },
+            Step::Learned { instance, value } => {
+                let chosen = self.instances.entry(instance).or_default().chosen;
+                ensure(AGREEMENT, chosen == Some(value), || match chosen {
+                    Some(_) => format!("{node} learns a value in instance {instance} that differs from the chosen value"),
+                    None => format!("{node} learns a value in instance {instance} before any value is chosen"),
+                })
+            }
         }
     }
 
     /// Checks that an acceptor never replies in a lower ballot than before.
-    fn check_promised(&mut self, node: NodeId, scope: u64, ballot: Ballot) -> Result<(), PropertyViolation> {
-        match self.promised.insert((node, scope), ballot) {
-            Some(previous) if previous > ballot => violation(
-                PROMISE_MONOTONE,
-                format!("{node} replies in ballot {ballot} after replying in the higher ballot {previous}"),
-            ),
-            _ => Ok(()),
-        }
+    fn check_promised(&mut self, node: NodeId, scope: u64, ballot: Ballot) -> CheckResult {
+        let previous = self.promised.insert((node, scope), ballot).unwrap_or(ballot);
+        ensure(PROMISE_MONOTONE, ballot >= previous, || {
+            format!("{node} replies in ballot {ballot} after replying in the higher ballot {previous}")
+        })
     }
 
-    fn check_proposed(&mut self, node: NodeId, instance: u64, ballot: Ballot, value: Digest) -> Result<(), PropertyViolation> {
+    fn check_proposed(&mut self, node: NodeId, instance: u64, ballot: Ballot, value: Digest) -> CheckResult {
         let first_value = *self.instances.entry(instance).or_default().proposed.entry(ballot).or_insert(value);
-        if first_value != value {
-            return violation(
-                ONE_VALUE_PER_BALLOT,
-                format!("{node} proposes a second value in instance {instance} and ballot {ballot}"),
-            );
-        }
-        if value.is_some_and(|value| !self.requested_values.contains(&value)) {
-            return violation(VALIDITY, format!("{node} proposes a value in instance {instance} that no client submitted"));
-        }
-        Ok(())
+        ensure(ONE_VALUE_PER_BALLOT, value == first_value, || {
+            format!("{node} proposes a second value in instance {instance} and ballot {ballot}")
+        })?;
+        let is_requested = value.is_none_or(|value| self.requested_values.contains(&value));
+        ensure(VALIDITY, is_requested, || format!("{node} proposes a value in instance {instance} that no client submitted"))
     }
 
     /// Records an acceptance. If a majority has accepted the proposal, checks that no other value was chosen.
-    fn check_accepted(
-        &mut self,
-        acceptor_count: u32,
-        node: NodeId,
-        instance_number: u64,
-        proposal: (Ballot, Digest),
-    ) -> Result<(), PropertyViolation> {
-        let instance = self.instances.entry(instance_number).or_default();
-        let acceptors = instance.accepted.entry(proposal).or_default();
+    fn check_accepted(&mut self, acceptor_count: u32, node: NodeId, instance: u64, ballot: Ballot, value: Digest) -> CheckResult {
+        let Instance { proposed, accepted, chosen } = self.instances.entry(instance).or_default();
+        let acceptors = accepted.entry((ballot, value)).or_default();
         acceptors.insert(node);
         if !is_majority(acceptors.len(), acceptor_count) {
             return Ok(());
         }
-        let (ballot, value) = proposal;
-        if *instance.chosen.get_or_insert(value) != value {
-            return violation(
-                AGREEMENT,
-                format!(
-                    "a majority accepts a value in instance {instance_number} and ballot {ballot}, but a different value was chosen"
-                ),
-            );
-        }
-        if !instance.proposed.contains_key(&ballot) {
-            return violation(
-                VALIDITY,
-                format!("a value was chosen in instance {instance_number} and ballot {ballot} without being proposed"),
-            );
-        }
-        Ok(())
+        ensure(AGREEMENT, *chosen.get_or_insert(value) == value, || {
+            format!("a majority accepts a value in instance {instance} and ballot {ballot}, but a different value was chosen")
+        })?;
+        ensure(VALIDITY, proposed.contains_key(&ballot), || {
+            format!("a value was chosen in instance {instance} and ballot {ballot} without being proposed")
+        })
     }
-}
-
-pub(super) fn violation(property: &'static str, evidence: String) -> Result<(), PropertyViolation> {
-    Err(PropertyViolation { property, evidence })
 }
 
 #[cfg(test)]
@@ -157,11 +122,8 @@ mod tests {
     fn violations(steps: &[(u32, Step)]) -> Vec<&'static str> {
         let mut monitor = ConsensusMonitor::default();
         monitor.requested_values.extend([1, 2]);
-        steps
-            .iter()
-            .filter_map(|(node, step)| monitor.check_step(3, NodeId(*node), step).err())
-            .map(|violation| violation.property)
-            .collect()
+        let violations = steps.iter().filter_map(|(node, step)| monitor.check_step(3, NodeId(*node), step).err());
+        violations.map(|violation| violation.property).collect()
     }
 
     fn proposed(ballot: Ballot, value: u64) -> (u32, Step) {
@@ -180,14 +142,9 @@ mod tests {
     fn each_property_is_violated_by_its_counterexample() {
         let chosen = [proposed(LOW, 1), accepted(0, LOW, 1), accepted(1, LOW, 1), learned(1)];
         assert_eq!(violations(&chosen), [""; 0]);
-        assert_eq!(
-            violations(&[chosen.as_slice(), &[proposed(HIGH, 1), accepted(1, HIGH, 1), accepted(2, HIGH, 1)]].concat()),
-            [""; 0]
-        );
-        assert_eq!(
-            violations(&[chosen.as_slice(), &[proposed(HIGH, 2), accepted(1, HIGH, 2), accepted(2, HIGH, 2)]].concat()),
-            [AGREEMENT]
-        );
+        let chosen_again = |value| [proposed(HIGH, value), accepted(1, HIGH, value), accepted(2, HIGH, value)];
+        assert_eq!(violations(&[chosen.as_slice(), &chosen_again(1)].concat()), [""; 0]);
+        assert_eq!(violations(&[chosen.as_slice(), &chosen_again(2)].concat()), [AGREEMENT]);
         assert_eq!(violations(&[proposed(LOW, 1), accepted(0, LOW, 1), learned(1)]), [AGREEMENT]);
         assert_eq!(violations(&[proposed(LOW, 3)]), [VALIDITY]);
         assert_eq!(violations(&[accepted(0, LOW, 1), accepted(1, LOW, 1)]), [VALIDITY]);

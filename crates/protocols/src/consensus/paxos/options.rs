@@ -1,4 +1,4 @@
-//! Planted mistakes (deliberate bugs that the checks must catch) and option validation, shared by both Paxos protocols.
+//! Planted mistakes and option validation, shared by both Paxos protocols.
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT};
 use crate::options::{OptionError, Options};

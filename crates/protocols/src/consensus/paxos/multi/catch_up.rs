@@ -1,10 +1,9 @@
 //! Catch-up from peers. A deposed leader cannot answer its clients until it learns whether their commands were chosen. If the
 //! new leader is unreachable, the deposed leader fetches the chosen values from another server.
 
-use super::message::{Message, Slot, Snapshot, Value};
+use super::message::{Message, Proposals, SharedSnapshot, Slot};
 use super::server::{Candidate, Ctx, MultiPaxos, Role};
-use crate::consensus::paxos::ballot::Proposal;
-use quorate_engine::{NodeId, SharedContent};
+use quorate_engine::NodeId;
 
 impl MultiPaxos {
     /// Asks `peer` for the chosen values that this server lacks, if a client is waiting for the outcome of a command.
@@ -29,8 +28,8 @@ impl MultiPaxos {
         &mut self,
         ctx: Ctx<'_, '_>,
         from: NodeId,
-        snapshot: Option<SharedContent<Snapshot>>,
-        chosen: Vec<(Slot, Proposal<Value>)>,
+        snapshot: Option<SharedSnapshot>,
+        chosen: Proposals,
     ) {
         // Followers apply the leader's own proposals up to the leader's commit index. An election winner must therefore not
         // advance its commit index over slots in which a higher ballot may have chosen different values.

@@ -3,14 +3,13 @@
 //! §5.2).
 
 use super::leader::Leader;
-use super::message::{Message, Record, Slot, Timer, Value};
+use super::message::{Message, Proposals, Record, Slot, Timer, Value};
 use super::monitor::Fact;
 use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
-use crate::consensus::paxos::ballot::{Ballot, Proposal};
+use crate::consensus::paxos::ballot::Ballot;
 use crate::consensus::paxos::is_majority;
 use crate::consensus::paxos::monitor::Step;
 use quorate_engine::NodeId;
-use std::collections::{BTreeMap, BTreeSet};
 
 impl MultiPaxos {
     /// Starts a ballot higher than any seen. The local acceptor promises last, so that the server can still follow another leader
@@ -21,12 +20,7 @@ impl MultiPaxos {
         let highest_round = self.highest_round.max(self.acceptor.promised_ballot().round);
         let ballot = Ballot::above(highest_round, self.me, ctx.options().mistake);
         self.highest_round = ballot.round;
-        self.role = Role::Candidate(Candidate {
-            ballot,
-            promises: BTreeSet::new(),
-            highest_proposals: BTreeMap::new(),
-            has_majority: false,
-        });
+        self.role = Role::Candidate(Candidate { ballot, ..Candidate::default() });
         self.journal.append(ctx, Record::Attempted(ballot.round));
         self.when_durable(ctx, AfterSync::SendPrepare(ballot));
     }
@@ -68,13 +62,7 @@ impl MultiPaxos {
         self.when_durable(ctx, AfterSync::SendPromise(from, ballot, accepted));
     }
 
-    pub(super) fn handle_promise(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: NodeId,
-        ballot: Ballot,
-        accepted: Vec<(Slot, Proposal<Value>)>,
-    ) {
+    pub(super) fn handle_promise(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, accepted: Proposals) {
         let Some(candidate) = self.candidate_in(ballot) else { return };
         candidate.promises.insert(from);
         candidate.merge(accepted);
@@ -112,14 +100,15 @@ impl MultiPaxos {
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::LeaderSilence);
         ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
-        let value_to_propose =
-            |slot| recovered.get(&slot).map_or(Value::Noop, |proposal: &Proposal<Value>| proposal.value.clone());
+        let value_to_propose = |slot| recovered.get(&slot).map_or(Value::Noop, |proposal| proposal.value.clone());
         let values: Vec<Value> = (self.chosen_upto + 1..=last_slot).map(value_to_propose).collect();
         for batch in values.chunks(ctx.options().batch_max) {
             self.propose(ctx, batch.to_vec());
         }
         self.send_heartbeats(ctx);
-        self.serve_waiting_requests(ctx);
+        for (operation, request) in std::mem::take(&mut self.waiting_requests) {
+            self.handle_client_request(ctx, operation, request);
+        }
     }
 
     /// Steps down, because an acceptor has promised a higher ballot. With `check_quorum`, a leader immediately starts a new
@@ -157,7 +146,7 @@ impl MultiPaxos {
 
 impl Candidate {
     /// Merges an acceptor's accepted proposals, keeping the highest ballot for each slot.
-    fn merge(&mut self, accepted: Vec<(Slot, Proposal<Value>)>) {
+    fn merge(&mut self, accepted: Proposals) {
         for (slot, proposal) in accepted {
             let highest = self.highest_proposals.get(&slot);
             if highest.is_none_or(|highest| highest.ballot < proposal.ballot) {

@@ -46,18 +46,13 @@ pub(super) struct Progress {
 }
 
 impl Leader {
-    pub(super) fn new(
-        ballot: Ballot,
-        other_servers: impl Iterator<Item = NodeId>,
-        chosen_upto: Slot,
-        last_inherited: Slot,
-    ) -> Leader {
+    pub(super) fn new(ballot: Ballot, others: impl Iterator<Item = NodeId>, chosen_upto: Slot, inherited_upto: Slot) -> Leader {
         Leader {
             ballot,
             next_slot: chosen_upto + 1,
-            inherited_upto: last_inherited,
+            inherited_upto,
             resend_upto: chosen_upto,
-            followers: other_servers.map(|follower| (follower, Progress::default())).collect(),
+            followers: others.map(|follower| (follower, Progress::default())).collect(),
             ..Leader::default()
         }
     }
@@ -86,9 +81,8 @@ impl Leader {
     /// The overdue slots that `server` has not accepted, as inclusive (first, last) ranges.
     pub(super) fn unaccepted_ranges(&self, server: NodeId) -> Vec<(Slot, Slot)> {
         let mut ranges: Vec<(Slot, Slot)> = Vec::new();
-        for (slot, _) in
-            self.in_flight_proposals.range(..=self.resend_upto).filter(|(_, (_, acceptors))| !acceptors.contains(&server))
-        {
+        let overdue = self.in_flight_proposals.range(..=self.resend_upto);
+        for (slot, _) in overdue.filter(|(_, (_, acceptors))| !acceptors.contains(&server)) {
             match ranges.last_mut() {
                 Some((_, last)) if *last + 1 == *slot => *last = *slot,
                 _ => ranges.push((*slot, *slot)),

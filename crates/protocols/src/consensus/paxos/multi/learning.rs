@@ -2,7 +2,7 @@
 //! chosen (a "decision" in "Paxos made moderately complex"). A lagging server receives the missing values, or a snapshot if they
 //! have been compacted away.
 
-use super::message::{Batch, Message, Record, Slot, Snapshot, Value};
+use super::message::{Batch, HeartbeatResponse, Message, Record, SharedSnapshot, Slot, Snapshot, Value};
 use super::monitor::Fact;
 use super::options::ReadMode;
 use super::server::{AfterSync, Ctx, MultiPaxos, Role};
@@ -18,8 +18,7 @@ impl MultiPaxos {
             return;
         }
         self.learn_upto(ctx, ballot, commit);
-        let response =
-            Message::HeartbeatResponse { ballot, round, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit };
+        let response = self.heartbeat_response(ballot, round, self.chosen_upto < commit);
         if ctx.options().reads != ReadMode::Lease {
             return ctx.send(from, response);
         }
@@ -30,6 +29,10 @@ impl MultiPaxos {
             self.log_acceptor_state(ctx, Record::Promised(ballot));
         }
         self.when_durable(ctx, AfterSync::GrantLease(from, ballot, response));
+    }
+
+    fn heartbeat_response(&self, ballot: Ballot, round: u64, is_behind: bool) -> Message {
+        Message::HeartbeatResponse(HeartbeatResponse { ballot, round, chosen_upto: self.chosen_upto, is_behind })
     }
 
     /// Applies values up to slot `upto`, the commit index of the leader of `ballot`. Stops at a value that was accepted in
@@ -89,16 +92,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Handles a follower's reply to a heartbeat, to chosen values or to a snapshot.
-    pub(super) fn handle_follower_progress(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: NodeId,
-        ballot: Ballot,
-        round: u64,
-        chosen_upto: Slot,
-        is_behind: bool,
-    ) {
+    pub(super) fn handle_heartbeat_response(&mut self, ctx: Ctx<'_, '_>, from: NodeId, response: HeartbeatResponse) {
+        let HeartbeatResponse { ballot, round, chosen_upto, is_behind } = response;
         let Some(leader) = self.leader_in(ballot) else { return };
         leader.heard_from.insert(from);
         let Some(progress) = leader.followers.get_mut(&from) else { return };
@@ -139,10 +134,7 @@ impl MultiPaxos {
             return;
         }
         self.learn_chosen(ctx, (first..).zip(values.iter().map(|value| Proposal { ballot, value: value.clone() })));
-        ctx.send(
-            from,
-            Message::HeartbeatResponse { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: self.chosen_upto < commit },
-        );
+        ctx.send(from, self.heartbeat_response(ballot, 0, self.chosen_upto < commit));
     }
 
     /// Stores and applies each proposal in `chosen` that directly follows the commit index. `chosen` must be in slot order.
@@ -169,13 +161,7 @@ impl MultiPaxos {
     }
 
     /// Installs another server's snapshot if it is ahead of the local state.
-    pub(super) fn handle_install_snapshot(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: NodeId,
-        ballot: Ballot,
-        snapshot: SharedContent<Snapshot>,
-    ) {
+    pub(super) fn handle_install_snapshot(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, snapshot: SharedSnapshot) {
         if snapshot.last > self.chosen_upto {
             // The snapshot may hold values that a higher ballot chose instead of this leader's proposals. Followers would apply
             // those proposals if the leader announced the snapshot's commit index in the same ballot, so it needs a new ballot.
@@ -188,11 +174,12 @@ impl MultiPaxos {
                 self.start_election(ctx);
             }
         }
-        ctx.send(from, Message::HeartbeatResponse { ballot, round: 0, chosen_upto: self.chosen_upto, is_behind: true });
+        let may_lack_more = true; // the snapshot does not say how far its sender has got
+        ctx.send(from, self.heartbeat_response(ballot, 0, may_lack_more));
     }
 
     /// Replaces the state machine with a snapshot that is ahead of it.
-    pub(super) fn restore_snapshot(&mut self, ctx: Ctx<'_, '_>, snapshot: SharedContent<Snapshot>) {
+    pub(super) fn restore_snapshot(&mut self, ctx: Ctx<'_, '_>, snapshot: SharedSnapshot) {
         let old_machine = std::mem::replace(&mut self.machine, snapshot.machine.clone());
         self.chosen_upto = snapshot.last;
         ctx.fact(Fact::Installed { slot: self.chosen_upto, digest: self.machine.digest() });
@@ -201,24 +188,18 @@ impl MultiPaxos {
         self.machine.report_replaced(ctx, &old_machine);
         self.machine.report_held(ctx);
         ctx.report_digest(self.machine.digest());
-        self.answer_clients_from_snapshot(ctx);
-    }
-
-    /// Compacts the log by discarding the slots that the snapshot covers.
-    pub(super) fn replace_log_prefix(&mut self, snapshot: SharedContent<Snapshot>) {
-        self.acceptor.remove_below(snapshot.last + 1);
-        self.snapshot = Some(snapshot);
-    }
-
-    /// Answers the clients whose commands are included in an installed snapshot.
-    fn answer_clients_from_snapshot(&mut self, ctx: Ctx<'_, '_>) {
-        let answered: Vec<_> =
-            self.unanswered_operations.iter().copied().filter(|operation| self.machine.answer(*operation).is_some()).collect();
-        for operation in answered {
-            self.unanswered_operations.remove(&operation);
+        // Answer the clients whose commands the snapshot includes.
+        for operation in self.unanswered_operations.clone() {
             if let Some(answer) = self.machine.answer(operation) {
+                self.unanswered_operations.remove(&operation);
                 ctx.reply(operation, answer.clone());
             }
         }
+    }
+
+    /// Compacts the log by discarding the slots that the snapshot covers.
+    pub(super) fn replace_log_prefix(&mut self, snapshot: SharedSnapshot) {
+        self.acceptor.remove_below(snapshot.last + 1);
+        self.snapshot = Some(snapshot);
     }
 }

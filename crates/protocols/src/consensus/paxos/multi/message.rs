@@ -7,6 +7,9 @@ use quorate_engine::{NodeId, OpId, SharedContent, Wire};
 
 /// The 1-based index of an instance in the log. 0 means "before the first slot".
 pub type Slot = u64;
+/// Proposals with their slots, in slot order.
+pub type Proposals = Vec<(Slot, Proposal<Value>)>;
+pub type SharedSnapshot = SharedContent<Snapshot>;
 
 /// A value that is proposed or chosen in a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -55,12 +58,24 @@ pub struct Batch {
     pub commit: Slot,
 }
 
+/// The response to a heartbeat, to chosen values or to a snapshot.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
+pub struct HeartbeatResponse {
+    pub ballot: Ballot,
+    /// The heartbeat round that is acknowledged; 0 in a response to chosen values or to a snapshot.
+    pub round: u64,
+    /// The sender's commit index.
+    pub chosen_upto: Slot,
+    /// Whether the sender may lack values that the leader knows.
+    pub is_behind: bool,
+}
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// Phase 1a: requests a promise for the given slot and all later slots.
     Prepare(Ballot, Slot),
     /// Phase 1b: a promise, with the proposals accepted in the requested slots.
-    Promise(Ballot, Vec<(Slot, Proposal<Value>)>),
+    Promise(Ballot, Proposals),
     /// Phase 2a: asks the acceptor to accept a batch of values.
     #[kind("accept")]
     #[kind("accept-again", retry, is_retry: true)]
@@ -83,37 +98,23 @@ pub enum Message {
         /// The leader's commit index.
         commit: Slot,
     },
-    /// The response to a heartbeat, to chosen values or to a snapshot.
     #[kind("heard", heartbeat)]
-    HeartbeatResponse {
-        ballot: Ballot,
-        /// The heartbeat round that is acknowledged; 0 in a response to chosen values or to a snapshot.
-        round: u64,
-        /// The sender's commit index.
-        chosen_upto: Slot,
-        /// Whether the sender may lack values that the leader knows.
-        is_behind: bool,
-    },
+    HeartbeatResponse(HeartbeatResponse),
     /// Chosen values for a server that lacks them.
     #[kind(recovery)]
     Chosen(Batch),
     /// A snapshot for a server that lacks values which have been compacted away.
     #[kind(recovery)]
-    InstallSnapshot(Ballot, SharedContent<Snapshot>),
+    InstallSnapshot(Ballot, SharedSnapshot),
     /// Rejects a `Prepare`, because the sender still hears from the given leader.
     #[kind("keeps")]
     LeaderHint(NodeId),
     /// Asks a peer for the chosen values from the given slot on. The sender cannot reach the leader, and has clients to answer.
     #[kind(recovery)]
     CatchUp(Slot),
-    /// The response to `CatchUp`.
+    /// The response to `CatchUp`: the snapshot if the first requested slot has been compacted, and consecutive chosen proposals.
     #[kind(recovery)]
-    CaughtUp {
-        /// Set if the sender has compacted the first slot that was requested.
-        snapshot: Option<SharedContent<Snapshot>>,
-        /// The chosen proposals of consecutive slots.
-        chosen: Vec<(Slot, Proposal<Value>)>,
-    },
+    CaughtUp { snapshot: Option<SharedSnapshot>, chosen: Proposals },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -130,7 +131,7 @@ pub enum Record {
     /// The commit index: the logged values of all slots up to this one are chosen.
     ChosenUpto(Slot),
     /// Replaces the log up to the snapshot's last slot.
-    Snapshot(SharedContent<Snapshot>),
+    Snapshot(SharedSnapshot),
     /// Marks that earlier records were lost, so the acceptor may have forgotten promises.
     DiskLost,
 }

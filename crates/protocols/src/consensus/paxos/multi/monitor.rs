@@ -1,15 +1,14 @@
-//! The facts (events) that Multi-Paxos servers report, and the monitor that checks them during a run: each slot must satisfy the
+//! The facts that Multi-Paxos servers report, and the monitor that checks them during a run: each slot must satisfy the
 //! safety properties of Paxos, all servers must apply the same commands, and no candidate may reuse a ballot.
 
 use super::message::Slot;
 use super::options::Options;
 use super::server::MultiPaxos;
 use crate::consensus::paxos::ballot::Ballot;
-use crate::consensus::paxos::monitor::{
-    AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, Step, VALIDITY, violation,
-};
+use crate::consensus::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, Step, VALIDITY};
+use crate::consensus::{CheckResult, ensure};
 use quorate_derive::Fact;
-use quorate_engine::{Monitor, NodeId, PropertyViolation};
+use quorate_engine::{Monitor, NodeId};
 use std::collections::BTreeMap;
 
 /// Events that a server reports for checks, triggers and traces. `digest` is the hash of the state machine after `slot`.
@@ -56,17 +55,13 @@ impl Monitor<MultiPaxos> for Invariants {
     const PROPERTIES: &'static [&'static str] =
         &[AGREEMENT, VALIDITY, PROMISE_MONOTONE, ONE_VALUE_PER_BALLOT, STATE_MACHINE_SAFETY, BALLOT_MONOTONE];
 
-    fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
+    fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> CheckResult {
         match *fact {
             Fact::Step(ref step) => self.consensus.check_step(options.nodes, node, step),
             Fact::Applied { slot, digest } | Fact::Snapshot { slot, digest } | Fact::Installed { slot, digest } => {
-                if *self.digest_by_slot.entry(slot).or_insert(digest) == digest {
-                    return Ok(());
-                }
-                violation(
-                    STATE_MACHINE_SAFETY,
-                    format!("after slot {slot}, the state of {node} differs from that of the first server to reach it"),
-                )
+                ensure(STATE_MACHINE_SAFETY, *self.digest_by_slot.entry(slot).or_insert(digest) == digest, || {
+                    format!("after slot {slot}, the state of {node} differs from that of the first server to reach it")
+                })
             }
             Fact::Candidate(ballot) => self.check_candidate(node, ballot),
             Fact::Elected(_) | Fact::Deposed(_) | Fact::DiskLost => Ok(()),
@@ -75,13 +70,11 @@ impl Monitor<MultiPaxos> for Invariants {
 }
 
 impl Invariants {
-    fn check_candidate(&mut self, node: NodeId, ballot: Ballot) -> Result<(), PropertyViolation> {
-        match self.last_candidacy.insert(node, ballot) {
-            Some(previous) if previous >= ballot => {
-                violation(BALLOT_MONOTONE, format!("{node} campaigns in ballot {ballot} after campaigning in ballot {previous}"))
-            }
-            _ => Ok(()),
-        }
+    fn check_candidate(&mut self, node: NodeId, ballot: Ballot) -> CheckResult {
+        let Some(previous) = self.last_candidacy.insert(node, ballot) else { return Ok(()) };
+        ensure(BALLOT_MONOTONE, ballot > previous, || {
+            format!("{node} campaigns in ballot {ballot} after campaigning in ballot {previous}")
+        })
     }
 }
 

@@ -63,13 +63,6 @@ pub enum ReadMode {
 }
 
 impl Options {
-    /// The lease duration in ns on the leader's clock, counted from the start of the heartbeat round that a majority answered.
-    pub(super) fn lease_duration(&self) -> Nanos {
-        // In the worst case an acceptor's clock runs fast and the leader's runs slow, each by the maximum drift.
-        let total_drift_ppm = 2 * u128::from(self.drift_ppm);
-        (u128::from(self.election_min) * 1_000_000u128.saturating_sub(total_drift_ppm) / 1_000_000) as Nanos
-    }
-
     fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
         self.check_quorum |= self.reads == ReadMode::Lease;

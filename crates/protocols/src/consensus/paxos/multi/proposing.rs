@@ -9,6 +9,7 @@ use super::server::{Ctx, MultiPaxos, Role};
 use crate::consensus::paxos::ballot::Ballot;
 use crate::consensus::paxos::is_majority;
 use crate::consensus::paxos::monitor::Step;
+use crate::consensus::reads::lease_duration_ns;
 use crate::replication::machine::{Command, Request};
 use quorate_engine::{NodeId, OpId, SharedContent, Wire};
 use std::collections::BTreeSet;
@@ -43,12 +44,11 @@ impl MultiPaxos {
                 return;
             }
             let batch_size = leader.queued_commands.len().min(options.batch_max);
-            let batch: Vec<(OpId, Request)> = leader.queued_commands.drain(..batch_size).collect();
-            let to_value = |(operation, request)| {
+            let mut values = Vec::with_capacity(batch_size);
+            for (operation, request) in leader.queued_commands.drain(..batch_size) {
                 ctx.add_cause(operation);
-                Value::Command(Command { operation, request })
-            };
-            let values = batch.into_iter().map(to_value).collect();
+                values.push(Value::Command(Command { operation, request }));
+            }
             self.propose(ctx, values);
         }
     }
@@ -80,23 +80,16 @@ impl MultiPaxos {
         for (_, (_, acceptors)) in leader.in_flight_proposals.range_mut(first..first + Slot::from(count)) {
             acceptors.insert(from);
         }
-        let in_flight_proposals = &leader.in_flight_proposals;
-        let is_chosen =
-            |slot: &Slot| in_flight_proposals.get(slot).is_some_and(|(_, acceptors)| is_majority(acceptors.len(), ctx.nodes()));
+        let has_majority = |(_, acceptors): &(Value, BTreeSet<NodeId>)| is_majority(acceptors.len(), ctx.nodes());
+        let is_chosen = |slot: &Slot| leader.in_flight_proposals.get(slot).is_some_and(has_majority);
         if let Some(last) = (chosen_upto + 1..).take_while(is_chosen).last() {
             self.apply_while(ctx, |slot, _| slot <= last);
             self.record_chosen_upto(ctx);
-            self.handle_commit_advanced(ctx);
-        }
-    }
-
-    /// Called when the commit index advances: drops the decided proposals, proposes queued commands, and answers reads.
-    fn handle_commit_advanced(&mut self, ctx: Ctx<'_, '_>) {
-        let chosen_upto = self.chosen_upto;
-        if let Role::Leader(leader) = &mut self.role {
-            leader.drop_chosen(chosen_upto);
-            self.propose_queued(ctx);
-            self.answer_reads(ctx);
+            if let Role::Leader(leader) = &mut self.role {
+                leader.drop_chosen(self.chosen_upto);
+                self.propose_queued(ctx);
+                self.answer_reads(ctx);
+            }
         }
     }
 
@@ -152,7 +145,8 @@ impl MultiPaxos {
         let now = (ctx.options().reads == ReadMode::Lease).then(|| ctx.elapsed_clock());
         let Role::Leader(leader) = &mut self.role else { return };
         let confirmed_round = leader.confirmed_round();
-        let has_lease = now.is_some_and(|now| leader.reads.has_lease(confirmed_round, now, ctx.options().lease_duration()));
+        let lease_ns = || lease_duration_ns(ctx.options().election_min, ctx.options().drift_ppm);
+        let has_lease = now.is_some_and(|now| leader.reads.has_lease(confirmed_round, now, lease_ns()));
         while let Some((operation, request)) = leader.reads.pop_ready(self.chosen_upto, confirmed_round, has_lease) {
             ctx.reply(operation, self.machine.read(&request));
         }

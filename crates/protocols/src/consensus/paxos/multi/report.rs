@@ -22,22 +22,16 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     let elections = count_facts(|fact| matches!(fact, Fact::Elected(_)));
     let chosen_slots = run.live().map(|(_, server)| server.chosen_upto).max().unwrap_or(0);
     let longest_log = run.live().map(|(_, server)| server.chosen_upto - server.snapshot_end()).max().unwrap_or(0);
-    report.metrics.extend([
-        (ELECTIONS, elections as f64),
-        (CHOSEN_SLOTS, chosen_slots as f64),
-        (RETAINED_LOG_LENGTH, longest_log as f64),
-    ]);
-    report.metrics.push(liveness::unserved_metric(run, report));
+    report.metrics.extend([(ELECTIONS, elections as f64), (CHOSEN_SLOTS, chosen_slots as f64)]);
+    report.metrics.extend([(RETAINED_LOG_LENGTH, longest_log as f64), liveness::unserved_metric(run, report)]);
     report.evidence = run.with_evidence(|| {
         let follower_count = run.job.setup.nodes - 1;
         let ledger = &report.outcome.ledger;
         let sent = |name: &str| ledger.by_kind().find(|(kind, _)| kind.name == name).map_or(0, |(_, tally)| tally.sent);
         let phase_2_messages = sent("accept") + sent("accepted");
-        let elected = run.facts.iter().filter_map(|(time, node, fact)| match fact {
-            Fact::Elected(ballot) => {
-                Some(json!({ "ballot": ballot.to_string(), "leader": node.to_string(), "elected_at": time.seconds() }))
-            }
-            _ => None,
+        let elected = run.facts.iter().filter_map(|(time, node, fact)| {
+            let Fact::Elected(ballot) = fact else { return None };
+            Some(json!({ "ballot": ballot.to_string(), "leader": node.to_string(), "elected_at": time.seconds() }))
         });
         json!({
             "servers": run.job.setup.nodes,
@@ -56,7 +50,7 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
                 "delays_before_answer": if follower_count > 0 { 2 } else { 0 },
             },
             "measured": {
-                "messages_per_command": if chosen_slots > 0 { json!(phase_2_messages as f64 / chosen_slots as f64) } else { Value::Null },
+                "messages_per_command": (chosen_slots > 0).then(|| phase_2_messages as f64 / chosen_slots as f64),
                 "prepare": sent("prepare"),
                 "promise": sent("promise"),
                 "accept": sent("accept"),

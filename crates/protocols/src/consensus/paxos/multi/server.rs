@@ -2,7 +2,7 @@
 //! dispatches events to [`super::election`], [`super::proposing`] and [`super::learning`].
 
 use super::leader::Leader;
-use super::message::{Batch, Message, Record, Slot, Snapshot, Timer, Value};
+use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
 use super::monitor::{Fact, Invariants};
 use super::options::{Options, ReadMode};
 use crate::consensus::paxos::acceptor::Acceptor;
@@ -13,7 +13,7 @@ use crate::replication::journal::{Journal, SyncQueue};
 use crate::replication::lost_disk::detect_lost_disk;
 use crate::replication::machine::{Machine, Request, Response};
 use quorate_engine::trace::StateSummary;
-use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent};
+use quorate_engine::{Actor, Context, NodeId, OpId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, MultiPaxos>;
@@ -26,7 +26,7 @@ pub struct MultiPaxos {
     /// The highest ballot round that this server has used or seen.
     pub(super) highest_round: u64,
     /// The latest snapshot, which replaces the compacted prefix of the log.
-    pub(super) snapshot: Option<SharedContent<Snapshot>>,
+    pub(super) snapshot: Option<SharedSnapshot>,
     /// The commit index: all slots up to this one are chosen and applied. `acceptor` holds their values until they are compacted.
     pub(super) chosen_upto: Slot,
     pub(super) machine: Machine,
@@ -40,14 +40,13 @@ pub struct MultiPaxos {
     /// candidates.
     pub(super) has_recent_leader_contact: bool,
     /// Requests queued until a leader is known.
-    waiting_requests: VecDeque<(OpId, Request)>,
+    pub(super) waiting_requests: VecDeque<(OpId, Request)>,
     /// Operations to answer when their commands are applied.
     pub(super) unanswered_operations: BTreeSet<OpId>,
     /// Set if the disk has ever lost durable records. The server may have forgotten promises, so it stops participating.
     has_lost_disk: bool,
 }
 
-/// The role of a server as a proposer.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum Role {
     Follower,
@@ -55,7 +54,7 @@ pub(super) enum Role {
     Leader(Box<Leader>),
 }
 
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Candidate {
     pub(super) ballot: Ballot,
     /// The other servers that have promised.
@@ -74,7 +73,7 @@ pub(super) enum AfterSync {
     /// Become leader, once the local promise that completes the majority is durable.
     BecomeLeader(Ballot),
     /// Send a promise to a candidate.
-    SendPromise(NodeId, Ballot, Vec<(Slot, Proposal<Value>)>),
+    SendPromise(NodeId, Ballot, Proposals),
     /// Reply to a heartbeat, once the promise to its leader is durable.
     GrantLease(NodeId, Ballot, Message),
     /// Send the leader `Accepted` for consecutive slots, starting at the given slot. The digests go to the safety monitor.
@@ -97,11 +96,8 @@ impl Actor for MultiPaxos {
             Role::Candidate(candidate) => ("candidate", candidate.ballot.round),
             Role::Leader(leader) => ("leader", leader.ballot.round),
         };
-        StateSummary {
-            role,
-            is_highlighted: matches!(self.role, Role::Leader(_)),
-            values: [("round", round), ("chosen", self.chosen_upto), ("", 0)],
-        }
+        let values = [("round", round), ("chosen", self.chosen_upto), ("", 0)];
+        StateSummary { role, is_highlighted: matches!(self.role, Role::Leader(_)), values }
     }
 
     fn new(node: NodeId, _: u32, options: &Options) -> MultiPaxos {
@@ -134,12 +130,8 @@ impl Actor for MultiPaxos {
         for record in records {
             match record {
                 Record::Attempted(round) => self.highest_round = self.highest_round.max(*round),
-                Record::Promised(ballot) => {
-                    self.acceptor.prepare(*ballot);
-                }
-                Record::Accepted(slot, proposal) => {
-                    self.acceptor.accept(*slot, proposal.clone(), 0, ctx.options().mistake);
-                }
+                Record::Promised(ballot) => _ = self.acceptor.prepare(*ballot),
+                Record::Accepted(slot, proposal) => _ = self.acceptor.accept(*slot, proposal.clone(), 0, ctx.options().mistake),
                 Record::Chosen(slot, proposal) => self.acceptor.force_accept(*slot, proposal.clone()),
                 Record::ChosenUpto(slot) => chosen_upto = chosen_upto.max(*slot),
                 Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
@@ -172,9 +164,7 @@ impl Actor for MultiPaxos {
             Message::Accepted { ballot, first, count } => self.handle_accepted(ctx, from, ballot, first, count),
             Message::Refuse { ballot, promised } => self.handle_ballot_refused(ctx, ballot, promised),
             Message::Heartbeat { ballot, round, commit } => self.handle_heartbeat(ctx, from, ballot, round, commit),
-            Message::HeartbeatResponse { ballot, round, chosen_upto, is_behind } => {
-                self.handle_follower_progress(ctx, from, ballot, round, chosen_upto, is_behind)
-            }
+            Message::HeartbeatResponse(response) => self.handle_heartbeat_response(ctx, from, response),
             Message::Chosen(batch) => self.handle_chosen(ctx, from, batch),
             Message::InstallSnapshot(ballot, snapshot) => self.handle_install_snapshot(ctx, from, ballot, snapshot),
             Message::LeaderHint(leader) => self.handle_leader_hint(ctx, from, leader),
@@ -237,8 +227,7 @@ impl MultiPaxos {
         if !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
-        let snapshot_end = self.snapshot_end();
-        if first <= snapshot_end {
+        if first <= self.snapshot_end() {
             return self.send_snapshot(ctx, from, ballot);
         }
         let accepted_at = self.clock_for_state_ttl(ctx).unwrap_or(0);
@@ -280,7 +269,7 @@ impl MultiPaxos {
         }
     }
 
-    /// Returns the wall-clock time if the scenario enables the deliberate bug [`Mistake::StateTtl`].
+    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`].
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }
@@ -344,15 +333,7 @@ impl MultiPaxos {
     }
 
     pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
-        let options = ctx.options();
-        ctx.set_timer_within(Timer::Election, options.election_min, options.election_max);
-    }
-
-    /// Serves the requests that were queued before this server became leader.
-    pub(super) fn serve_waiting_requests(&mut self, ctx: Ctx<'_, '_>) {
-        for (operation, request) in std::mem::take(&mut self.waiting_requests) {
-            self.handle_client_request(ctx, operation, request);
-        }
+        ctx.set_timer_within(Timer::Election, ctx.options().election_min, ctx.options().election_max);
     }
 
     /// The last slot that the snapshot covers, or 0 if there is no snapshot.

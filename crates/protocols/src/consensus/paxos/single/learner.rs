@@ -1,7 +1,7 @@
 //! The learner (Lamport, "Paxos made simple", §2.3). A successful proposer announces the chosen value to all nodes. A node that
 //! misses the announcement catches up from another learner, or starts a proposal of its own.
 
-use super::message::{Message, Record, Timer};
+use super::message::{Message, Page, Record, Timer};
 use super::node::{Ctx, Fact, Paxos};
 use crate::consensus::paxos::monitor::Step;
 use crate::replication::machine::{Command, Request, Response};
@@ -61,11 +61,8 @@ impl Paxos {
             let learner = other_nodes.get(choice);
             ctx.send(learner, Message::CatchUpRequest(self.catch_up_cursors.get(&learner).copied().unwrap_or(0)));
         }
-        let undecided_acceptors = self
-            .acceptors
-            .iter()
-            .filter(|(key, acceptor)| acceptor.accepted_proposal(()).is_some() && !self.chosen_values.contains_key(key));
-        let undecided_keys = undecided_acceptors.map(|(key, _)| *key).collect();
+        let accepted = self.acceptors.iter().filter(|(_, acceptor)| acceptor.accepted_proposal(()).is_some());
+        let undecided_keys = accepted.map(|(key, _)| *key).filter(|key| !self.chosen_values.contains_key(key)).collect();
         // Propose only for keys that have been undecided for a whole catch-up interval.
         let previously_undecided = std::mem::replace(&mut self.undecided_keys, undecided_keys);
         let still_undecided: Vec<u32> = previously_undecided.intersection(&self.undecided_keys).copied().collect();
@@ -79,30 +76,23 @@ impl Paxos {
         let start = durable_count.min(first as usize);
         let keys = self.learned_keys[start..durable_count.min(start + VALUES_PER_MESSAGE_MAX)].iter().map(|(_, key)| *key);
         let chosen = keys.filter_map(|key| self.chosen_values.get(&key).map(|command| (key, command.clone()))).collect();
-        ctx.send(to, Message::CatchUpResponse { first: start as u64, chosen, total: durable_count as u64 });
+        ctx.send(to, Message::CatchUpResponse(Page { first: start as u64, chosen, total: durable_count as u64 }));
     }
 
     /// Stores a page of another learner's list of learned values, and requests the next page.
-    pub(super) fn handle_catch_up_response(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: NodeId,
-        first: u64,
-        chosen: Vec<(u32, Command)>,
-        total: u64,
-    ) {
+    pub(super) fn handle_catch_up_response(&mut self, ctx: Ctx<'_, '_>, from: NodeId, Page { first, chosen, total }: Page) {
         let position = self.catch_up_cursors.entry(from).or_insert(0);
         if first > *position {
             return;
         }
-        let is_new = first + chosen.len() as u64 > *position;
-        *position = (*position).max(first + chosen.len() as u64);
-        let next_position = *position;
+        let page_end = first + chosen.len() as u64;
+        let is_new = page_end > *position;
+        *position = page_end.max(*position);
         for (key, command) in chosen {
             self.store_chosen(ctx, key, command);
         }
-        if is_new && next_position < total {
-            ctx.send(from, Message::CatchUpRequest(next_position));
+        if is_new && page_end < total {
+            ctx.send(from, Message::CatchUpRequest(page_end));
         }
     }
 }

@@ -5,39 +5,40 @@ use crate::replication::machine::Command;
 use quorate_derive::{Message, Wire};
 use quorate_engine::TimerSlot;
 
+/// The highest proposal that an acceptor has accepted, if any.
+pub type LastAccepted = Option<Proposal<Command>>;
+
 /// A message of single-decree Paxos. A leading `u32` field is the key, which identifies the instance.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// Phase 1a: asks the acceptor to promise not to accept any lower ballot.
     Prepare(u32, Ballot),
     /// Phase 1b: a promise, with the highest proposal accepted so far.
-    Promise(u32, Ballot, Option<Proposal<Command>>),
+    Promise(u32, Ballot, LastAccepted),
     /// Phase 2a: asks the acceptor to accept a proposal.
     Accept(u32, Proposal<Command>),
     /// Phase 2b: the sender has accepted the proposal of the given ballot.
     Accepted(u32, Ballot),
-    /// Rejects a `Prepare` or an `Accept`, because a higher ballot was promised.
-    Refuse {
-        key: u32,
-        /// The rejected ballot.
-        ballot: Ballot,
-        promised: Ballot,
-    },
+    /// Rejects the `Prepare` or `Accept` of `ballot`, because a higher ballot was promised.
+    Refuse { key: u32, ballot: Ballot, promised: Ballot },
     /// Announces the chosen value.
     Chosen(u32, Command),
     /// Requests the receiver's list of learned values, starting at the given position.
     #[kind("ask", recovery)]
     CatchUpRequest(u64),
-    /// One page of the sender's list of learned values.
     #[kind("learned", recovery)]
-    CatchUpResponse {
-        /// The position of the page's first value in the list.
-        first: u64,
-        /// Keys and their chosen values.
-        chosen: Vec<(u32, Command)>,
-        /// The length of the whole list.
-        total: u64,
-    },
+    CatchUpResponse(Page),
+}
+
+/// One page of a learner's list of learned values.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
+pub struct Page {
+    /// The position of the page's first value in the list.
+    pub first: u64,
+    /// Keys and their chosen values.
+    pub chosen: Vec<(u32, Command)>,
+    /// The length of the whole list.
+    pub total: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]

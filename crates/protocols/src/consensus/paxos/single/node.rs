@@ -1,6 +1,6 @@
 //! A node of single-decree Paxos: its state, the acceptor role, and event dispatch to [`super::proposer`] and [`super::learner`].
 
-use super::message::{Message, Record, Timer};
+use super::message::{LastAccepted, Message, Record, Timer};
 use super::options::Options;
 use super::proposer::Proposer;
 use crate::consensus::paxos::acceptor::Acceptor;
@@ -52,7 +52,7 @@ pub(super) enum AfterSync {
     /// Send `Prepare` to the other acceptors, once the local acceptor's promise is durable.
     SendPrepare(u32, Ballot),
     /// Send the proposer a promise, with the highest accepted proposal.
-    SendPromise(NodeId, u32, Ballot, Option<Proposal<Command>>),
+    SendPromise(NodeId, u32, Ballot, LastAccepted),
     /// Send the proposer an acceptance. The `u64` is the value's digest, for the monitor.
     SendAccepted(NodeId, u32, Ballot, u64),
 }
@@ -97,11 +97,8 @@ impl Actor for Paxos {
 
     fn summary(&self) -> StateSummary {
         let is_proposing = !self.proposers.is_empty();
-        StateSummary {
-            role: if is_proposing { "proposer" } else { "" },
-            is_highlighted: is_proposing,
-            values: [("chosen", self.chosen_values.len() as u64), ("", 0), ("", 0)],
-        }
+        let values = [("chosen", self.chosen_values.len() as u64), ("", 0), ("", 0)];
+        StateSummary { role: if is_proposing { "proposer" } else { "" }, is_highlighted: is_proposing, values }
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> Paxos {
@@ -132,9 +129,7 @@ impl Actor for Paxos {
         let mistake = ctx.options().mistake;
         for (record, record_number) in records.iter().zip(1..) {
             match record {
-                Record::Promised(key, ballot) => {
-                    self.acceptors.entry(*key).or_default().prepare(*ballot);
-                }
+                Record::Promised(key, ballot) => _ = self.acceptors.entry(*key).or_default().prepare(*ballot),
                 Record::Accepted(key, proposal) => {
                     self.acceptors.entry(*key).or_default().accept((), proposal.clone(), 0, mistake);
                 }
@@ -162,7 +157,7 @@ impl Actor for Paxos {
             Message::Refuse { key, ballot, promised } => self.handle_refuse(ctx, key, ballot, promised),
             Message::Chosen(key, command) => self.store_chosen(ctx, key, command),
             Message::CatchUpRequest(first) => self.handle_catch_up_request(ctx, from, first),
-            Message::CatchUpResponse { first, chosen, total } => self.handle_catch_up_response(ctx, from, first, chosen, total),
+            Message::CatchUpResponse(page) => self.handle_catch_up_response(ctx, from, page),
         }
     }
 
@@ -255,7 +250,7 @@ impl Paxos {
         }
     }
 
-    /// Returns the wall-clock time if the scenario enables the deliberate bug [`Mistake::StateTtl`].
+    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`].
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }

@@ -1,7 +1,7 @@
 //! The proposer (Lamport, "Paxos made simple", §2.2). It retransmits each phase's request while replies are missing. When a
 //! higher ballot preempts it, it backs off for a random time, so that duelling proposers do not livelock (§2.4).
 
-use super::message::{Message, PROPOSERS_MAX, Record, Timer};
+use super::message::{LastAccepted, Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
 use crate::consensus::paxos::is_majority;
@@ -11,7 +11,7 @@ use quorate_engine::{NodeId, OpId, Wire};
 use std::collections::BTreeSet;
 
 /// The proposer for one key. It starts ballots until a value is chosen.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Proposer {
     /// The index of this proposer's timer. A node has `PROPOSERS_MAX` such timer slots.
     pub(super) timer_slot: u8,
@@ -23,15 +23,16 @@ pub(super) struct Proposer {
     reads: Vec<OpId>,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 enum Phase {
     /// Waiting for the local acceptor's promise to become durable.
     PersistingPromise,
     /// Phase 1. Holds the acceptors that have promised, and the highest proposal that they reported.
-    Preparing(BTreeSet<NodeId>, Option<Proposal<Command>>),
+    Preparing(BTreeSet<NodeId>, LastAccepted),
     /// Phase 2. Holds the proposed value, and the acceptors that have accepted it.
     Accepting(Command, BTreeSet<NodeId>),
     /// Backing off before the next ballot.
+    #[default]
     Preempted,
 }
 
@@ -45,9 +46,7 @@ impl Paxos {
         let Some(timer_slot) = (0..PROPOSERS_MAX).find(|timer_slot| !used_timers.contains(timer_slot)) else {
             return self.waiting_keys.push_back(key);
         };
-        let proposer =
-            Proposer { timer_slot, ballot: Ballot::default(), highest_round: 0, phase: Phase::Preempted, reads: Vec::new() };
-        self.proposers.insert(key, proposer);
+        self.proposers.insert(key, Proposer { timer_slot, ..Proposer::default() });
         self.start_ballot(ctx, key);
     }
 
@@ -73,8 +72,8 @@ impl Paxos {
         let now = self.clock_for_state_ttl(ctx);
         let acceptor = self.acceptors.entry(key).or_default();
         let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
-        if acceptor.promised_ballot() != ballot {
-            let promised = acceptor.promised_ballot();
+        let promised = acceptor.promised_ballot();
+        if promised != ballot {
             return self.handle_refuse(ctx, key, ballot, promised);
         }
         let own_proposal = acceptor.accepted_in(.., now).next().map(|(_, proposal)| proposal);
@@ -84,14 +83,7 @@ impl Paxos {
         self.propose_if_majority_promised(ctx, key);
     }
 
-    pub(super) fn handle_promise(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: NodeId,
-        key: u32,
-        ballot: Ballot,
-        accepted: Option<Proposal<Command>>,
-    ) {
+    pub(super) fn handle_promise(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, ballot: Ballot, accepted: LastAccepted) {
         let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
         let Phase::Preparing(promises, highest) = &mut proposer.phase else { return };
         promises.insert(from);
@@ -170,9 +162,8 @@ impl Paxos {
 
     /// Handles a proposer's timeout: retransmits to the acceptors that have not replied, or starts a new ballot after a backoff.
     pub(super) fn handle_proposer_timeout(&mut self, ctx: Ctx<'_, '_>, timer_slot: u8) {
-        let Some((&key, proposer)) = self.proposers.iter().find(|(_, proposer)| proposer.timer_slot == timer_slot) else {
-            return;
-        };
+        let owner = self.proposers.iter().find(|(_, proposer)| proposer.timer_slot == timer_slot);
+        let Some((&key, proposer)) = owner else { return };
         let others = ctx.others();
         let silent_nodes = |responders| others.iter().filter(move |node| !BTreeSet::contains(responders, node));
         match &proposer.phase {
@@ -184,8 +175,7 @@ impl Paxos {
                 ctx.multicast(silent_nodes(acceptors), Message::Accept(key, proposal));
             }
         }
-        let options = ctx.options();
-        ctx.set_timer_within(Timer::Proposer(timer_slot), options.retry_min, options.retry_max);
+        ctx.set_timer_within(Timer::Proposer(timer_slot), ctx.options().retry_min, ctx.options().retry_max);
     }
 
     /// Removes the proposer for `key`, and gives its timer slot to the next queued key.

@@ -36,7 +36,7 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
             // chosen value.
             "closed_form": { "messages_per_decision": 5 * peer_count, "delays_before_answer": if peer_count > 0 { 4 } else { 0 } },
             "measured": {
-                "messages_per_decision": if decisions > 0 { json!(message_count as f64 / decisions as f64) } else { Value::Null },
+                "messages_per_decision": (decisions > 0).then(|| message_count as f64 / decisions as f64),
                 "prepare": sent("prepare"),
                 "promise": sent("promise"),
                 "accept": sent("accept"),
