@@ -75,10 +75,8 @@ fn every_expectation_is_evaluated() {
                 let value = changed_case.pointer_mut(&format!("{path}/{key}")).expect("the copy has the same keys");
                 *value = different_value(value);
                 changed_count += 1;
-                assert!(
-                    run_case_catching_panics(&changed_case).is_err(),
-                    "passes although {path}/{key} was changed: {changed_case}"
-                );
+                let result = run_case_catching_panics(&changed_case);
+                assert!(result.is_err(), "passes although {path}/{key} was changed: {changed_case}");
             }
         }
     }
@@ -97,33 +95,22 @@ fn different_value(value: &Value) -> Value {
     }
 }
 
-/// Checks that each of these planted mistakes (deliberate bugs) fails at least one case.
 #[test]
 fn planted_mistakes_fail_a_case() {
     let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
     for mistake in [Mistake::CommitEarlierTerm, Mistake::TruncateAlways, Mistake::VoteByLength, Mistake::CommitPastMatch] {
         cluster::MISTAKE.set(Some(mistake));
-        let failed: Vec<&str> = cases
-            .iter()
-            .filter(|case| run_case_catching_panics(case).is_err())
-            .filter_map(|case| case["name"].as_str())
-            .collect();
+        let is_caught = cases.iter().any(|case| run_case_catching_panics(case).is_err());
         cluster::MISTAKE.set(None);
-        assert!(!failed.is_empty(), "no case catches {mistake:?}");
+        assert!(is_caught, "no case catches {mistake:?}");
     }
 }
 
 #[test]
 fn unknown_fields_are_errors() {
     let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
-    let unknown_fields = [
-        ("/kind", "dance"),
-        ("/setup/colour", "red"),
-        ("/expect/colour", "red"),
-        ("/stimulus/colour", "red"),
-        ("/steps/0/do", "dance"),
-    ];
-    for (path, value) in unknown_fields {
+    let unknown_keys = ["/setup/colour", "/expect/colour", "/stimulus/colour"].map(|path| (path, "red"));
+    for (path, value) in unknown_keys.into_iter().chain([("/kind", "dance"), ("/steps/0/do", "dance")]) {
         let (parent, key) = path.rsplit_once('/').expect("a JSON pointer contains a slash");
         for case in &cases {
             let mut changed_case = case.clone();

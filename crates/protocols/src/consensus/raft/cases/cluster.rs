@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 const MESSAGES_MAX: usize = 100_000;
 
 thread_local! {
-    /// The planted mistake (deliberate bug) that is enabled for every server on this thread, if any.
+    /// The planted mistake that is enabled for every server on this thread, if any.
     pub(super) static MISTAKE: Cell<Option<Mistake>> = const { Cell::new(None) };
 }
 
@@ -44,14 +44,14 @@ pub(super) struct PersistentState {
 #[derive(Clone)]
 pub(super) struct Cluster {
     bench: Bench<Raft>,
-    nodes: u64,
+    server_count: u64,
     /// Servers that are cut off: messages to and from them are lost.
     pub(super) isolated_servers: BTreeSet<Id>,
     /// Servers whose incoming and outgoing messages are held back.
-    pub(super) slow_servers: BTreeSet<Id>,
+    pub(super) held_servers: BTreeSet<Id>,
     /// Servers whose disks hang.
     pub(super) hung_disks: BTreeSet<Id>,
-    /// Delivered messages: sender, receiver, message.
+    /// Delivered messages, as (sender, receiver, message).
     pub(super) delivered_messages: Vec<(Id, Id, Message)>,
     /// Refused votes: candidate, term, voter.
     refused_votes: BTreeSet<(Id, Term, Id)>,
@@ -65,19 +65,16 @@ pub(super) fn id_of(node: NodeId) -> Id {
     u64::from(node.0) + 1
 }
 
+pub(super) fn noop_entry(term: Term) -> SharedContent<Entry> {
+    SharedContent::new(Entry { term, payload: Payload::Noop })
+}
+
 /// The options that etcd's tests assume. They differ from the defaults: no pre-vote, no check-quorum, no snapshots, and
 /// membership changes by one server at a time.
 pub(super) fn test_options(voters: impl IntoIterator<Item = Id>, learners: impl IntoIterator<Item = Id>) -> Options {
     let setup = Setup::plain(1, 1, SECOND, Distribution::Constant { ns: 0 });
     let values = Values::defaults(options::FIELDS);
-    let defaults = options::options(&Job {
-        setup: &setup,
-        options: &values,
-        variant: "right",
-        workload: &[],
-        text: None,
-        keep: ReportDetail::Metrics,
-    });
+    let job = Job { setup: &setup, options: &values, variant: "right", workload: &[], text: None, keep: ReportDetail::Metrics };
     Options {
         pre_vote: false,
         check_quorum: false,
@@ -85,42 +82,45 @@ pub(super) fn test_options(voters: impl IntoIterator<Item = Id>, learners: impl 
         initial_members: Configuration::new(voters.into_iter().map(node_of), learners.into_iter().map(node_of)),
         membership: Membership::SingleServer,
         mistake: MISTAKE.get(),
-        ..defaults.expect("the default options are valid")
+        ..options::options(&job).expect("the default options are valid")
     }
 }
 
 impl Cluster {
     pub(super) fn new(options: &Options, states: Vec<PersistentState>) -> Cluster {
         let disk = |state: &PersistentState| {
-            let entry = |(index, term): (Index, &Term)| {
-                Record::Entry(index, SharedContent::new(Entry { term: *term, payload: Payload::Noop }))
-            };
+            let entry = |(index, &term): (Index, &Term)| Record::Entry(index, noop_entry(term));
             let term_record = (state.term > 0).then(|| Record::Term(state.term, state.voted_for.map(node_of)));
             term_record.into_iter().chain((1..).zip(&state.log).map(entry)).collect()
         };
-        let bench = Bench::new(options, states.iter().map(disk).collect());
-        let nodes = states.len() as u64;
         Cluster {
-            bench,
-            nodes,
+            bench: Bench::new(options, states.iter().map(disk).collect()),
+            server_count: states.len() as u64,
             isolated_servers: BTreeSet::new(),
-            slow_servers: BTreeSet::new(),
+            held_servers: BTreeSet::new(),
             hung_disks: BTreeSet::new(),
             delivered_messages: Vec::new(),
             refused_votes: BTreeSet::new(),
         }
     }
 
+    /// Starts three empty servers and elects server 1.
+    pub(super) fn led_by_1(options: &Options) -> Cluster {
+        let mut cluster = Cluster::new(options, vec![PersistentState::default(); 3]);
+        cluster.campaign(1);
+        cluster.stabilize();
+        assert_eq!(cluster.leader(), Some(1));
+        cluster
+    }
+
     pub(super) fn ids(&self) -> impl Iterator<Item = Id> + use<> {
-        1..=self.nodes
+        1..=self.server_count
     }
 
     /// Fails if one of these servers is not in the cluster.
     pub(super) fn check_servers_exist(&self, ids: &[Id]) -> CaseResult<()> {
-        match ids.iter().find(|id| !(1..=self.nodes).contains(*id)) {
-            None => Ok(()),
-            Some(id) => Err(format!("server {id} does not exist")),
-        }
+        let missing = ids.iter().find(|id| !(1..=self.server_count).contains(*id));
+        missing.map_or(Ok(()), |id| Err(format!("server {id} does not exist")))
     }
 
     /// The servers that are up.
@@ -172,7 +172,7 @@ impl Cluster {
         let mut has_delivered = false;
         for sent in self.in_flight() {
             let (from, to) = (id_of(sent.from), id_of(sent.to));
-            if self.slow_servers.contains(&from) || self.slow_servers.contains(&to) || !matches(from, to, &sent.message) {
+            if self.held_servers.contains(&from) || self.held_servers.contains(&to) || !matches(from, to, &sent.message) {
                 continue;
             }
             has_delivered = true;
@@ -188,7 +188,6 @@ impl Cluster {
         self.deliver(|_, _, _| true);
     }
 
-    /// Records a message that is about to be delivered.
     fn record_delivery(&mut self, from: Id, to: Id, message: &Message) {
         assert!(self.delivered_messages.len() < MESSAGES_MAX, "livelock: the servers never stop sending messages");
         if let Message::Vote(Vote { term, is_granted: false, is_pre_vote: false, .. }) = message {
@@ -218,7 +217,6 @@ impl Cluster {
         self.inject(from, to, Message::Append(AppendReason::Heartbeat, append));
     }
 
-    /// Injects a response to AppendEntries.
     pub(super) fn send_append_response(&mut self, from: Id, to: Id, term: Term, result: AppendResult) {
         self.inject(from, to, Message::AppendResponse { term, result, round: 0, generation: 0, is_heartbeat: false });
     }
@@ -230,7 +228,7 @@ impl Cluster {
         fired
     }
 
-    /// Simulates an election timeout without contact from a leader, so that all servers are free to vote.
+    /// Expires every server's record of recent leader contact, so that all may grant votes.
     pub(super) fn forget_leaders(&mut self) {
         for id in self.ids() {
             self.fire_timer(id, Timer::LeaderSilence);
@@ -245,7 +243,7 @@ impl Cluster {
     /// Raises a server's term to `term` by injecting a rejected pre-vote that names no leader.
     pub(super) fn raise_term(&mut self, id: Id, term: Term) {
         if term > self.server(id).term {
-            let sender = if id == 1 { self.nodes.min(2) } else { 1 };
+            let sender = if id == 1 { self.server_count.min(2) } else { 1 };
             let refusal = Vote { term, generation: 0, is_granted: false, is_pre_vote: true, leader: None };
             self.inject(sender, id, Message::Vote(refusal));
         }
@@ -324,17 +322,14 @@ impl Cluster {
         servers.iter().map(|server| id_of(server.node)).collect()
     }
 
-    /// Counts the facts (events reported by servers) that satisfy `matches`.
     pub(super) fn count_facts(&self, matches: impl Fn(Id, &Fact) -> bool) -> usize {
         self.bench.facts().filter(|(node, fact)| matches(id_of(*node), fact)).count()
     }
 
     /// Checks the safety properties (Raft paper, figure 3). Ignores `MAJORITY_ON_DISK`, as injected votes are never persisted.
     pub(super) fn check_invariants(&self) -> CaseResult<()> {
-        match self.bench.violations().iter().find(|violation| violation.broken.property != MAJORITY_ON_DISK.name) {
-            None => Ok(()),
-            Some(violation) => Err(format!("invariant violated: {violation:?}")),
-        }
+        let violation = self.bench.violations().iter().find(|violation| violation.broken.property != MAJORITY_ON_DISK.name);
+        violation.map_or(Ok(()), |violation| Err(format!("invariant violated: {violation:?}")))
     }
 }
 

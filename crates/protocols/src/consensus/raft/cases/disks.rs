@@ -1,14 +1,11 @@
 //! Tests Raft with hung disks, which never complete a write: on the leader, on a follower, or on both.
 
-use super::cluster::{Cluster, Id, PersistentState, id_of, test_options};
+use super::cluster::{Cluster, Id, id_of, test_options};
 use crate::consensus::raft::message::{Message, Timer};
 
 /// Elects server 1 in a cluster of three, then hangs the disks of the servers in `hung`.
 fn cluster_led_by_1(hung: impl IntoIterator<Item = Id>) -> Cluster {
-    let mut cluster = Cluster::new(&test_options(1..=3, []), vec![PersistentState::default(); 3]);
-    cluster.campaign(1);
-    cluster.stabilize();
-    assert_eq!(cluster.leader(), Some(1));
+    let mut cluster = Cluster::led_by_1(&test_options(1..=3, []));
     cluster.hung_disks.extend(hung);
     cluster
 }
@@ -33,11 +30,8 @@ fn followers_commit_without_the_leaders_disk() {
     assert!(try_commit_write(&mut cluster) && try_commit_write(&mut cluster), "the two followers have both entries on disk");
     cluster.crash(1);
     cluster.restart(1);
-    assert_eq!(
-        cluster.server(1).log.last_index() + 2,
-        cluster.server(2).log.last_index(),
-        "the leader had neither entry on disk"
-    );
+    let last_index = |id| cluster.server(id).log.last_index();
+    assert_eq!(last_index(1) + 2, last_index(2), "the leader had neither entry on disk");
     cluster.forget_leaders();
     cluster.campaign(1);
     cluster.stabilize();
@@ -81,11 +75,8 @@ fn a_leader_stays_when_its_disk_is_slow_or_nobody_else_can_lead() {
     let mut no_successor = cluster_led_by_1([1, 2]);
     assert!(!try_commit_write(&mut no_successor));
     pass_election_timeouts(&mut no_successor, 30);
-    assert_eq!(
-        no_successor.leader(),
-        Some(1),
-        "no other server can win without the leader's vote, and the leader can still answer reads"
-    );
+    // The leader can still answer reads.
+    assert_eq!(no_successor.leader(), Some(1), "no other server can win without the leader's vote");
 }
 
 #[test]

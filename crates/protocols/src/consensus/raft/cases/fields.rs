@@ -33,7 +33,6 @@ impl<'a> Fields<'a> {
         keys.iter().filter_map(|key| self.get(key)).next_back()
     }
 
-    /// Looks up a required key.
     pub(super) fn require(&self, key: &str) -> CaseResult<&'a Value> {
         self.get(key).ok_or_else(|| format!("{} lacks the required field {key:?}", self.name))
     }
@@ -44,6 +43,10 @@ impl<'a> Fields<'a> {
 
     pub(super) fn number(&self, key: &str) -> CaseResult<Option<u64>> {
         self.number_aliased(&[key])
+    }
+
+    pub(super) fn require_number(&self, key: &str) -> CaseResult<u64> {
+        parse_number(&format!("{}.{key}", self.name), self.require(key)?)
     }
 
     pub(super) fn number_aliased(&self, keys: &[&str]) -> CaseResult<Option<u64>> {
@@ -75,12 +78,26 @@ impl<'a> Fields<'a> {
         self.get_aliased(keys).map(|value| parse_numbers(&format!("{}.{}", self.name, keys[0]), value)).transpose()
     }
 
+    /// Compares `actual` with the flag under `keys`, if there is one.
+    pub(super) fn check_flag(&self, keys: &[&str], actual: CaseResult<bool>) -> CaseResult<()> {
+        self.flag_aliased(keys)?.map_or(Ok(()), |expected| check_equal(keys[0], actual?, expected))
+    }
+
+    /// Compares `actual` with the number under `keys`, if there is one.
+    pub(super) fn check_number(&self, keys: &[&str], actual: CaseResult<u64>) -> CaseResult<()> {
+        self.number_aliased(keys)?.map_or(Ok(()), |expected| check_equal(keys[0], actual?, expected))
+    }
+
+    /// The entries of the object under `key`; none if the key is missing.
+    pub(super) fn entries_of(&self, key: &str) -> CaseResult<Vec<(&'a str, &'a Value)>> {
+        Ok(if self.get(key).is_some() { self.object(key)?.entries().collect() } else { Vec::new() })
+    }
+
     /// All keys with their values. This does not mark them as read.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&'a str, &'a Value)> {
         self.map.iter().map(|(key, value)| (key.as_str(), value))
     }
 
-    /// Marks a key as read.
     pub(super) fn mark_read(&self, key: &'a str) {
         self.keys_read.borrow_mut().insert(key);
     }

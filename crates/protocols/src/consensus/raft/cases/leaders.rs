@@ -1,6 +1,6 @@
 //! Tests leader hints: a server that is cut off from the leader learns from its peers who leads, until its next timeout.
 
-use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, node_set, test_options};
+use super::cluster::{Cluster, Id, id_of, node_of, node_set, test_options};
 use crate::consensus::raft::message::{Message, Vote};
 use crate::consensus::raft::options::Options;
 use quorate_engine::workload::AdminCommand;
@@ -8,10 +8,7 @@ use quorate_engine::workload::AdminCommand;
 /// Cuts the link between leader 1 and server 3, and lets server 3 campaign. Returns the leader to which server 3 then redirects
 /// clients. `others_hear_leader` is whether the other servers are still in contact with server 1.
 fn leader_known_to_3(pre_vote: bool, others_hear_leader: bool) -> Option<Id> {
-    let options = Options { pre_vote, check_quorum: true, ..test_options(1..=3, []) };
-    let mut cluster = Cluster::new(&options, vec![PersistentState::default(); 3]);
-    cluster.campaign(1);
-    cluster.stabilize();
+    let mut cluster = Cluster::led_by_1(&Options { pre_vote, check_quorum: true, ..test_options(1..=3, []) });
     if !others_hear_leader {
         cluster.forget_leaders();
     }
@@ -28,21 +25,16 @@ fn leader_known_to_3(pre_vote: bool, others_hear_leader: bool) -> Option<Id> {
 #[test]
 fn a_refused_vote_names_the_leader() {
     for pre_vote in [true, false] {
-        assert_eq!(leader_known_to_3(pre_vote, true), Some(1), "pre-vote {pre_vote}");
-        assert_eq!(
-            leader_known_to_3(pre_vote, false),
-            Some(3),
-            "pre-vote {pre_vote}: nobody hears from the leader, so 3 is elected"
-        );
+        // If nobody hears from the leader, server 3 is elected.
+        for (others_hear_leader, leader) in [(true, 1), (false, 3)] {
+            assert_eq!(leader_known_to_3(pre_vote, others_hear_leader), Some(leader), "pre-vote {pre_vote}");
+        }
     }
 }
 
 #[test]
 fn a_removed_server_forgets_a_leader_learned_from_delayed_messages() {
-    let options = Options { pre_vote: true, check_quorum: true, ..test_options(1..=3, []) };
-    let mut cluster = Cluster::new(&options, vec![PersistentState::default(); 3]);
-    cluster.campaign(1);
-    cluster.stabilize();
+    let mut cluster = Cluster::led_by_1(&Options { pre_vote: true, check_quorum: true, ..test_options(1..=3, []) });
     cluster.send_admin_command(1, AdminCommand::RemoveMembers(node_set(&[3])));
     cluster.stabilize();
     assert!(!cluster.server(3).is_member);
@@ -61,10 +53,7 @@ fn a_removed_server_forgets_a_leader_learned_from_delayed_messages() {
 
 #[test]
 fn a_server_that_lags_when_it_is_removed_learns_of_its_removal_at_once() {
-    let options = Options { pipeline_max: 1, ..test_options(1..=3, []) };
-    let mut cluster = Cluster::new(&options, vec![PersistentState::default(); 3]);
-    cluster.campaign(1);
-    cluster.stabilize();
+    let mut cluster = Cluster::led_by_1(&Options { pipeline_max: 1, ..test_options(1..=3, []) });
     // The command fills the pipeline to server 3, so the removal commits before the leader can send it there.
     cluster.propose(1);
     cluster.send_admin_command(1, AdminCommand::RemoveMembers(node_set(&[3])));

@@ -1,8 +1,8 @@
 //! Runs the JSON test cases that apply one stimulus, such as a vote request, to a Raft server and check the resulting state.
 
-use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, test_options};
+use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, noop_entry, test_options};
 use super::fields::{CaseResult, Fields, check_equal, parse_numbers};
-use crate::consensus::raft::log::{Entries, Entry, Index, Payload, Position, Term};
+use crate::consensus::raft::log::{Entries, Index, Position, Term};
 use crate::consensus::raft::message::{Append, AppendReason, AppendResult, Message, Timer};
 use quorate_engine::SharedContent;
 use serde_json::Value;
@@ -43,27 +43,21 @@ impl ServerUnderTest {
         setup.check_all_read()?;
         // A candidate or leader starts in the previous term and reaches its own through an election. A leader appends the entries
         // of its own term after that election.
-        let own_term_entries: Vec<Term> = match role {
-            "leader" => log.iter().copied().filter(|term| *term == target_term).collect(),
-            _ => Vec::new(),
-        };
+        let own_term_count = if role == "leader" { log.iter().filter(|term| **term == target_term).count() } else { 0 };
         let needs_election = role == "candidate" || role == "leader";
         if needs_election && target_term == 0 {
             return Err(format!("setup.term must be at least 1 for a {role}"));
         }
         let initial_term = if needs_election { target_term - 1 } else { target_term };
-        let initial_log = log[..log.len() - own_term_entries.len()].to_vec();
-        if initial_log.last().is_some_and(|last| *last > initial_term) {
-            return Err(format!(
-                "a log that ends in term {:?} is impossible for a {role} of term {target_term}",
-                initial_log.last()
-            ));
+        let initial_log = log[..log.len() - own_term_count].to_vec();
+        if let Some(last_term) = initial_log.last().filter(|last_term| **last_term > initial_term) {
+            return Err(format!("a log that ends in term {last_term} is impossible for a {role} of term {target_term}"));
         }
         let mut states = vec![PersistentState::default(); nodes as usize];
         states[me as usize - 1] =
             PersistentState { term: initial_term, voted_for: if needs_election { None } else { voted_for }, log: initial_log };
         let mut test = ServerUnderTest { cluster: Cluster::new(&options, states), me };
-        test.take_role(role, &own_term_entries, &voters)?;
+        test.take_role(role, own_term_count, &voters)?;
         if let Some(leader) = leader.filter(|leader| *leader > 0 && *leader != me) {
             test.cluster.heartbeat_from(leader, me, target_term, commit.unwrap_or(0));
         }
@@ -76,8 +70,8 @@ impl ServerUnderTest {
         Ok(test)
     }
 
-    /// Brings the server into its role. `own_term_entries` are the entries that it appends as the leader.
-    fn take_role(&mut self, role: &str, own_term_entries: &[Term], voters: &[Id]) -> CaseResult<()> {
+    /// Brings the server into its role. As the leader, it appends entries until it has `own_term_count` of its own term.
+    fn take_role(&mut self, role: &str, own_term_count: usize, voters: &[Id]) -> CaseResult<()> {
         let (cluster, me) = (&mut self.cluster, self.me);
         match role {
             "follower" => {}
@@ -90,7 +84,7 @@ impl ServerUnderTest {
                     }
                     let count_own_entries =
                         |cluster: &Cluster| cluster.log_terms(me).iter().filter(|term| **term == cluster.server(me).term).count();
-                    while count_own_entries(cluster) < own_term_entries.len() {
+                    while count_own_entries(cluster) < own_term_count {
                         cluster.propose(me);
                     }
                 }
@@ -123,18 +117,11 @@ impl ServerUnderTest {
         if let Some(role) = expected.get_aliased(&["role", "state"]) {
             check_equal("role", &Value::from(cluster.role(me)), role)?;
         }
-        let numbers: [(&[&str], u64); 5] = [
-            (&["term"], server.term),
-            (&["commit", "commit_index"], server.commit_index),
-            (&["last_index"], server.log.last_index()),
-            (&["leader", "lead"], server.leader.map_or(0, id_of)),
-            (&["voted_for", "vote"], server.voted_for.map_or(0, id_of)),
-        ];
-        for (keys, actual) in numbers {
-            if let Some(expected) = expected.number_aliased(keys)? {
-                check_equal(keys[0], actual, expected)?;
-            }
-        }
+        expected.check_number(&["term"], Ok(server.term))?;
+        expected.check_number(&["commit", "commit_index"], Ok(server.commit_index))?;
+        expected.check_number(&["last_index"], Ok(server.log.last_index()))?;
+        expected.check_number(&["leader", "lead"], Ok(server.leader.map_or(0, id_of)))?;
+        expected.check_number(&["voted_for", "vote"], Ok(server.voted_for.map_or(0, id_of)))?;
         let logs: [(&[&str], Vec<Term>); 2] =
             [(&["log_terms", "log"], cluster.log_terms(me)), (&["committed_log_terms"], cluster.committed_terms(me))];
         for (keys, actual) in logs {
@@ -156,29 +143,22 @@ pub(super) fn run_election_case(case: &Fields<'_>) -> CaseResult<()> {
         test.cluster.campaign(server);
         test.cluster.drop_all_messages();
     }
-    if stimulus.get("votes").is_some() {
-        let votes = stimulus.object("votes")?;
-        for (voter, granted) in votes.entries() {
-            votes.mark_read(voter);
-            let from =
-                voter.parse::<Id>().map_err(|_| format!("stimulus.votes has the key {voter:?}, which is not a server id"))?;
-            test.cluster.check_servers_exist(&[from])?;
-            let granted = granted.as_bool().ok_or_else(|| format!("the vote of {voter} must be a boolean, but is {granted}"))?;
-            test.cluster.send_vote(from, test.me, granted);
-        }
+    for (voter, granted) in stimulus.entries_of("votes")? {
+        let from = voter.parse::<Id>().map_err(|_| format!("stimulus.votes has the key {voter:?}, which is not a server id"))?;
+        test.cluster.check_servers_exist(&[from])?;
+        let granted = granted.as_bool().ok_or_else(|| format!("the vote of {voter} must be a boolean, but is {granted}"))?;
+        test.cluster.send_vote(from, test.me, granted);
     }
     stimulus.check_all_read()?;
     test.check_expectations(&case.object("expect")?)
 }
-
-const NO_VOTE_RESPONSE: &str = "the vote request got no response";
 
 /// A server receives a request for its vote.
 pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
     let request = stimulus.object("request_vote")?;
-    let from = request.number("from")?.ok_or("request_vote has no `from`")?;
+    let from = request.require_number("from")?;
     test.cluster.check_servers_exist(&[from])?;
     let field = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
     let last = Position {
@@ -197,15 +177,10 @@ pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
         _ => None,
     });
     let expect = case.object("expect")?;
-    if let Some(answered) = expect.flag("answered")? {
-        check_equal("answered", granted_vote.is_some(), answered)?;
-    }
-    if let Some(rejected) = expect.flag_aliased(&["rejected", "reject"])? {
-        check_equal("rejected", !granted_vote.ok_or(NO_VOTE_RESPONSE)?, rejected)?;
-    }
-    if let Some(granted) = expect.flag("granted")? {
-        check_equal("granted", granted_vote.ok_or(NO_VOTE_RESPONSE)?, granted)?;
-    }
+    let is_granted = || granted_vote.ok_or("the vote request got no response".to_string());
+    expect.check_flag(&["answered"], Ok(granted_vote.is_some()))?;
+    expect.check_flag(&["rejected", "reject"], is_granted().map(|is_granted| !is_granted))?;
+    expect.check_flag(&["granted"], is_granted())?;
     test.check_expectations(&expect)
 }
 
@@ -214,7 +189,7 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
     let request = stimulus.object("append_entries")?;
-    let from = request.number("from")?.ok_or("append_entries has no `from`")?;
+    let from = request.require_number("from")?;
     test.cluster.check_servers_exist(&[from])?;
     let field = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
     let previous = Position {
@@ -222,12 +197,8 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
         term: field(&["prev_term", "prev_log_term", "log_term"])?,
     };
     let (term, commit) = (field(&["term"])?, field(&["commit", "leader_commit", "commit_index"])?);
-    let entries: Vec<SharedContent<Entry>> = request
-        .numbers_aliased(&["entries", "entry_terms", "entries_terms"])?
-        .into_iter()
-        .flatten()
-        .map(|term| SharedContent::new(Entry { term, payload: Payload::Noop }))
-        .collect();
+    let entry_terms = request.numbers_aliased(&["entries", "entry_terms", "entries_terms"])?.unwrap_or_default();
+    let entries: Vec<_> = entry_terms.into_iter().map(noop_entry).collect();
     request.check_all_read()?;
     stimulus.check_all_read()?;
     let reason = if entries.is_empty() { AppendReason::Heartbeat } else { AppendReason::New };
@@ -244,12 +215,8 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     // A response from a different term is a rejection, even if the logs match.
     let success =
         || response_or_error().map(|(result, response_term)| response_term == term && matches!(result, AppendResult::Matches(_)));
-    if let Some(expected) = expect.flag("success")? {
-        check_equal("success", success()?, expected)?;
-    }
-    if let Some(rejected) = expect.flag_aliased(&["rejected", "reject"])? {
-        check_equal("rejected", !success()?, rejected)?;
-    }
+    expect.check_flag(&["success"], success())?;
+    expect.check_flag(&["rejected", "reject"], success().map(|success| !success))?;
     if let Some(expected) = expect.number_aliased(&["match_index", "matched"])? {
         check_equal("the result", response_or_error()?.0, AppendResult::Matches(expected))?;
     }
@@ -257,19 +224,15 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
         AppendResult::Conflicts { hint, .. } => Ok(hint),
         AppendResult::Matches(_) => Err("the append was not rejected".to_string()),
     };
-    if let Some(index) = expect.number_aliased(&["reject_hint", "hint_index"])? {
-        check_equal("reject_hint", hint()?.index, index)?;
-    }
-    if let Some(term) = expect.number_aliased(&["hint_term", "reject_term"])? {
-        check_equal("hint_term", hint()?.term, term)?;
-    }
+    expect.check_number(&["reject_hint", "hint_index"], hint().map(|hint| hint.index))?;
+    expect.check_number(&["hint_term", "reject_term"], hint().map(|hint| hint.term))?;
     test.check_expectations(&expect)
 }
 
 /// A new leader makes a follower's log equal to its own.
 pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     let setup = case.object("setup")?;
-    let nodes = setup.number("nodes")?.ok_or("setup has no `nodes`")?;
+    let nodes = setup.require_number("nodes")?;
     let server_or_default = |key: &str, default: Id| setup.number(key).map(|id| id.unwrap_or(default));
     let (leader, follower) = (server_or_default("leader", 1)?, server_or_default("follower", 2)?);
     let mut options = test_options(1..=nodes, []);
@@ -294,13 +257,12 @@ pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     // The other servers only vote, and receive no entries.
     cluster.isolated_servers = cluster.ids().filter(|id| *id != leader && *id != follower).collect();
     let stimulus = case.object("stimulus")?;
-    check_equal("stimulus.campaign", stimulus.number("campaign")?.ok_or("stimulus has no `campaign`")?, leader)?;
+    check_equal("stimulus.campaign", stimulus.require_number("campaign")?, leader)?;
     let proposal_count = stimulus.get("propose").map_or(0, |entries| entries.as_array().map_or(1, Vec::len));
-    let should_deliver_all = stimulus.flag("deliver_all")?.unwrap_or(true);
-    stimulus.check_all_read()?;
-    if !should_deliver_all {
+    if stimulus.flag("deliver_all")? == Some(false) {
         return Err("deliver_all: false is not supported".into());
     }
+    stimulus.check_all_read()?;
     cluster.campaign(leader);
     for (voter, granted) in votes {
         cluster.send_vote(voter, leader, granted);
@@ -313,10 +275,7 @@ pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     cluster.stabilize();
     cluster.check_invariants()?;
     let expect = case.object("expect")?;
-    if let Some(equal) = expect.flag("leader_and_follower_logs_equal")? {
-        let logs = [leader, follower].map(|id| cluster.server(id).log.clone());
-        check_equal("leader_and_follower_logs_equal", logs[0] == logs[1], equal)?;
-    }
+    expect.check_flag(&["leader_and_follower_logs_equal"], Ok(cluster.server(leader).log == cluster.server(follower).log))?;
     if let Some(log) = expect.numbers("log_terms")? {
         check_equal("the leader's log_terms", cluster.log_terms(leader), &log[..])?;
         check_equal("the follower's log_terms", cluster.log_terms(follower), &log[..])?;
@@ -335,8 +294,7 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
     }
     for key in ["append_response", "append_responses"] {
         let Some(responses) = stimulus.get(key) else { continue };
-        let response_list = responses.as_array().cloned().unwrap_or_else(|| vec![responses.clone()]);
-        for response in &response_list {
+        for response in responses.as_array().map_or(std::slice::from_ref(responses), Vec::as_slice) {
             inject_append_response(&mut test, &Fields::from_value(&format!("stimulus.{key}"), response)?)?;
         }
     }
@@ -349,9 +307,8 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
             None => continue,
             Some(Value::Object(acknowledgements)) => {
                 let accepts = acknowledgements.iter().filter(|(_, accepts)| accepts.as_bool() == Some(true));
-                accepts
-                    .map(|(id, _)| id.parse::<Id>().map_err(|_| format!("{key} has the invalid server id {id:?}")))
-                    .collect::<CaseResult<Vec<Id>>>()?
+                let parse_id = |id: &String| id.parse::<Id>().map_err(|_| format!("{key} has the invalid server id {id:?}"));
+                accepts.map(|(id, _)| parse_id(id)).collect::<CaseResult<Vec<Id>>>()?
             }
             Some(list) => parse_numbers(key, list)?,
         };
@@ -359,16 +316,14 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
     }
     stimulus.check_all_read()?;
     let expect = case.object("expect")?;
-    if let Some(committed) = expect.flag("committed")? {
-        let server = test.cluster.server(me);
-        check_equal("committed", server.commit_index == server.log.last_index(), committed)?;
-    }
+    let server = test.cluster.server(me);
+    expect.check_flag(&["committed"], Ok(server.commit_index == server.log.last_index()))?;
     test.check_expectations(&expect)
 }
 
 /// Delivers the response to an append that a case describes.
 fn inject_append_response(test: &mut ServerUnderTest, response: &Fields<'_>) -> CaseResult<()> {
-    let from = response.number("from")?.ok_or("append_response has no `from`")?;
+    let from = response.require_number("from")?;
     test.cluster.check_servers_exist(&[from])?;
     let term = response.number("term")?.unwrap_or(test.cluster.server(test.me).term);
     let index = response.number_aliased(&["match_index", "index", "matched"])?;

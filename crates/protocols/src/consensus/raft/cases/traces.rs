@@ -24,11 +24,18 @@ struct ScriptRun {
     lagging_follower: Option<Id>,
     /// The commit index of each server before the step.
     commits_before: BTreeMap<Id, Index>,
-    /// The heartbeats of this step, as (receiver, commit index sent, highest commit index allowed).
-    heartbeats: Vec<(Id, Index, Index)>,
+    /// The heartbeats of this step.
+    heartbeats: Vec<SentHeartbeat>,
     terms_before: BTreeMap<Id, Term>,
     snapshot_installs_before: usize,
     leader_before: Option<Id>,
+}
+
+struct SentHeartbeat {
+    to: Id,
+    commit: Index,
+    /// The highest commit index that the heartbeat may carry.
+    commit_max: Index,
 }
 
 /// Runs a script, and checks the expectations after each step and at the end.
@@ -45,10 +52,8 @@ pub(super) fn run_trace_case(case: &Fields<'_>) -> CaseResult<()> {
         ScriptRun::from_setup(&case.object("setup")?, clauses.concat().as_slice(), &format!("{source} {}", texts.join(" ")))?;
     for ((step, text), clauses) in steps.iter().zip(&texts).zip(clauses) {
         script.begin_step();
-        script
-            .run_clauses(&clauses)
-            .and_then(|()| script.check_expectations(step))
-            .map_err(|error| format!("step {text:?}: {error}"))?;
+        let result = script.run_clauses(&clauses).and_then(|()| script.check_expectations(step));
+        result.map_err(|error| format!("step {text:?}: {error}"))?;
         // Mark the key as read, so that `check_all_read` accepts it.
         step.text("note")?;
         step.check_all_read()?;
@@ -103,23 +108,13 @@ impl ScriptRun {
             number.map(|id| id as usize - 1).ok_or_else(|| format!("setup.{key} has the key {id:?}, which is not a server id"))
         };
         for key in ["logs", "log_terms"] {
-            if setup.get(key).is_none() {
-                continue;
-            }
-            let logs = setup.object(key)?;
-            for (id, terms) in logs.entries() {
-                logs.mark_read(id);
-                let terms = parse_numbers(&format!("setup.{key}.{id}"), terms)?;
-                states[state_index(key, id)?] =
-                    PersistentState { term: terms.last().copied().unwrap_or(0), voted_for: None, log: terms };
+            for (id, terms) in setup.entries_of(key)? {
+                let log = parse_numbers(&format!("setup.{key}.{id}"), terms)?;
+                states[state_index(key, id)?] = PersistentState { term: log.last().copied().unwrap_or(0), voted_for: None, log };
             }
         }
-        if setup.get("terms").is_some() {
-            let terms = setup.object("terms")?;
-            for (id, term) in terms.entries() {
-                terms.mark_read(id);
-                states[state_index("terms", id)?].term = parse_number("setup.terms", term)?;
-            }
+        for (id, term) in setup.entries_of("terms")? {
+            states[state_index("terms", id)?].term = parse_number("setup.terms", term)?;
         }
         if let Some(term) = setup.number("term")? {
             states.iter_mut().for_each(|state| state.term = state.term.max(term));
@@ -154,24 +149,12 @@ impl ScriptRun {
         self.heartbeats.clear();
     }
 
-    /// Runs the clauses of a step.
     fn run_clauses(&mut self, clauses: &[Clause]) -> CaseResult<()> {
         for (clause_index, clause) in clauses.iter().enumerate() {
             // Do not deliver messages yet if the next clause limits the servers that receive them.
-            let next = clauses.get(clause_index + 1);
-            let limits_delivery = |clause: &Clause| {
-                matches!(
-                    clause,
-                    Clause::InformOnly(_)
-                        | Clause::Transfer(_)
-                        | Clause::DropMessagesOf(_)
-                        | Clause::DeliverAmong(_)
-                        | Clause::DropAllMessages
-                )
-            };
-            let delivers_all = !next.is_some_and(limits_delivery) && !matches!(clause, Clause::DeliverAmong(_));
+            let is_next_limited = clauses.get(clause_index + 1).is_some_and(Clause::limits_delivery);
             self.run_clause(clause)?;
-            if delivers_all {
+            if !is_next_limited && !matches!(clause, Clause::DeliverAmong(_)) {
                 self.cluster.stabilize();
             }
         }
@@ -186,41 +169,52 @@ impl ScriptRun {
         check_equal("the leader after the election", self.cluster.leader(), Some(id))
     }
 
-    /// Returns the leader. If there is none, elects the first live voter other than `except`.
-    fn ensure_leader(&mut self, except: Option<Id>) -> CaseResult<Id> {
+    /// Returns the leader. If there is none, elects the first live voter.
+    fn ensure_leader(&mut self) -> CaseResult<Id> {
+        self.ensure_leader_avoiding(&[])
+    }
+
+    /// Like [`Self::ensure_leader`], but elects none of `avoided`.
+    fn ensure_leader_avoiding(&mut self, avoided: &[Id]) -> CaseResult<Id> {
         if let Some(leader) = self.cluster.leader() {
             return Ok(leader);
         }
         let any_id = self.cluster.live().next().ok_or("no server is up")?;
         let members = Cluster::server_ids(&self.cluster.server(any_id).configuration.voters);
-        let first = members.into_iter().find(|id| Some(*id) != except && self.cluster.live().any(|live| live == *id));
+        let first = members.into_iter().find(|id| !avoided.contains(id) && self.cluster.live().any(|live| live == *id));
         let first = first.ok_or("no live voter is available to elect")?;
         self.elect(first)?;
         Ok(first)
     }
 
+    /// Returns the server that a clause names, or else the leader.
+    fn named_or_leader(&mut self, id: Option<Id>) -> CaseResult<Id> {
+        id.map_or_else(|| self.ensure_leader(), Ok)
+    }
+
+    /// Prepares a server to campaign in `term`, if one is given.
+    fn prepare_campaign(&mut self, id: Id, term: Option<Term>) -> CaseResult<()> {
+        self.cluster.check_servers_exist(&[id])?;
+        let Some(term) = term else { return Ok(()) };
+        self.cluster.raise_term(id, term - 1);
+        check_equal("the term before the campaign", self.cluster.server(id).term, term - 1)
+    }
+
     /// Runs a clause. The variants of [`Clause`] say what each one does.
     fn run_clause(&mut self, clause: &Clause) -> CaseResult<()> {
         match clause {
-            Clause::Elect(id, term) | Clause::Campaign(id, term, _) => {
-                self.cluster.check_servers_exist(&[*id])?;
-                if let Some(term) = term {
-                    self.cluster.raise_term(*id, term - 1);
-                    check_equal("the term before the campaign", self.cluster.server(*id).term, term - 1)?;
-                }
-                match clause {
-                    Clause::Elect(..) => self.elect(*id)?,
-                    Clause::Campaign(_, _, voters_hear_leader) => {
-                        if !voters_hear_leader {
-                            self.cluster.forget_leaders();
-                        }
-                        self.cluster.campaign(*id);
-                    }
-                    _ => {}
-                }
+            Clause::Elect(id, term) => {
+                self.prepare_campaign(*id, *term)?;
+                self.elect(*id)?;
             }
+            Clause::Campaign(id, term) => {
+                self.prepare_campaign(*id, *term)?;
+                self.cluster.forget_leaders();
+                self.cluster.campaign(*id);
+            }
+            Clause::Challenge(id) => self.for_each_server(&[*id], Cluster::campaign)?,
             Clause::QuorumTimeout(id) => {
-                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
+                let leader = self.named_or_leader(*id)?;
                 // Run two quorum checks, because the first still counts earlier responses.
                 for _ in 0..2 {
                     self.cluster.drop_all_messages();
@@ -231,7 +225,7 @@ impl ScriptRun {
                 self.cluster.drop_all_messages();
             }
             Clause::QuorumResponds(id) => {
-                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
+                let leader = self.named_or_leader(*id)?;
                 for _ in 0..2 {
                     self.send_heartbeats(leader)?;
                     self.cluster.stabilize();
@@ -240,11 +234,11 @@ impl ScriptRun {
             }
             Clause::ForgetAllLeaders => self.cluster.forget_leaders(),
             Clause::Heartbeat(id) => {
-                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
+                let leader = self.named_or_leader(*id)?;
                 self.send_heartbeats(leader)?;
             }
             Clause::Propose(id, count) => {
-                let leader = id.map_or_else(|| self.ensure_leader(None), Ok)?;
+                let leader = self.named_or_leader(*id)?;
                 self.cluster.check_servers_exist(&[leader])?;
                 (0..*count).for_each(|_| self.cluster.propose(leader));
             }
@@ -253,13 +247,13 @@ impl ScriptRun {
             Clause::DropMessagesOf(ids) => self.deliver_except(ids)?,
             // The number is ambiguous: it names a server if it is the leader's id, and is a count otherwise.
             Clause::ProposeAtServerOrCount(number) => {
-                let leader = self.ensure_leader(None)?;
+                let leader = self.ensure_leader()?;
                 let count = if leader == *number { 1 } else { *number };
                 self.run_clause(&Clause::Propose(Some(leader), count))?;
             }
             Clause::CampaignStale(id) => {
                 self.run_clause(&Clause::ProposeWithout(1, vec![*id]))?;
-                self.run_clause(&Clause::Campaign(*id, None, false))?;
+                self.run_clause(&Clause::Campaign(*id, None))?;
             }
             Clause::ProposeWithout(count, ids) => {
                 self.run_clause(&Clause::Propose(None, *count))?;
@@ -269,77 +263,63 @@ impl ScriptRun {
                 self.cluster.check_servers_exist(ids)?;
                 self.cluster.deliver(|from, to, _| ids.contains(&from) && ids.contains(&to));
             }
-            Clause::ForgetLeader(ids) => self.for_each_server(ids, |cluster, id| {
-                cluster.fire_timer(id, Timer::LeaderSilence);
-            })?,
+            Clause::ForgetLeader(ids) => {
+                self.for_each_server(ids, |cluster, id| _ = cluster.fire_timer(id, Timer::LeaderSilence))?
+            }
             Clause::Unreachable(ids) => {
                 self.cluster.check_servers_exist(ids)?;
                 self.cluster.drop_messages(|_, to, _| ids.contains(&to));
             }
             Clause::Crash(ids) => self.for_each_server(ids, Cluster::crash)?,
             Clause::CrashLeader => {
-                let leader = self.ensure_leader(None)?;
+                let leader = self.ensure_leader()?;
                 self.cluster.crash(leader);
             }
             Clause::Restart(ids) => self.for_each_server(ids, Cluster::restart)?,
-            Clause::Isolate(ids) => self.for_each_server(ids, |cluster, id| {
-                cluster.isolated_servers.insert(id);
-            })?,
-            Clause::Slow(ids) => self.for_each_server(ids, |cluster, id| {
-                cluster.slow_servers.insert(id);
-            })?,
+            Clause::Isolate(ids) => self.for_each_server(ids, |cluster, id| _ = cluster.isolated_servers.insert(id))?,
+            Clause::Slow(ids) => self.for_each_server(ids, |cluster, id| _ = cluster.held_servers.insert(id))?,
             Clause::Heal(ids) => {
                 self.cluster.check_servers_exist(ids)?;
                 let is_healed = |id: &Id| ids.is_empty() || ids.contains(id);
                 self.cluster.isolated_servers.retain(|id| !is_healed(id));
-                self.cluster.slow_servers.retain(|id| !is_healed(id));
+                self.cluster.held_servers.retain(|id| !is_healed(id));
             }
             Clause::Add(ids) => self.send_admin_command(AdminCommand::AddMembers(node_set(ids)))?,
             Clause::AddLearners(ids) => self.send_admin_command(AdminCommand::AddLearners(node_set(ids)))?,
             Clause::Remove(ids) => self.send_admin_command(AdminCommand::RemoveMembers(node_set(ids)))?,
             Clause::RemoveLeader => {
-                let leader = self.ensure_leader(None)?;
+                let leader = self.ensure_leader()?;
                 self.send_admin_command(AdminCommand::RemoveMembers(node_set(&[leader])))?;
             }
             Clause::Replace(leaving, joining) => self.start_joint_configuration(leaving, joining)?,
             Clause::InformOnly(ids) => {
                 self.cluster.check_servers_exist(ids)?;
-                let leader = self.ensure_leader(None)?;
+                let leader = self.ensure_leader()?;
                 let informed: BTreeSet<Id> = ids.iter().copied().chain([leader]).collect();
                 self.cluster.deliver(|from, to, _| informed.contains(&from) && informed.contains(&to));
                 self.cluster.drop_all_messages();
-                let knows_configuration = |cluster: &Cluster, id: Id| {
-                    cluster.server(id).configuration_index == cluster.server(leader).configuration_index
-                };
+                let configuration_index = |id| self.cluster.server(id).configuration_index;
                 for id in self.cluster.live().filter(|id| *id != leader) {
-                    check_equal(
-                        &format!("whether server {id} knows the configuration"),
-                        knows_configuration(&self.cluster, id),
-                        ids.contains(&id),
-                    )?;
+                    let is_informed = configuration_index(id) == configuration_index(leader);
+                    check_equal(&format!("whether server {id} knows the configuration"), is_informed, ids.contains(&id))?;
                 }
             }
             Clause::Transfer(target) => {
                 self.cluster.check_servers_exist(&[*target])?;
-                let leader = self.ensure_leader(None)?;
+                let leader = self.ensure_leader()?;
                 self.send_admin_command(AdminCommand::TransferLeadership(node_of(*target)))?;
                 // Complete the transfer before the joint configuration commits, because the leader would then leave it
                 // automatically.
                 if self.cluster.server(leader).configuration.is_joint() {
-                    self.cluster.deliver(|from, receiver, _| {
-                        (from, receiver) == (leader, *target) || (from, receiver) == (*target, leader)
-                    });
-                    check_equal(
-                        "whether the old leader is still in the joint configuration",
-                        self.cluster.server(leader).configuration.is_joint(),
-                        true,
-                    )?;
+                    self.cluster.deliver(|from, to, _| (from, to) == (leader, *target) || (from, to) == (*target, leader));
+                    let is_joint = self.cluster.server(leader).configuration.is_joint();
+                    check_equal("whether the old leader is still in the joint configuration", is_joint, true)?;
                 }
                 self.cluster.stabilize();
             }
             Clause::LeaveJoint => {
                 self.cluster.stabilize();
-                let leader = self.ensure_leader(None)?;
+                let leader = self.ensure_leader()?;
                 check_equal("whether the configuration is joint", self.cluster.server(leader).configuration.is_joint(), false)?;
             }
             Clause::CompactPast(id) => self.compact_past(*id)?,
@@ -348,7 +328,6 @@ impl ScriptRun {
         Ok(())
     }
 
-    /// Applies `action` to each server in `ids`.
     fn for_each_server(&mut self, ids: &[Id], action: impl Fn(&mut Cluster, Id)) -> CaseResult<()> {
         self.cluster.check_servers_exist(ids)?;
         ids.iter().for_each(|id| action(&mut self.cluster, *id));
@@ -365,7 +344,7 @@ impl ScriptRun {
 
     /// Sends an operator's command to the leader.
     fn send_admin_command(&mut self, change: AdminCommand) -> CaseResult<()> {
-        let leader = self.ensure_leader(None)?;
+        let leader = self.ensure_leader()?;
         self.cluster.send_admin_command(leader, change);
         Ok(())
     }
@@ -374,7 +353,7 @@ impl ScriptRun {
     fn start_joint_configuration(&mut self, leaving: &[Id], joining: &[Id]) -> CaseResult<()> {
         self.cluster.check_servers_exist(leaving)?;
         self.cluster.check_servers_exist(joining)?;
-        let leader = self.ensure_leader(None)?;
+        let leader = self.ensure_leader()?;
         let voters = Cluster::server_ids(&self.cluster.server(leader).configuration.voters);
         let new_voters: Vec<Id> = voters.into_iter().filter(|id| !leaving.contains(id)).chain(joining.iter().copied()).collect();
         self.cluster.send_admin_command(leader, AdminCommand::SetMembers(node_set(&new_voters)));
@@ -399,7 +378,8 @@ impl ScriptRun {
                 && append.round == leadership.reads.round()
             {
                 let match_index = leadership.followers.get(sent.to).map_or(0, |follower| follower.match_index);
-                self.heartbeats.push((id_of(sent.to), append.commit, server.commit_index.min(match_index)));
+                let commit_max = server.commit_index.min(match_index);
+                self.heartbeats.push(SentHeartbeat { to: id_of(sent.to), commit: append.commit, commit_max });
             }
         }
         Ok(())
@@ -407,15 +387,15 @@ impl ScriptRun {
 
     /// Proposes commands until the leader's snapshot includes entries that a slow follower still needs.
     fn compact_past(&mut self, follower: Option<Id>) -> CaseResult<()> {
-        let leader = self.ensure_leader(None)?;
-        let named = follower.or(self.cluster.slow_servers.iter().chain(&self.cluster.isolated_servers).next().copied());
+        let leader = self.ensure_leader()?;
+        let named = follower.or(self.cluster.held_servers.iter().chain(&self.cluster.isolated_servers).next().copied());
         let slow_follower = named
             .or_else(|| self.cluster.live().filter(|id| *id != leader).last())
             .ok_or("compaction needs a live follower to lag behind, but there is none")?;
         self.cluster.check_servers_exist(&[slow_follower])?;
         self.lagging_follower = Some(slow_follower);
         let was_isolated = self.cluster.isolated_servers.contains(&slow_follower);
-        self.cluster.slow_servers.insert(slow_follower);
+        self.cluster.held_servers.insert(slow_follower);
         // Fill the follower's window of unacknowledged appends, then continue until the entries that it needs are compacted.
         for _ in 0..100 {
             self.cluster.propose(leader);
@@ -431,15 +411,11 @@ impl ScriptRun {
             return Err(format!("the leader compacted only up to index {base}, and server {slow_follower} has {last} entries"));
         }
         // Half of the messages arrive late, and the rest are lost.
-        self.cluster.slow_servers.remove(&slow_follower);
-        let mut remaining = self.in_flight_max / 2;
-        for sent in self.cluster.in_flight().into_iter().filter(|sent| sent.to == node_of(slow_follower)) {
-            if remaining == 0 {
-                self.cluster.drop_messages(|from, to, message| {
-                    (node_of(from), node_of(to)) == (sent.from, sent.to) && *message == sent.message
-                });
-            }
-            remaining = remaining.saturating_sub(1);
+        self.cluster.held_servers.remove(&slow_follower);
+        let to_follower = self.cluster.in_flight().into_iter().filter(|sent| sent.to == node_of(slow_follower));
+        for lost in to_follower.skip(self.in_flight_max / 2) {
+            self.cluster
+                .drop_messages(|from, to, message| (from, to) == (id_of(lost.from), slow_follower) && *message == lost.message);
         }
         self.cluster.stabilize();
         for _ in 0..2 {
@@ -452,7 +428,7 @@ impl ScriptRun {
     /// Commits an entry such that `follower` stores the entry but does not learn that it is committed.
     fn miss_commit(&mut self, follower: Id) -> CaseResult<()> {
         self.cluster.check_servers_exist(&[follower])?;
-        let leader = self.ensure_leader(Some(follower))?;
+        let leader = self.ensure_leader_avoiding(&[follower])?;
         // First, the follower learns everything that is committed so far.
         self.send_heartbeats(leader)?;
         self.cluster.stabilize();

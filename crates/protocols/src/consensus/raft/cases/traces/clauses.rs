@@ -3,14 +3,17 @@
 use crate::consensus::raft::cases::cluster::Id;
 use crate::consensus::raft::cases::fields::CaseResult;
 use crate::consensus::raft::log::Term;
+use Clause::*;
 
 /// An action of a script. Numbers name servers, unless the variant says otherwise.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Clause {
     /// The server starts an election, in the given term, if any, and must win.
     Elect(Id, Option<Term>),
-    /// The server starts an election, in the given term, if any. The flag is true if the voters still hear from a leader.
-    Campaign(Id, Option<Term>, bool),
+    /// The server starts an election, in the given term, if any. No voter hears from a leader.
+    Campaign(Id, Option<Term>),
+    /// The server starts an election while the voters still hear from a leader.
+    Challenge(Id),
     /// The leader's election timeout passes without any response.
     QuorumTimeout(Option<Id>),
     /// The leader's election timeout passes, and all followers respond.
@@ -23,10 +26,8 @@ pub(super) enum Clause {
     Propose(Option<Id>, u64),
     /// All messages are delivered until none are left.
     Stabilize,
-    /// These servers crash.
     Crash(Vec<Id>),
     CrashLeader,
-    /// These servers restart.
     Restart(Vec<Id>),
     /// Messages to and from these servers are lost from now on.
     Isolate(Vec<Id>),
@@ -70,6 +71,13 @@ pub(super) enum Clause {
     CampaignStale(Id),
 }
 
+impl Clause {
+    /// Whether the clause decides which of the messages in flight are delivered.
+    pub(super) fn limits_delivery(&self) -> bool {
+        matches!(self, InformOnly(_) | Transfer(_) | DropMessagesOf(_) | DeliverAmong(_) | DropAllMessages)
+    }
+}
+
 /// Filler words, which the parser skips.
 const IGNORED_WORDS: &[&str] = &[
     "also", "so", "the", "a", "an", "then", "and", "again", "now", "its", "server", "servers", "voters", "nodes", "once", "of",
@@ -84,118 +92,111 @@ type ClauseBuilder = fn(&[Vec<u64>]) -> Clause;
 /// Maps patterns to clauses; the first match wins. Patterns omit the ignored words, and ` / ` separates alternatives. `#` matches
 /// one number, `#+` one or more, `a|b` either word, and `?a|b` either word or nothing.
 const CLAUSES: &[(&str, ClauseBuilder)] = &[
-    ("elect # / # elected|leads / # becomes leader", |args| Clause::Elect(args[0][0], None)),
-    ("elect # term # / # elected term #", |args| Clause::Elect(args[0][0], Some(args[1][0]))),
-    ("# campaigns|campaign wins", |args| Clause::Elect(args[0][0], None)),
-    ("campaign # / # campaigns / # times out / # stands election", |args| Clause::Campaign(args[0][0], None, false)),
-    ("campaign # term # / # campaigns term #", |args| Clause::Campaign(args[0][0], Some(args[1][0]), false)),
-    ("campaign # after election timeout / # campaigns after election timeout", |args| Clause::Campaign(args[0][0], None, false)),
-    ("campaign # inside|within|before|during election timeout|timeouts", |args| Clause::Campaign(args[0][0], None, true)),
-    ("# campaigns inside|within|before|during election timeout|timeouts", |args| Clause::Campaign(args[0][0], None, true)),
-    ("campaign # inside|within|under|during lease", |args| Clause::Campaign(args[0][0], None, true)),
-    ("# campaigns inside|within|under|during lease", |args| Clause::Campaign(args[0][0], None, true)),
-    ("campaign # while others hear leader", |args| Clause::Campaign(args[0][0], None, true)),
-    ("campaign # while leader alive|active|live|up|well", |args| Clause::Campaign(args[0][0], None, true)),
-    ("# campaigns while leader alive|active|live|up|well", |args| Clause::Campaign(args[0][0], None, true)),
-    ("pre-campaign|precampaign # / # pre-campaigns|precampaigns", |args| Clause::Campaign(args[0][0], None, true)),
-    ("# asks|requests pre-votes|prevotes", |args| Clause::Campaign(args[0][0], None, true)),
-    ("# starts|begins pre-vote|prevote|pre-campaign", |args| Clause::Campaign(args[0][0], None, true)),
+    ("elect # / # elected|leads / # becomes leader", |args| Elect(args[0][0], None)),
+    ("elect # term # / # elected term #", |args| Elect(args[0][0], Some(args[1][0]))),
+    ("# campaigns|campaign wins", |args| Elect(args[0][0], None)),
+    ("campaign # / # campaigns / # times out / # stands election", |args| Campaign(args[0][0], None)),
+    ("campaign # term # / # campaigns term #", |args| Campaign(args[0][0], Some(args[1][0]))),
+    ("campaign # after election timeout / # campaigns after election timeout", |args| Campaign(args[0][0], None)),
+    ("campaign # inside|within|before|during election timeout|timeouts", |args| Challenge(args[0][0])),
+    ("# campaigns inside|within|before|during election timeout|timeouts", |args| Challenge(args[0][0])),
+    ("campaign # inside|within|under|during lease", |args| Challenge(args[0][0])),
+    ("# campaigns inside|within|under|during lease", |args| Challenge(args[0][0])),
+    ("campaign # while others hear leader", |args| Challenge(args[0][0])),
+    ("campaign # while leader alive|active|live|up|well", |args| Challenge(args[0][0])),
+    ("# campaigns while leader alive|active|live|up|well", |args| Challenge(args[0][0])),
+    ("pre-campaign|precampaign # / # pre-campaigns|precampaigns", |args| Challenge(args[0][0])),
+    ("# asks|requests pre-votes|prevotes", |args| Challenge(args[0][0])),
+    ("# starts|begins pre-vote|prevote|pre-campaign", |args| Challenge(args[0][0])),
     ("tick leader ?one election timeout no|without ?heartbeat|heartbeats response|responses|answer|answers", |_| {
-        Clause::QuorumTimeout(None)
+        QuorumTimeout(None)
     }),
     ("tick # ?one election timeout no|without ?heartbeat|heartbeats response|responses|answer|answers", |args| {
-        Clause::QuorumTimeout(Some(args[0][0]))
+        QuorumTimeout(Some(args[0][0]))
     }),
-    ("tick leader ?one election timeout heartbeat|heartbeats response|responses", |_| Clause::QuorumResponds(None)),
-    ("tick # ?one election timeout heartbeat|heartbeats response|responses", |args| Clause::QuorumResponds(Some(args[0][0]))),
-    ("tick # ?one election timeout while ?others|followers respond|answer", |args| Clause::QuorumResponds(Some(args[0][0]))),
-    ("tick leader ?one election timeout while ?others|followers respond|answer", |_| Clause::QuorumResponds(None)),
-    ("tick followers ?one election timeout / ?one election timeout passes|elapses", |_| Clause::ForgetAllLeaders),
-    ("?tick|leader heartbeat|heartbeats|tick-heartbeat", |_| Clause::Heartbeat(None)),
-    ("?tick heartbeat|tick-heartbeat # / # heartbeats|heartbeat", |args| Clause::Heartbeat(Some(args[0][0]))),
-    ("heartbeat round|roundtrip", |_| Clause::Heartbeat(None)),
-    ("?leader propose|proposes|commit|commits ?one|entry|command ?entry|command|proposal", |_| Clause::Propose(None, 1)),
-    ("?leader propose|proposes|commit|commits two entries|commands|proposals", |_| Clause::Propose(None, 2)),
-    ("?leader propose|proposes|commit|commits three entries|commands|proposals", |_| Clause::Propose(None, 3)),
-    ("?leader propose|proposes|commit|commits # entries|commands|proposals", |args| Clause::Propose(None, args[0][0])),
-    ("propose #", |args| Clause::ProposeAtServerOrCount(args[0][0])),
-    ("?leader propose|proposes # more ?entries|commands|proposals", |args| Clause::Propose(None, args[0][0])),
-    ("propose one|another more|entry ?entry", |_| Clause::Propose(None, 1)),
-    ("campaign # stale|short|shorter|outdated|old log", |args| Clause::CampaignStale(args[0][0])),
-    ("# campaigns stale|short|shorter|outdated|old log", |args| Clause::CampaignStale(args[0][0])),
-    ("campaign # while # leads|leader / # campaigns while # leads|leader", |args| Clause::Campaign(args[0][0], None, true)),
-    ("mark|set|put # ?as ?unreachable|probe|probing|probes ?probe|probing ?state", |args| Clause::Unreachable(args[0].clone())),
-    ("# goes|moves|falls|put ?back probe|probing ?state", |args| Clause::Unreachable(args[0].clone())),
+    ("tick leader ?one election timeout heartbeat|heartbeats response|responses", |_| QuorumResponds(None)),
+    ("tick # ?one election timeout heartbeat|heartbeats response|responses", |args| QuorumResponds(Some(args[0][0]))),
+    ("tick # ?one election timeout while ?others|followers respond|answer", |args| QuorumResponds(Some(args[0][0]))),
+    ("tick leader ?one election timeout while ?others|followers respond|answer", |_| QuorumResponds(None)),
+    ("tick followers ?one election timeout / ?one election timeout passes|elapses", |_| ForgetAllLeaders),
+    ("?tick|leader heartbeat|heartbeats|tick-heartbeat", |_| Heartbeat(None)),
+    ("?tick heartbeat|tick-heartbeat # / # heartbeats|heartbeat", |args| Heartbeat(Some(args[0][0]))),
+    ("heartbeat round|roundtrip", |_| Heartbeat(None)),
+    ("?leader propose|proposes|commit|commits ?one|entry|command ?entry|command|proposal", |_| Propose(None, 1)),
+    ("?leader propose|proposes|commit|commits two entries|commands|proposals", |_| Propose(None, 2)),
+    ("?leader propose|proposes|commit|commits three entries|commands|proposals", |_| Propose(None, 3)),
+    ("?leader propose|proposes|commit|commits # entries|commands|proposals", |args| Propose(None, args[0][0])),
+    ("propose #", |args| ProposeAtServerOrCount(args[0][0])),
+    ("?leader propose|proposes # more ?entries|commands|proposals", |args| Propose(None, args[0][0])),
+    ("propose one|another more|entry ?entry", |_| Propose(None, 1)),
+    ("campaign # stale|short|shorter|outdated|old log", |args| CampaignStale(args[0][0])),
+    ("# campaigns stale|short|shorter|outdated|old log", |args| CampaignStale(args[0][0])),
+    ("campaign # while # leads|leader / # campaigns while # leads|leader", |args| Challenge(args[0][0])),
+    ("mark|set|put # ?as ?unreachable|probe|probing|probes ?probe|probing ?state", |args| Unreachable(args[0].clone())),
+    ("# goes|moves|falls|put ?back probe|probing ?state", |args| Unreachable(args[0].clone())),
     ("leader compacts ?whole|entire|everything|all|log ?log ?up ?last|latest|commit|committed|applied ?index", |_| {
-        Clause::CompactPast(None)
+        CompactPast(None)
     }),
-    ("# proposes|commits ?one|entry|command ?entry|command|proposal", |args| Clause::Propose(Some(args[0][0]), 1)),
-    ("# proposes|commits two entries|commands|proposals", |args| Clause::Propose(Some(args[0][0]), 2)),
-    ("# proposes|commits three entries|commands|proposals", |args| Clause::Propose(Some(args[0][0]), 3)),
-    ("# proposes|commits # entries|commands|proposals", |args| Clause::Propose(Some(args[0][0]), args[1][0])),
-    ("?leader propose|proposes|commit|commits ?one ?entry|command without #+", |args| Clause::ProposeWithout(1, args[0].clone())),
-    ("?leader propose|proposes|commit|commits # entries|commands without #+", |args| {
-        Clause::ProposeWithout(args[0][0], args[1].clone())
-    }),
-    ("# falls|fell|lags|lagging|stale|behind ?behind|log ?log", |args| Clause::ProposeWithout(1, args[0].clone())),
-    ("stabilize|stabilise ?all|everything / deliver all|everything ?messages", |_| Clause::Stabilize),
-    ("applied|committed|settle|settles", |_| Clause::Stabilize),
-    ("stabilize|stabilise #+ ?only", |args| Clause::DeliverAmong(args[0].clone())),
-    ("drop|lose all|everything ?messages", |_| Clause::DropAllMessages),
-    ("drop|lose ?all ?messages|appends|append ?messages #+ / messages #+ dropped|lost", |args| {
-        Clause::DropMessagesOf(args[0].clone())
-    }),
-    ("#+ misses|miss it|them|entry|entries|this|everything", |args| Clause::DropMessagesOf(args[0].clone())),
-    ("#+ dies|die|crashes|crash|down|stops|stop|fails|fail|dead / crash|stop|kill #+", |args| Clause::Crash(args[0].clone())),
-    ("leader dies|crashes|stops|fails", |_| Clause::CrashLeader),
-    ("#+ restarts|restart|recovers|recover / restart #+ / # comes back|up", |args| Clause::Restart(args[0].clone())),
-    ("isolate|partition|disconnect #+ ?away|off", |args| Clause::Isolate(args[0].clone())),
-    ("#+ isolated|partitioned|disconnected|cut ?away|off", |args| Clause::Isolate(args[0].clone())),
-    ("?partition heal|heals|healed", |_| Clause::Heal(Vec::new())),
-    ("reconnect|heal #+ / #+ returns|return|reconnects|reconnect|rejoins|rejoin|heals", |args| Clause::Heal(args[0].clone())),
-    ("#+ ?becomes slow", |args| Clause::Slow(args[0].clone())),
-    ("#+ forgets|forget ?leader / forget leader #+", |args| Clause::ForgetLeader(args[0].clone())),
-    ("?leader report|reports #+ ?as unreachable / # ?reported ?as unreachable", |args| Clause::Unreachable(args[0].clone())),
-    ("promote ?learner|learners #+", |args| Clause::Add(args[0].clone())),
-    ("# promotes ?learner|learners #+", |args| Clause::Add(args[1].clone())),
-    ("# promoted", |args| Clause::Add(args[0].clone())),
+    ("# proposes|commits ?one|entry|command ?entry|command|proposal", |args| Propose(Some(args[0][0]), 1)),
+    ("# proposes|commits two entries|commands|proposals", |args| Propose(Some(args[0][0]), 2)),
+    ("# proposes|commits three entries|commands|proposals", |args| Propose(Some(args[0][0]), 3)),
+    ("# proposes|commits # entries|commands|proposals", |args| Propose(Some(args[0][0]), args[1][0])),
+    ("?leader propose|proposes|commit|commits ?one ?entry|command without #+", |args| ProposeWithout(1, args[0].clone())),
+    ("?leader propose|proposes|commit|commits # entries|commands without #+", |args| ProposeWithout(args[0][0], args[1].clone())),
+    ("# falls|fell|lags|lagging|stale|behind ?behind|log ?log", |args| ProposeWithout(1, args[0].clone())),
+    ("stabilize|stabilise ?all|everything / deliver all|everything ?messages", |_| Stabilize),
+    ("applied|committed|settle|settles", |_| Stabilize),
+    ("stabilize|stabilise #+ ?only", |args| DeliverAmong(args[0].clone())),
+    ("drop|lose all|everything ?messages", |_| DropAllMessages),
+    ("drop|lose ?all ?messages|appends|append ?messages #+ / messages #+ dropped|lost", |args| DropMessagesOf(args[0].clone())),
+    ("#+ misses|miss it|them|entry|entries|this|everything", |args| DropMessagesOf(args[0].clone())),
+    ("#+ dies|die|crashes|crash|down|stops|stop|fails|fail|dead / crash|stop|kill #+", |args| Crash(args[0].clone())),
+    ("leader dies|crashes|stops|fails", |_| CrashLeader),
+    ("#+ restarts|restart|recovers|recover / restart #+ / # comes back|up", |args| Restart(args[0].clone())),
+    ("isolate|partition|disconnect #+ ?away|off", |args| Isolate(args[0].clone())),
+    ("#+ isolated|partitioned|disconnected|cut ?away|off", |args| Isolate(args[0].clone())),
+    ("?partition heal|heals|healed", |_| Heal(Vec::new())),
+    ("reconnect|heal #+ / #+ returns|return|reconnects|reconnect|rejoins|rejoin|heals", |args| Heal(args[0].clone())),
+    ("#+ ?becomes slow", |args| Slow(args[0].clone())),
+    ("#+ forgets|forget ?leader / forget leader #+", |args| ForgetLeader(args[0].clone())),
+    ("?leader report|reports #+ ?as unreachable / # ?reported ?as unreachable", |args| Unreachable(args[0].clone())),
+    ("promote ?learner|learners #+", |args| Add(args[0].clone())),
+    ("# promotes ?learner|learners #+", |args| Add(args[1].clone())),
+    ("# promoted", |args| Add(args[0].clone())),
     ("?leader add|adds #+ ?as ?voter ?in ?one|single|simple|implicit|explicit|auto ?joint ?change ?implicit|auto", |args| {
-        Clause::Add(args[0].clone())
+        Add(args[0].clone())
     }),
-    ("# adds #+ ?as ?voter ?one|single|simple|implicit|explicit|auto ?joint ?change", |args| Clause::Add(args[1].clone())),
+    ("# adds #+ ?as ?voter ?one|single|simple|implicit|explicit|auto ?joint ?change", |args| Add(args[1].clone())),
     (
         "?propose ?implicit|explicit|auto|one|simple|single ?joint ?conf change|confchange adding #+ ?implicit|implicitly|auto|automatically",
-        |args| Clause::Add(args[0].clone()),
+        |args| Add(args[0].clone()),
     ),
-    ("?leader add|adds learner|learners #+ / ?leader add|adds #+ as learner|learners", |args| {
-        Clause::AddLearners(args[0].clone())
-    }),
-    ("demote|demotes #+ ?learner", |args| Clause::AddLearners(args[0].clone())),
-    ("?leader remove|removes #+", |args| Clause::Remove(args[0].clone())),
-    ("# removes #+", |args| Clause::Remove(args[1].clone())),
-    ("# removes itself", |args| Clause::Remove(args[0].clone())),
-    ("leader removes itself / remove leader", |_| Clause::RemoveLeader),
+    ("?leader add|adds learner|learners #+ / ?leader add|adds #+ as learner|learners", |args| AddLearners(args[0].clone())),
+    ("demote|demotes #+ ?learner", |args| AddLearners(args[0].clone())),
+    ("?leader remove|removes #+", |args| Remove(args[0].clone())),
+    ("# removes #+", |args| Remove(args[1].clone())),
+    ("# removes itself", |args| Remove(args[0].clone())),
+    ("leader removes itself / remove leader", |_| RemoveLeader),
     ("?implicit|explicit|auto ?joint change|confchange removing ?leader #+ adding #+", |args| {
-        Clause::Replace(args[0].clone(), args[1].clone())
+        Replace(args[0].clone(), args[1].clone())
     }),
     ("?implicit|explicit|auto ?joint change|confchange adding #+ removing ?leader #+", |args| {
-        Clause::Replace(args[1].clone(), args[0].clone())
+        Replace(args[1].clone(), args[0].clone())
     }),
-    ("replace # #", |args| Clause::Replace(args[0].clone(), args[1].clone())),
-    ("?implicit|explicit|auto ?joint change|confchange removing ?leader #+", |args| Clause::Remove(args[0].clone())),
-    ("only #+ knows|know|hears|hear|learns|learn ?it|so", |args| Clause::InformOnly(args[0].clone())),
-    ("transfer|transfers ?leadership|leader #", |args| Clause::Transfer(args[0][0])),
-    ("transfer ?leadership|leader # # / # transfers ?leadership #", |args| Clause::Transfer(args[1][0])),
-    ("?leader leave|leaves|left joint ?configuration|config|state ?automatically|auto|implicitly", |_| Clause::LeaveJoint),
-    ("auto|implicit|automatic leave", |_| Clause::LeaveJoint),
-    ("leader|leaders compacts|compact ?below|past|beyond ?next ?index ?slow|lagging ?follower", |_| Clause::CompactPast(None)),
-    ("# compacts|compact ?log ?below|past|beyond ?next ?index slow|lagging follower", |_| Clause::CompactPast(None)),
-    ("leader compacts ?log ?below|past|beyond ?next ?index #", |args| Clause::CompactPast(Some(args[0][0]))),
-    ("# missed|misses message|messages carried|carrying|carries commit ?index", |args| Clause::MissedCommit(args[0][0])),
-    ("# missed|misses commit ?index", |args| Clause::MissedCommit(args[0][0])),
+    ("replace # #", |args| Replace(args[0].clone(), args[1].clone())),
+    ("?implicit|explicit|auto ?joint change|confchange removing ?leader #+", |args| Remove(args[0].clone())),
+    ("only #+ knows|know|hears|hear|learns|learn ?it|so", |args| InformOnly(args[0].clone())),
+    ("transfer|transfers ?leadership|leader #", |args| Transfer(args[0][0])),
+    ("transfer ?leadership|leader # # / # transfers ?leadership #", |args| Transfer(args[1][0])),
+    ("?leader leave|leaves|left joint ?configuration|config|state ?automatically|auto|implicitly", |_| LeaveJoint),
+    ("auto|implicit|automatic leave", |_| LeaveJoint),
+    ("leader|leaders compacts|compact ?below|past|beyond ?next ?index ?slow|lagging ?follower", |_| CompactPast(None)),
+    ("# compacts|compact ?log ?below|past|beyond ?next ?index slow|lagging follower", |_| CompactPast(None)),
+    ("leader compacts ?log ?below|past|beyond ?next ?index #", |args| CompactPast(Some(args[0][0]))),
+    ("# missed|misses message|messages carried|carrying|carries commit ?index", |args| MissedCommit(args[0][0])),
+    ("# missed|misses commit ?index", |args| MissedCommit(args[0][0])),
 ];
 
-/// Parses the clauses of a step.
 pub(super) fn parse_clauses(text: &str) -> CaseResult<Vec<Clause>> {
     let mut clauses = Vec::new();
     for part in text.to_lowercase().split(';').map(str::trim).filter(|part| !part.is_empty()) {
@@ -233,7 +234,6 @@ fn strip_server_prefix(word: &str) -> &str {
     word.strip_prefix('n').filter(|number| number.parse::<u64>().is_ok()).unwrap_or(word)
 }
 
-/// Parses a single clause using [`CLAUSES`].
 fn parse_clause(part: &str) -> Option<Clause> {
     let words = significant_words(part);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -271,15 +271,15 @@ fn match_pattern(pattern: &[&str], words: &[&str]) -> Option<Vec<Vec<u64>>> {
 #[test]
 fn parses_many_wordings_and_rejects_unknown_ones() {
     let parse = |text| parse_clauses(text).unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(parse("campaign 1 in term 8; stabilize"), [Clause::Campaign(1, Some(8), false), Clause::Stabilize]);
-    assert_eq!(parse("Node 2 campaigns; follower 3 crashes"), [Clause::Campaign(2, None, false), Clause::Crash(vec![3])]);
-    assert_eq!(parse("add nodes 2 and 3 in one joint change"), [Clause::Add(vec![2, 3])]);
-    assert_eq!(parse("3 is isolated, then the leader proposes 2 entries"), [Clause::Isolate(vec![3]), Clause::Propose(None, 2)]);
-    assert_eq!(parse("add learner 4 and promote 4"), [Clause::AddLearners(vec![4]), Clause::Add(vec![4])]);
-    assert_eq!(parse("tick the leader one election timeout with heartbeat responses"), [Clause::QuorumResponds(None)]);
-    assert_eq!(parse("tick leader one election timeout with no heartbeat response"), [Clause::QuorumTimeout(None)]);
-    assert_eq!(parse("implicit joint change adding 2 and 3"), [Clause::Add(vec![2, 3])]);
-    assert_eq!(parse("propose 3 more, drop to 3"), [Clause::Propose(None, 3), Clause::DropMessagesOf(vec![3])]);
+    assert_eq!(parse("campaign 1 in term 8; stabilize"), [Campaign(1, Some(8)), Stabilize]);
+    assert_eq!(parse("Node 2 campaigns; follower 3 crashes"), [Campaign(2, None), Crash(vec![3])]);
+    assert_eq!(parse("add nodes 2 and 3 in one joint change"), [Add(vec![2, 3])]);
+    assert_eq!(parse("3 is isolated, then the leader proposes 2 entries"), [Isolate(vec![3]), Propose(None, 2)]);
+    assert_eq!(parse("add learner 4 and promote 4"), [AddLearners(vec![4]), Add(vec![4])]);
+    assert_eq!(parse("tick the leader one election timeout with heartbeat responses"), [QuorumResponds(None)]);
+    assert_eq!(parse("tick leader one election timeout with no heartbeat response"), [QuorumTimeout(None)]);
+    assert_eq!(parse("implicit joint change adding 2 and 3"), [Add(vec![2, 3])]);
+    assert_eq!(parse("propose 3 more, drop to 3"), [Propose(None, 3), DropMessagesOf(vec![3])]);
     for unknown in ["campaign 1 on a Tuesday", "elect", "isolate", "propose 3 cakes", "campaign one", "3"] {
         assert!(parse_clauses(unknown).is_err(), "{unknown} was parsed as {:?}", parse_clauses(unknown));
     }

@@ -1,6 +1,6 @@
 //! Evaluates the `expect` objects of Raft interaction tests against the state of the cluster.
 
-use super::ScriptRun;
+use super::{ScriptRun, SentHeartbeat};
 use crate::consensus::raft::cases::cluster::{Cluster, Id};
 use crate::consensus::raft::cases::fields::{CaseResult, Fields, check_equal, parse_number, parse_numbers};
 use crate::consensus::raft::log::{Index, Term};
@@ -26,9 +26,7 @@ impl ScriptRun {
         }
         let expect = step.object("expect")?;
         let subject = expect.number("node")?;
-        if let Some(node) = subject {
-            self.cluster.check_servers_exist(&[node])?;
-        }
+        self.cluster.check_servers_exist(subject.as_slice())?;
         for (key, value) in expect.entries().filter(|(key, _)| !["node", "note"].contains(key)) {
             expect.mark_read(key);
             // A key may name another server, such as "node 3 role".
@@ -42,12 +40,10 @@ impl ScriptRun {
                 None => (subject, words.join("_")),
             };
             self.cluster.check_servers_exist(server_id.as_slice())?;
-            let result = self.check_expectation(&self.cluster, server_id, &name, value);
-            let result = if TRUE_AFTER_HEARTBEAT.contains(&name.as_str()) {
-                result.or_else(|_| self.check_expectation(&self.after_heartbeat(), server_id, &name, value))
-            } else {
-                result
-            };
+            let mut result = self.check_expectation(&self.cluster, server_id, &name, value);
+            if result.is_err() && TRUE_AFTER_HEARTBEAT.contains(&name.as_str()) {
+                result = self.check_expectation(&self.after_heartbeat(), server_id, &name, value);
+            }
             result.map_err(|error| format!("expect {key:?}: {error}"))?;
         }
         expect.text("note")?;
@@ -67,33 +63,26 @@ impl ScriptRun {
 
     /// Checks the expectation `name` on server `subject`, or on all live, connected servers if `subject` is `None`.
     fn check_expectation(&self, cluster: &Cluster, subject: Option<Id>, name: &str, value: &Value) -> CaseResult<()> {
-        let ids: Vec<Id> = subject.map_or_else(
-            || cluster.live().filter(|id| !cluster.isolated_servers.contains(id)).collect(),
-            |subject| vec![subject],
-        );
+        let connected = || cluster.live().filter(|id| !cluster.isolated_servers.contains(id)).collect();
+        let ids: Vec<Id> = subject.map_or_else(connected, |subject| vec![subject]);
+        let is_subject = |id: Id| subject.is_none_or(|subject| subject == id);
         let server_or_leader =
             || subject.or(cluster.leader()).ok_or_else(|| format!("{name} needs a `node` if there is no leader"));
-        let progress = |cluster: &Cluster| -> CaseResult<Option<&'static str>> {
-            Ok(cluster.replication_state(cluster.leader().ok_or("there is no leader")?, subject.ok_or("`node` is missing")?))
-        };
+        let configuration = || server_or_leader().map(|id| &cluster.server(id).configuration);
+        let (named_server, leader) = (subject.ok_or("`node` is missing"), cluster.leader().ok_or("there is no leader"));
+        let progress = || -> CaseResult<_> { Ok(cluster.replication_state(leader?, named_server?)) };
         let expected_ids = || parse_numbers(name, value).map(BTreeSet::from_iter);
         let flag = || value.as_bool().ok_or_else(|| format!("expected true or false, got {value}"));
-        let count_granted_votes = || {
-            let votes = cluster.delivered_messages.iter().filter(|(from, _, message)| {
-                subject.is_none_or(|subject| subject == *from) && matches!(message, Message::Vote(Vote { is_granted: true, .. }))
-            });
-            votes.count()
-        };
+        let is_granted_vote = |message: &Message| matches!(message, Message::Vote(Vote { is_granted: true, .. }));
+        let has_granted_vote =
+            cluster.delivered_messages.iter().any(|(from, _, message)| is_subject(*from) && is_granted_vote(message));
         match name {
-            "replicating" => check_equal(name, progress(cluster)? == Some("replicate"), flag()?),
+            "replicating" => check_equal(name, progress()? == Some("replicate"), flag()?),
             "progress" | "replication_state" | "follower_state" | "state" if is_replication_state(value) => {
                 let expected = value.as_str().unwrap_or_default().to_lowercase();
-                check_equal(name, progress(cluster)?, Some(expected.trim_start_matches("state")))
+                check_equal(name, progress()?, Some(expected.trim_start_matches("state")))
             }
-            "outgoing" | "voters_outgoing" => {
-                let configuration = &cluster.server(server_or_leader()?).configuration;
-                check_equal(name, Cluster::server_ids(&configuration.outgoing), expected_ids()?)
-            }
+            "outgoing" | "voters_outgoing" => check_equal(name, Cluster::server_ids(&configuration()?.outgoing), expected_ids()?),
             "leader_unchanged" => check_equal(name, cluster.leader() == self.leader_before, flag()?),
             "no_leader" => check_equal(name, cluster.leader().is_none(), flag()?),
             "role" | "state" => check_equal(name, Value::from(cluster.role(server_or_leader()?)), value.clone()),
@@ -137,55 +126,42 @@ impl ScriptRun {
                 let committed = cluster.live().map(|id| cluster.server(id).commit_index).max().unwrap_or(0);
                 check_equal("whether the configuration is committed", server.configuration_index <= committed, true)
             }
-            "learners" => {
-                let configuration = &cluster.server(server_or_leader()?).configuration;
-                check_equal(name, Cluster::server_ids(&configuration.learners), expected_ids()?)
-            }
+            "learners" => check_equal(name, Cluster::server_ids(&configuration()?.learners), expected_ids()?),
             "left_joint" | "auto_left_joint" | "leaves_joint" | "joint_left" => {
-                check_equal(name, !cluster.server(server_or_leader()?).configuration.is_joint(), flag()?)
+                check_equal(name, !configuration()?.is_joint(), flag()?)
             }
-            "joint" | "in_joint" => check_equal(name, cluster.server(server_or_leader()?).configuration.is_joint(), flag()?),
+            "joint" | "in_joint" => check_equal(name, configuration()?.is_joint(), flag()?),
             "grants_vote" | "vote_granted" | "votes_granted" | "pre_votes_granted" | "pre_vote_granted" | "granted" => {
-                check_equal(name, count_granted_votes() > 0, flag()?)
+                check_equal(name, has_granted_vote, flag()?)
             }
             // Votes were requested, and none was granted. Voters that hear from a leader need not answer (thesis §4.2.3).
             "votes_rejected" | "vote_rejected" | "pre_votes_rejected" | "prevotes_rejected" | "prevote_rejected"
             | "pre_vote_rejected" => {
                 let is_vote_request = |message: &Message| matches!(message, Message::RequestVote { .. });
-                let request_count = cluster
-                    .delivered_messages
-                    .iter()
-                    .filter(|(_, to, message)| subject.is_none_or(|subject| subject == *to) && is_vote_request(message))
-                    .count();
-                if request_count == 0 {
+                if !cluster.delivered_messages.iter().any(|(_, to, message)| is_subject(*to) && is_vote_request(message)) {
                     return Err("no vote request was delivered".into());
                 }
-                check_equal(name, count_granted_votes() == 0, flag()?)
+                check_equal(name, !has_granted_vote, flag()?)
             }
             "commit_caught_up_by_heartbeat_response" | "commit_caught_up" | "commit_caught_up_by_heartbeat" => {
-                let (follower, leader) = (subject.ok_or("`node` is missing")?, cluster.leader().ok_or("there is no leader")?);
-                let (commit, leader_commit) = (cluster.server(follower).commit_index, cluster.server(leader).commit_index);
-                check_equal(
-                    "whether the follower lagged and has caught up",
-                    self.commits_before[&follower] < leader_commit && commit == leader_commit,
-                    flag()?,
-                )?;
-                check_equal("whether the follower got a heartbeat", self.heartbeats.iter().any(|(to, ..)| *to == follower), true)
+                let follower = named_server?;
+                let (commit, leader_commit) = (cluster.server(follower).commit_index, cluster.server(leader?).commit_index);
+                let has_caught_up = self.commits_before[&follower] < leader_commit && commit == leader_commit;
+                check_equal("whether the follower lagged and has caught up", has_caught_up, flag()?)?;
+                check_equal("whether the follower got a heartbeat", self.heartbeats.iter().any(|sent| sent.to == follower), true)
             }
             "heartbeat_commit_never_above" => {
                 check_equal(name, value.clone(), Value::from("min(leader commit, match[follower])"))?;
                 if self.heartbeats.is_empty() {
                     return Err("no heartbeat was sent".into());
                 }
-                match self.heartbeats.iter().find(|(_, commit, limit)| commit > limit) {
-                    None => Ok(()),
-                    Some((to, commit, limit)) => Err(format!("a heartbeat to {to} has commit index {commit}, above {limit}")),
-                }
+                let too_high = self.heartbeats.iter().find(|sent| sent.commit > sent.commit_max);
+                let Some(SentHeartbeat { to, commit, commit_max }) = too_high else { return Ok(()) };
+                Err(format!("a heartbeat to {to} has commit index {commit}, above {commit_max}"))
             }
             "no_panic" => check_equal(name, cluster.check_invariants().is_ok(), flag()?),
             "follower_catches_up" | "catches_up" | "caught_up" => {
-                let (follower, leader) =
-                    (subject.or(self.lagging_follower).ok_or("no follower lags")?, cluster.leader().ok_or("there is no leader")?);
+                let (follower, leader) = (subject.or(self.lagging_follower).ok_or("no follower lags")?, leader?);
                 let ends = [follower, leader].map(|id| (cluster.server(id).log.last_position(), cluster.server(id).commit_index));
                 check_equal("the follower's last entry and commit index", ends[0], ends[1])?;
                 let installed =
@@ -198,24 +174,19 @@ impl ScriptRun {
                 }
             }
             "snapshot_installed" | "installs_snapshot" => {
-                let installed = cluster.count_facts(|reporter, fact| {
-                    subject.is_none_or(|subject| subject == reporter) && matches!(fact, Fact::Installed { .. })
-                });
+                let installed = cluster.count_facts(|id, fact| is_subject(id) && matches!(fact, Fact::Installed { .. }));
                 let is_new = if subject.is_none() { installed > self.snapshot_installs_before } else { installed > 0 };
                 check_equal(name, is_new, flag()?)
             }
             // Campaign on a copy of the cluster, and check that neither the leader nor its term changes.
             "campaign_ignored" => {
-                let follower = subject.ok_or("`node` is missing")?;
+                let follower = named_server?;
                 let mut cluster_copy = cluster.clone();
                 let leader_and_term = |cluster: &Cluster| cluster.leader().map(|leader| (leader, cluster.server(leader).term));
                 cluster_copy.campaign(follower);
                 cluster_copy.stabilize();
-                check_equal(
-                    name,
-                    leader_and_term(&cluster_copy) == leader_and_term(cluster) && cluster_copy.role(follower) != "leader",
-                    flag()?,
-                )
+                let is_unchanged = leader_and_term(&cluster_copy) == leader_and_term(cluster);
+                check_equal(name, is_unchanged && cluster_copy.role(follower) != "leader", flag()?)
             }
             _ => Err("unknown expectation".into()),
         }
