@@ -2,7 +2,6 @@
 //! effect at some time between its request and its response.
 
 use super::config::Configuration;
-use super::log::{Index, Term};
 use super::monitor::Fact;
 use super::server::Raft;
 use crate::harness::RunView;
@@ -11,7 +10,7 @@ use crate::replication::machine::{Request, Response};
 use quorate_check::Verdict;
 use quorate_engine::simulate::FACTS_KEPT_MAX;
 use quorate_engine::workload::AdminCommand;
-use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_engine::{NodeId, Time};
 use std::collections::BTreeMap;
 
 pub(super) const ADMIN_COMMANDS_DONE: CheckInfo =
@@ -43,11 +42,8 @@ pub(super) fn check(run: &RunView<'_, Raft>, report: &Report) -> Check {
 
 impl<'a> Timeline<'a> {
     fn new(run: &RunView<'a, Raft>) -> Timeline<'a> {
-        let mut configurations: BTreeMap<Index, (Time, &Configuration)> =
-            BTreeMap::from([(0, (Time::ZERO, &run.options.initial_members))]);
-        let mut leaders: Vec<(Time, NodeId)> = Vec::new();
-        let mut stale_elections = Vec::new();
-        let mut latest_term: Term = 0;
+        let mut configurations = BTreeMap::from([(0, (Time::ZERO, &run.options.initial_members))]);
+        let (mut leaders, mut stale_elections, mut latest_term) = (Vec::new(), Vec::new(), 0);
         for (time, node, fact) in run.facts {
             match fact {
                 // A later leader may report the same entry as committed again; keep the first time.
@@ -92,13 +88,12 @@ fn is_in_effect(change: &AdminCommand, configuration: &Configuration) -> bool {
     let Configuration { voters, outgoing, learners } = configuration;
     let has_voter = |node: NodeId| voters.iter().any(|server| server.node == node);
     let has_learner = |node: NodeId| learners.iter().any(|server| server.node == node);
-    let all = |nodes: &NodeSet, predicate: &dyn Fn(NodeId) -> bool| nodes.iter().all(predicate);
     outgoing.is_empty()
         && match change {
-            AdminCommand::AddMembers(nodes) => all(nodes, &has_voter),
-            AdminCommand::AddLearners(nodes) => all(nodes, &|node| has_learner(node) && !has_voter(node)),
-            AdminCommand::RemoveMembers(nodes) => all(nodes, &|node| !has_learner(node) && !has_voter(node)),
-            AdminCommand::SetMembers(nodes) => all(nodes, &has_voter) && nodes.len() == voters.len() as u64,
+            AdminCommand::AddMembers(nodes) => nodes.iter().all(has_voter),
+            AdminCommand::AddLearners(nodes) => nodes.iter().all(|node| has_learner(node) && !has_voter(node)),
+            AdminCommand::RemoveMembers(nodes) => nodes.iter().all(|node| !has_learner(node) && !has_voter(node)),
+            AdminCommand::SetMembers(nodes) => nodes.iter().all(has_voter) && nodes.len() == voters.len() as u64,
             AdminCommand::TransferLeadership(_) => false,
         }
 }
@@ -106,12 +101,12 @@ fn is_in_effect(change: &AdminCommand, configuration: &Configuration) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_engine::NodeSet;
+    use std::ops::Range;
 
     #[test]
     fn a_change_must_be_in_effect_between_request_and_response() {
-        let members = |voters: std::ops::Range<u32>, learners: std::ops::Range<u32>| {
-            Configuration::new(voters.map(NodeId), learners.map(NodeId))
-        };
+        let members = |voters: Range<u32>, learners: Range<u32>| Configuration::new(voters.map(NodeId), learners.map(NodeId));
         let configurations = [members(0..3, 3..4), members(0..4, 4..4), members(0..3, 4..4)];
         let timeline = Timeline {
             configurations: [0, 10, 20].map(Time).into_iter().zip(&configurations).collect(),
@@ -129,11 +124,8 @@ mod tests {
         ] {
             for (from, to) in (0..30).flat_map(|from| (from..30).map(move |to| (from, to))) {
                 let overlaps = from < in_effect.end && in_effect.start <= to;
-                assert_eq!(
-                    timeline.was_in_effect_between(&change, Time(from), Time(to)),
-                    overlaps,
-                    "{change:?} from {from} to {to}"
-                );
+                let was_in_effect = timeline.was_in_effect_between(&change, Time(from), Time(to));
+                assert_eq!(was_in_effect, overlaps, "{change:?} from {from} to {to}");
             }
         }
     }

@@ -68,8 +68,7 @@ impl<T> ByIndex<T> {
             self.first = index;
         }
         if index < self.first {
-            let gap = (index..self.first).map(|_| None);
-            self.values.splice(..0, gap);
+            self.values.splice(..0, (index..self.first).map(|_| None));
             self.first = index;
         }
         let offset = (index - self.first) as usize;

@@ -15,7 +15,6 @@ pub struct Server {
     pub generation: u64,
 }
 
-/// The members of a cluster.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct Configuration {
     pub voters: BTreeSet<Server>,
@@ -41,7 +40,6 @@ impl Configuration {
         self.voters.contains(&server) || self.outgoing.contains(&server)
     }
 
-    /// Whether joint consensus is under way.
     pub fn is_joint(&self) -> bool {
         !self.outgoing.is_empty()
     }
@@ -74,10 +72,7 @@ impl Configuration {
     /// Returns the highest `v` such that a quorum of servers has `value_of(server) >= v`.
     pub fn reached_by_quorum(&self, value_of: impl Fn(Server) -> u64) -> u64 {
         let reached_by_voters = reached_by_majority(&self.voters, &value_of);
-        match self.is_joint() {
-            true => reached_by_voters.min(reached_by_majority(&self.outgoing, &value_of)),
-            false => reached_by_voters,
-        }
+        if self.is_joint() { reached_by_voters.min(reached_by_majority(&self.outgoing, &value_of)) } else { reached_by_voters }
     }
 }
 
@@ -122,7 +117,6 @@ impl MemberNodes {
         MemberNodes { voters: nodes(&configuration.voters), learners: nodes(&configuration.learners) }
     }
 
-    /// Applies a membership change.
     pub(super) fn apply(&mut self, change: &AdminCommand) {
         match change {
             AdminCommand::AddMembers(nodes) => self.voters.extend(nodes.iter()),
@@ -149,13 +143,12 @@ mod tests {
         (0..5).filter(|bit| bits >> bit & 1 == 1).map(|bit| Server { node: NodeId(bit), generation: 0 }).collect()
     }
 
+    fn configuration((voters, outgoing): (u32, u32)) -> Configuration {
+        Configuration { voters: servers_from_bits(voters), outgoing: servers_from_bits(outgoing), learners: BTreeSet::new() }
+    }
+
     #[test]
     fn quorums_of_overlapping_configurations_have_a_server_in_common() {
-        let configuration = |(voters, outgoing)| Configuration {
-            voters: servers_from_bits(voters),
-            outgoing: servers_from_bits(outgoing),
-            learners: BTreeSet::new(),
-        };
         let has_quorum =
             |configuration: &Configuration, members: u32| configuration.is_quorum(|server| members >> server.node.0 & 1 == 1);
         let all: Vec<(u32, u32)> = (1..16).flat_map(|voters| [0, 7, 12].map(|outgoing| (voters, outgoing))).collect();
@@ -170,12 +163,7 @@ mod tests {
 
     #[test]
     fn reached_by_quorum_returns_the_highest_value_that_a_quorum_has() {
-        for (voters, outgoing) in (1..32).flat_map(|voters| (0..32).map(move |outgoing| (voters, outgoing))) {
-            let configuration = Configuration {
-                voters: servers_from_bits(voters),
-                outgoing: servers_from_bits(outgoing),
-                learners: BTreeSet::new(),
-            };
+        for configuration in (1..32).flat_map(|voters| (0..32).map(move |outgoing| configuration((voters, outgoing)))) {
             // Each base-3 digit of `code` is the value of one of the five servers.
             for code in 0..243u32 {
                 let value_of = |server: Server| u64::from(code / 3u32.pow(server.node.0) % 3);

@@ -1,15 +1,22 @@
 //! Leader election (Raft paper, §5.2, §5.4.1), with pre-vote (Ongaro's thesis, §9.6) and leader stickiness: voters ignore
-//! candidates while they hear from a leader (thesis §4.2.3). A [`Mistake`] is a deliberate bug that a scenario can enable.
+//! candidates while they hear from a leader (thesis §4.2.3).
 
 use super::config::Server;
 use super::leader::Leader;
-use super::log::{Entry, Payload, Position, Term};
+use super::log::{Payload, Position, Term};
 use super::message::{Message, Timer, Vote};
 use super::monitor::Fact;
 use super::options::Mistake;
 use super::server::{AfterSync, Ctx, Raft, Role};
 use quorate_engine::NodeId;
 use std::collections::BTreeSet;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ElectionCause {
+    Timeout,
+    /// The leader asked for the election (thesis §3.10).
+    Transfer,
+}
 
 impl Raft {
     /// "If election timeout elapses without receiving AppendEntries RPC from current leader or granting vote to candidate:
@@ -27,7 +34,7 @@ impl Raft {
         ctx.multicast(std::mem::take(&mut self.known_voters), pre_vote_request.clone());
         // A server that is not a member always uses pre-vote, so that it does not disrupt a working leader.
         if !ctx.options().pre_vote && self.is_member {
-            return self.start_election(ctx, false);
+            return self.start_election(ctx, ElectionCause::Timeout);
         }
         self.role = Role::PreCandidate(BTreeSet::from([self.me]));
         self.send_to_voters(ctx, pre_vote_request);
@@ -35,14 +42,14 @@ impl Raft {
     }
 
     /// "On conversion to candidate, start election: increment currentTerm, vote for self, reset election timer, send RequestVote
-    /// RPCs to all other servers" (figure 2). `is_transfer` is set if the leader asked for the election (thesis §3.10).
-    pub(super) fn start_election(&mut self, ctx: Ctx<'_, '_>, is_transfer: bool) {
+    /// RPCs to all other servers" (figure 2).
+    pub(super) fn start_election(&mut self, ctx: Ctx<'_, '_>, cause: ElectionCause) {
         self.set_term_and_vote(ctx, self.term + 1, Some(self.me.node));
         self.leader = None;
         self.role = Role::Candidate(BTreeSet::new());
         ctx.fact(Fact::Candidate(self.term));
         self.restart_election_timer(ctx);
-        self.when_durable(ctx, AfterSync::RequestVotes { term: self.term, is_transfer });
+        self.when_durable(ctx, AfterSync::RequestVotes { term: self.term, is_transfer: cause == ElectionCause::Transfer });
     }
 
     /// Called once the candidate's vote for itself is durable. Sends RequestVote to the other voters.
@@ -72,7 +79,7 @@ impl Raft {
         let is_granted = term > self.term && self.is_up_to_date(ctx, last) && !self.has_recent_leader_contact;
         let term = if is_granted { term } else { self.term };
         let leader = self.leader.filter(|_| !is_granted && self.has_recent_leader_contact);
-        ctx.send(from, Message::Vote(Vote { term, is_pre_vote: true, leader, ..self.vote(is_granted) }));
+        ctx.send(from, Message::Vote(Vote { term, generation: self.me.generation, is_granted, is_pre_vote: true, leader }));
     }
 
     /// Handles RequestVote (figure 2).
@@ -81,7 +88,7 @@ impl Raft {
         // "If a server receives a RequestVote request within the minimum election timeout of hearing from a current leader, it
         // does not update its term or grant its vote" (thesis §4.2.3).
         if ctx.options().check_quorum && !is_transfer && term > self.term && self.has_recent_leader_contact {
-            return ctx.send(from, Message::Vote(Vote { leader: self.leader, ..self.vote(false) }));
+            return ctx.send(from, Message::Vote(Vote { leader: self.leader, ..self.refusal() }));
         }
         self.observe_term(ctx, term);
         // "Reply false if term < currentTerm." "If votedFor is null or candidateId, and candidate's log is at least as up-to-date
@@ -94,20 +101,20 @@ impl Raft {
             self.restart_election_timer(ctx);
             self.when_durable(ctx, AfterSync::Vote(term, from));
         } else {
-            self.when_durable(ctx, AfterSync::Send(from, Message::Vote(self.vote(false))));
+            self.when_durable(ctx, AfterSync::Send(from, Message::Vote(self.refusal())));
         }
     }
 
-    /// Builds the response to RequestVote in the current term.
-    fn vote(&self, is_granted: bool) -> Vote {
-        Vote { term: self.term, generation: self.me.generation, is_granted, is_pre_vote: false, leader: None }
+    /// The negative response to RequestVote in the current term.
+    fn refusal(&self) -> Vote {
+        Vote { term: self.term, generation: self.me.generation, is_granted: false, is_pre_vote: false, leader: None }
     }
 
     /// Called once a granted vote is durable. Sends it, unless the term has changed in the meantime.
     pub(super) fn send_vote(&mut self, ctx: Ctx<'_, '_>, term: Term, candidate: NodeId) {
         if term == self.term {
             ctx.fact(Fact::Voted { term, candidate });
-            ctx.send(candidate, Message::Vote(self.vote(true)));
+            ctx.send(candidate, Message::Vote(Vote { is_granted: true, ..self.refusal() }));
         }
     }
 
@@ -121,7 +128,6 @@ impl Raft {
         }
     }
 
-    /// Handles a granted vote or pre-vote.
     pub(super) fn handle_vote_granted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, vote: &Vote) {
         let voter = Server { node: from, generation: vote.generation };
         match &mut self.role {
@@ -137,7 +143,7 @@ impl Raft {
         let (Role::PreCandidate(votes) | Role::Candidate(votes)) = &self.role else { return };
         if self.configuration.is_quorum(|server| votes.contains(&server)) {
             match self.role {
-                Role::PreCandidate(_) => self.start_election(ctx, false),
+                Role::PreCandidate(_) => self.start_election(ctx, ElectionCause::Timeout),
                 _ => self.become_leader(ctx),
             }
         }
@@ -157,7 +163,7 @@ impl Raft {
         ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
         ctx.fact(Fact::Elected(self.term));
         if ctx.options().leader_noop || self.configuration.is_joint() {
-            self.append_entry(ctx, Entry { term: self.term, payload: Payload::Noop });
+            self.append_entry(ctx, Payload::Noop);
         }
         self.when_durable(ctx, AfterSync::LogDurable(self.term, self.log.last_index()));
         self.send_heartbeats(ctx);
@@ -173,9 +179,7 @@ impl Raft {
     /// "If the logs have last entries with different terms, then the log with the later term is more up-to-date. If the logs end
     /// with the same term, then whichever log is longer is more up-to-date" (§5.4.1).
     fn is_up_to_date(&self, ctx: Ctx<'_, '_>, last: Position) -> bool {
-        match ctx.options().has_mistake(Mistake::VoteByLength) {
-            true => last.index >= self.log.last_index(),
-            false => last >= self.log.last_position(),
-        }
+        let compares_length_only = ctx.options().has_mistake(Mistake::VoteByLength);
+        if compares_length_only { last.index >= self.log.last_index() } else { last >= self.log.last_position() }
     }
 }

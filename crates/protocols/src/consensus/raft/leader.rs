@@ -35,7 +35,6 @@ pub(super) struct Leader {
     pub(super) has_settled_membership: bool,
     /// Membership changes that operators have requested, in order. Only the first is in progress.
     pub(super) pending_changes: VecDeque<PendingChange>,
-    /// The leadership transfer in progress.
     pub(super) transfer: Option<Transfer>,
     /// Set once TimeoutNow has been sent. The target may win its election before the lease expires, so the lease is unsafe.
     pub(super) is_lease_void: bool,
@@ -52,7 +51,6 @@ pub(super) struct PendingChange {
     pub(super) unanswered_quorum_checks: u8,
 }
 
-/// The replication progress of a follower.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Progress {
     /// The follower's [`Server::generation`], which identifies its disk. `None` until a joining node has responded.
@@ -143,7 +141,6 @@ impl Progress {
         }
     }
 
-    /// Records that an append with `count` entries was sent.
     pub(super) fn record_sent(&mut self, count: u64) {
         match &mut self.send_state {
             SendState::Probe { is_in_flight } => *is_in_flight = true,

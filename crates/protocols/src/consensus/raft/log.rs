@@ -58,7 +58,6 @@ pub struct Log {
 }
 
 impl Log {
-    /// An empty log after a snapshot.
     pub fn after_snapshot(base: Position) -> Log {
         Log { base, entries: Vec::new() }
     }
@@ -143,25 +142,18 @@ impl Wire for Entries {
 mod tests {
     use super::*;
 
-    fn log(base: Position, terms: &[Term]) -> Log {
-        let mut log = Log::after_snapshot(base);
-        for &term in terms {
-            log.push(SharedContent::new(Entry { term, payload: Payload::Noop }));
-        }
-        log
-    }
-
     #[test]
     fn indices_continue_after_a_snapshot() {
-        let mut log = log(Position { term: 2, index: 5 }, &[2, 3, 3, 5]);
+        let mut log = Log::after_snapshot(Position { term: 2, index: 5 });
+        for term in [2, 3, 3, 5] {
+            log.push(SharedContent::new(Entry { term, payload: Payload::Noop }));
+        }
         assert_eq!((log.last_index(), log.last_position()), (9, Position { term: 5, index: 9 }));
         assert_eq!([4, 5, 6, 7, 9, 10].map(|index| log.term(index)), [None, Some(2), Some(2), Some(3), Some(5), None]);
         assert_eq!([(4, 9), (3, 9), (2, 9), (1, 9)].map(|(term, index)| log.last_with_term_at_most(term, index)), [8, 8, 6, 5]);
         log.discard_upto(7);
-        assert_eq!(
-            (log.base(), log.last_index(), log.get(7), log.entries_from(8, 9).0.len()),
-            (Position { term: 3, index: 7 }, 9, None, 2)
-        );
+        assert_eq!((log.base(), log.last_index()), (Position { term: 3, index: 7 }, 9));
+        assert_eq!((log.get(7), log.entries_from(8, 9).0.len()), (None, 2));
         log.truncate_from(9);
         assert_eq!(log.last_position(), Position { term: 3, index: 8 });
     }

@@ -4,7 +4,7 @@
 
 use super::config::{Configuration, MemberNodes, Server};
 use super::leader::{PendingChange, Progress};
-use super::log::{Entries, Entry, Index, Payload};
+use super::log::{Entries, Index, Payload};
 use super::message::{AppendReason, Message};
 use super::monitor::Fact;
 use super::options::{Membership, Mistake, Options};
@@ -29,12 +29,8 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else { return };
         if leader.pending_changes.iter().all(|pending| pending.operation != operation) {
             let last_index_at_request = self.log.last_index();
-            leader.pending_changes.push_back(PendingChange {
-                operation,
-                change,
-                last_index_at_request,
-                unanswered_quorum_checks: 0,
-            });
+            let pending = PendingChange { operation, change, last_index_at_request, unanswered_quorum_checks: 0 };
+            leader.pending_changes.push_back(pending);
             leader.has_settled_membership = false;
             self.advance_membership(ctx);
         }
@@ -77,8 +73,7 @@ impl Raft {
             }
             // Commit an entry of this term first, because an earlier leader may have left a competing uncommitted change (Ongaro,
             // raft-dev, 10 July 2015).
-            let has_committed_own_term = self.log.term(self.commit_index) == Some(self.term);
-            if !has_committed_own_term && !ctx.options().has_mistake(Mistake::ChangeBeforeOwnTerm) {
+            if !self.has_committed_own_term() && !ctx.options().has_mistake(Mistake::ChangeBeforeOwnTerm) {
                 return self.ensure_entry_of_own_term(ctx);
             }
             let next_configuration = match ctx.options().membership {
@@ -95,12 +90,13 @@ impl Raft {
     /// was removed from the queue. If the queue is empty, a leader that no longer votes transfers leadership (thesis §4.2.2).
     fn finish_change(&mut self, ctx: Ctx<'_, '_>, is_successful: bool) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
-        if let Some(PendingChange { operation, last_index_at_request, .. }) = leader.pending_changes.front() {
-            let (operation, last_index_at_request) = (*operation, *last_index_at_request);
+        if let Some(&PendingChange { operation, last_index_at_request, .. }) = leader.pending_changes.front() {
             // A no-op change has committed nothing, so this leader may already be deposed without knowing. Commit a new entry
             // before confirming.
             if is_successful && self.commit_index <= last_index_at_request {
-                self.ensure_entry_after(ctx, last_index_at_request);
+                if self.log.last_index() <= last_index_at_request {
+                    self.append_noop(ctx);
+                }
                 return false;
             }
             leader.pending_changes.pop_front();
@@ -121,7 +117,7 @@ impl Raft {
 
     /// Appends and replicates a configuration, which takes effect immediately.
     fn append_configuration(&mut self, ctx: Ctx<'_, '_>, next: Configuration) {
-        self.append_entry(ctx, Entry { term: self.term, payload: Payload::Configuration(next) });
+        self.append_entry(ctx, Payload::Configuration(next));
         self.update_followers(ctx);
         self.replicate_to_all(ctx);
     }
@@ -140,16 +136,12 @@ impl Raft {
     /// Resolves node ids to their current generations. Returns `None` if some node has never responded.
     fn target_configuration(&self, members: &MemberNodes) -> Option<Configuration> {
         let Role::Leader(leader) = &self.role else { return None };
-        let server = |node: &NodeId| match *node == self.me.node {
-            true => Some(self.me),
-            false => Some(Server { node: *node, generation: leader.followers.get(*node)?.generation? }),
-        };
+        let generation =
+            |node| if node == self.me.node { Some(self.me.generation) } else { leader.followers.get(node)?.generation };
+        let server = |&node: &NodeId| Some(Server { node, generation: generation(node)? });
         let servers = |nodes: &BTreeSet<NodeId>| nodes.iter().map(server).collect::<Option<BTreeSet<Server>>>();
-        Some(Configuration {
-            voters: servers(&members.voters)?,
-            outgoing: BTreeSet::new(),
-            learners: servers(&members.learners)?,
-        })
+        let (voters, learners) = (servers(&members.voters)?, servers(&members.learners)?);
+        Some(Configuration { voters, outgoing: BTreeSet::new(), learners })
     }
 
     /// Recomputes the replication targets: members, joining nodes, and removed members until their removal commits. Returns the
@@ -197,7 +189,8 @@ impl Raft {
         let Some(pending) = leader.pending_changes.front_mut() else { return };
         pending.unanswered_quorum_checks = if has_silent_voter { pending.unanswered_quorum_checks + 1 } else { 0 };
         if pending.unanswered_quorum_checks >= UNANSWERED_QUORUM_CHECKS_MAX {
-            self.finish_change(ctx, false);
+            ctx.refuse(pending.operation);
+            leader.pending_changes.pop_front();
             self.advance_membership(ctx);
         }
     }
@@ -284,32 +277,24 @@ impl Raft {
             true => voters.filter(|node| *node != self.me.node).collect(),
             false => self.known_voters.iter().copied().collect(),
         };
-        match known_voters.len() {
-            0 => ctx.refuse(operation),
-            count => {
-                let choice = ctx.choose(count as u64);
-                ctx.redirect(operation, known_voters[choice as usize]);
-            }
+        if known_voters.is_empty() {
+            return ctx.refuse(operation);
         }
+        let choice = ctx.choose(known_voters.len() as u64);
+        ctx.redirect(operation, known_voters[choice as usize]);
     }
 
     /// Handles `Removed`: the sender's configuration excludes this server. The message is ignored if this server has a newer
     /// configuration. If the removal is not known to be committed, the server only remembers `voters`, in order to include them
     /// in its next pre-vote.
-    pub(super) fn handle_removed(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        configuration_index: Index,
-        commit: Index,
-        voters: BTreeSet<NodeId>,
-    ) {
-        let has_newer_configuration = self.configuration_index > configuration_index && self.configuration_index > commit;
+    pub(super) fn handle_removed(&mut self, ctx: Ctx<'_, '_>, config_index: Index, commit: Index, voters: BTreeSet<NodeId>) {
+        let has_newer_configuration = self.configuration_index > config_index && self.configuration_index > commit;
         if has_newer_configuration || self.leading_term().is_some() {
             return;
         }
         self.known_voters.extend(voters);
         // Until its removal is committed, this server may still be needed as a leader.
-        if configuration_index > commit || !self.is_member {
+        if config_index > commit || !self.is_member {
             return;
         }
         self.removed_as_of = self.removed_as_of.max(Some(commit));

@@ -8,7 +8,6 @@ use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::{NodeId, SharedContent, Sink, Wire};
 use std::collections::BTreeSet;
 
-/// Messages between servers.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// A candidate asks for a vote.
@@ -37,7 +36,6 @@ pub enum Message {
     AppendResponse {
         term: Term,
         result: AppendResult,
-        /// Whether this answers a heartbeat.
         #[wire(skip)]
         is_heartbeat: bool,
         /// The [`Append::round`] that this answers.
@@ -47,19 +45,8 @@ pub enum Message {
     },
     #[kind(recovery)]
     InstallSnapshot(Chunk),
-    /// The response to `InstallSnapshot`.
     #[kind("installed", recovery)]
-    InstallSnapshotResponse {
-        term: Term,
-        /// The index of the snapshot's last entry.
-        last: Index,
-        /// Bytes of the snapshot received so far.
-        bytes: u64,
-        /// The [`Chunk::round`] that this answers.
-        round: u64,
-        /// The follower's generation.
-        generation: u64,
-    },
+    InstallSnapshotResponse(ChunkResponse),
     /// The leader asks the receiver to start an election at once (thesis §3.10).
     TimeoutNow { term: Term },
     /// Tells a candidate that it is not a member of the sender's configuration.
@@ -102,7 +89,6 @@ pub struct Append {
     pub round: u64,
 }
 
-/// Why an append is sent.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum AppendReason {
     /// New entries.
@@ -113,7 +99,6 @@ pub enum AppendReason {
     Heartbeat,
 }
 
-/// The outcome of an append.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum AppendResult {
     /// The follower's log matches the leader's and is durable up to this index.
@@ -140,6 +125,20 @@ pub struct Chunk {
     pub is_last: bool,
     /// See [`Append::round`].
     pub round: u64,
+}
+
+/// The response to InstallSnapshot (figure 13).
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
+pub struct ChunkResponse {
+    pub term: Term,
+    /// The index of the snapshot's last entry.
+    pub last: Index,
+    /// Bytes of the snapshot received so far.
+    pub bytes: u64,
+    /// The [`Chunk::round`] that this answers.
+    pub round: u64,
+    /// The follower's generation.
+    pub generation: u64,
 }
 
 /// A snapshot, which replaces the log up to its last entry (§7).

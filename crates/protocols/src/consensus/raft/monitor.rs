@@ -1,4 +1,4 @@
-//! A monitor that checks Raft's safety properties (Raft paper, figure 3) against the facts (events) that servers report.
+//! A monitor that checks Raft's safety properties (Raft paper, figure 3) against the facts that servers report.
 
 use super::by_index::ByIndex;
 use super::config::Configuration;
@@ -7,6 +7,7 @@ use super::log::{Index, Payload, Position, Term};
 use super::message::Record;
 use super::options::Options;
 use super::server::Raft;
+use crate::consensus::{CheckResult, ensure};
 use crate::registry::CheckInfo;
 use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId, PropertyViolation};
@@ -39,23 +40,12 @@ pub enum Fact {
     /// The server appended this entry to its log, or recovered it from disk.
     #[fact(unnamed, unkept)]
     Stored { index: Index, term: Term, digest: u64, previous_term: Term },
-    /// The server removed the entries from this index on.
+    /// The server removed the entries from index `from` on, while it was in `term`.
     #[fact(unnamed, unkept)]
-    Truncated {
-        from: Index,
-        /// The server's current term.
-        term: Term,
-    },
-    /// The server applied an entry.
+    Truncated { from: Index, term: Term },
+    /// The server learned in `commit_term` that an entry is committed, and applied it. `digest` hashes the resulting state.
     #[fact(unnamed, unkept)]
-    Applied {
-        index: Index,
-        term: Term,
-        /// The term in which the server learned that the entry is committed.
-        commit_term: Term,
-        /// The digest of the state machine after the entry.
-        digest: u64,
-    },
+    Applied { index: Index, term: Term, commit_term: Term, digest: u64 },
     /// A server compacted its log into a snapshot.
     Snapshot {
         /// The index of the last entry that the snapshot includes.
@@ -186,16 +176,6 @@ impl Monitor<Raft> for Invariants {
     }
 }
 
-type CheckResult = Result<(), PropertyViolation>;
-
-fn violation(property: CheckInfo, evidence: String) -> CheckResult {
-    Err(PropertyViolation { property: property.name, evidence })
-}
-
-fn ensure(property: CheckInfo, holds: bool, evidence: impl FnOnce() -> String) -> CheckResult {
-    if holds { Ok(()) } else { violation(property, evidence()) }
-}
-
 impl Invariants {
     fn check_fact(&mut self, node: NodeId, fact: &Fact) -> CheckResult {
         match *fact {
@@ -205,16 +185,14 @@ impl Invariants {
             Fact::Started { generation, term, last_included } => self.check_started(node, generation, term, last_included)?,
             Fact::Elected(term) => self.check_elected(node, term)?,
             Fact::Voted { term, candidate } => self.check_voted(node, term, candidate)?,
-            Fact::Stored { index, term, digest, previous_term } => {
-                self.check_stored(node, index, term, (digest, previous_term))?
-            }
+            Fact::Stored { index, term, digest, previous_term } => self.check_stored(node, index, term, digest, previous_term)?,
             Fact::Truncated { from, term } => self.check_truncated(node, from, term)?,
             Fact::Applied { index, term, commit_term, digest } => {
                 self.check_applied(node, index, AppliedEntry { term, commit_term, digest })?;
             }
             Fact::Snapshot { last, digest } => {
                 let applied = self.server(node).applied;
-                ensure(STATE_MACHINE_SAFETY, last == applied, || {
+                ensure(STATE_MACHINE_SAFETY.name, last == applied, || {
                     format!("{node} has applied entry {applied}, but takes a snapshot up to entry {last}")
                 })?;
                 self.check_state_digest(node, last, digest)?;
@@ -241,7 +219,7 @@ impl Invariants {
         let server = self.server(node);
         let previous = std::mem::replace(&mut server.configuration, next.clone());
         let is_safe = server.leading_term.is_none() || (previous.overlaps(next) && next.learners.is_disjoint(&next.voters));
-        ensure(MAJORITIES_OVERLAP, is_safe, || format!("leader {node} changes the membership from {previous:?} to {next:?}"))
+        ensure(MAJORITIES_OVERLAP.name, is_safe, || format!("leader {node} changes the membership from {previous:?} to {next:?}"))
     }
 
     /// Checks that a restarted server's term is at least the last term in which it voted.
@@ -254,7 +232,7 @@ impl Invariants {
         server.applied = last_included;
         server.log.split_off(last_included + 1);
         let last_voted_term = server.term;
-        ensure(TERM_AND_VOTE, term >= last_voted_term, || {
+        ensure(TERM_AND_VOTE.name, term >= last_voted_term, || {
             format!("{node} restarts in term {term}, although it voted or led in term {last_voted_term}")
         })
     }
@@ -263,7 +241,7 @@ impl Invariants {
     fn check_elected(&mut self, node: NodeId, term: Term) -> CheckResult {
         if let Some(other_leader) = self.leaders.insert(term, node) {
             let evidence = format!("{node} is elected in term {term}, but {other_leader} already won that term");
-            return violation(ELECTION_SAFETY, evidence);
+            return Err(PropertyViolation { property: ELECTION_SAFETY.name, evidence });
         }
         // Ignore entries committed in this or later terms: delayed votes can elect a leader whose term is already obsolete.
         let last_committed = self.applied.iter().rev().find(|(_, entry)| entry.commit_term < term);
@@ -272,7 +250,7 @@ impl Invariants {
         server.leading_term = Some(term);
         if let Some((index, committed_term)) = last.filter(|(index, _)| *index > server.base.index) {
             let stored_term = server.log.get(index).copied();
-            ensure(LEADER_COMPLETENESS, stored_term == Some(committed_term), || {
+            ensure(LEADER_COMPLETENESS.name, stored_term == Some(committed_term), || {
                 let actual_entry = match stored_term {
                     Some(stored_term) => format!("its entry {index} has term {stored_term}"),
                     None => format!("has no entry {index}"),
@@ -283,7 +261,7 @@ impl Invariants {
             })?;
         }
         let has_votes = self.servers[node.index()].configuration.is_quorum(|voter| self.disks.has_vote(voter, term, node));
-        ensure(MAJORITY_ON_DISK, has_votes, || {
+        ensure(MAJORITY_ON_DISK.name, has_votes, || {
             format!("{node} is elected in term {term}, but its votes are not on a majority of disks")
         })
     }
@@ -292,24 +270,24 @@ impl Invariants {
     fn check_voted(&mut self, node: NodeId, term: Term, candidate: NodeId) -> CheckResult {
         let server = self.server(node);
         let last_voted_term = server.term;
-        ensure(TERM_AND_VOTE, term >= last_voted_term, || {
+        ensure(TERM_AND_VOTE.name, term >= last_voted_term, || {
             format!("{node} votes in term {term}, although it already voted in term {last_voted_term}")
         })?;
         if term > server.term {
             (server.term, server.voted_for) = (term, None);
         }
         let first_candidate = server.voted_for.replace(candidate).unwrap_or(candidate);
-        ensure(TERM_AND_VOTE, candidate == first_candidate, || {
+        ensure(TERM_AND_VOTE.name, candidate == first_candidate, || {
             format!("{node} votes for {candidate} in term {term}, although it already voted for {first_candidate}")
         })
     }
 
-    /// Checks Log Matching: entries with the same index and term are identical. `content` is the entry's digest and the term of
-    /// the entry before it.
-    fn check_stored(&mut self, node: NodeId, index: Index, term: Term, content: (u64, Term)) -> CheckResult {
+    /// Checks Log Matching: entries with the same index and term are identical, and so are the terms of their predecessors.
+    fn check_stored(&mut self, node: NodeId, index: Index, term: Term, digest: u64, previous_term: Term) -> CheckResult {
+        let content = (digest, previous_term);
         self.server(node).log.insert(index, term);
         let first_content = *self.entries.entry(term).or_default().get_or_insert(index, content);
-        ensure(LOG_MATCHING, content == first_content, || {
+        ensure(LOG_MATCHING.name, content == first_content, || {
             let difference = if first_content.0 == content.0 { "a different predecessor" } else { "different content" };
             format!("entry {index} of term {term} has {difference} on {node} than on the first server that stored it")
         })
@@ -321,7 +299,7 @@ impl Invariants {
         let removed = server.log.split_off(from);
         if let Some(term) = server.leading_term {
             let evidence = format!("{node}, the leader of term {term}, truncates its log at entry {from}");
-            return violation(LEADER_APPEND_ONLY, evidence);
+            return Err(PropertyViolation { property: LEADER_APPEND_ONLY.name, evidence });
         }
         self.check_removed_entries(node, &removed, current_term)
     }
@@ -337,7 +315,7 @@ impl Invariants {
             committed.is_some_and(|entry| entry.term == term && (entry.commit_term <= last_term || index <= last_applied))
         };
         removed.iter().try_for_each(|(index, term)| {
-            ensure(COMMITTED_KEPT, !is_committed(index, *term), || {
+            ensure(COMMITTED_KEPT.name, !is_committed(index, *term), || {
                 format!("{node} removes entry {index} of term {term}, which was committed")
             })
         })
@@ -350,7 +328,7 @@ impl Invariants {
         let (log, removed) = if keeps_suffix { (later_entries, ByIndex::default()) } else { (ByIndex::default(), later_entries) };
         (server.log, server.base) = (log, last);
         let applied = std::mem::replace(&mut server.applied, last.index);
-        ensure(COMMITTED_KEPT, last.index >= applied, || {
+        ensure(COMMITTED_KEPT.name, last.index >= applied, || {
             format!("{node} has applied entry {applied}, but rolls back to a snapshot that ends at entry {}", last.index)
         })?;
         self.check_removed_entries(node, &removed, Term::MAX)?;
@@ -360,20 +338,18 @@ impl Invariants {
     /// Checks that entries are applied in order, are stored by a majority, and are the same on all servers.
     fn check_applied(&mut self, node: NodeId, index: Index, entry: AppliedEntry) -> CheckResult {
         let previously_applied = std::mem::replace(&mut self.server(node).applied, index);
-        ensure(STATE_MACHINE_SAFETY, index == previously_applied + 1, || {
+        ensure(STATE_MACHINE_SAFETY.name, index == previously_applied + 1, || {
             format!("{node} applies entry {index} after entry {previously_applied}")
         })?;
         let is_first = self.applied.get(index).is_none();
-        let first = *self.applied.get_or_insert(index, entry);
-        let term = entry.term;
+        let (term, first_term) = (entry.term, self.applied.get_or_insert(index, entry).term);
         // The first server to apply an entry is the leader, which has just found that a majority stores it.
         let configuration = &self.servers[node.index()].configuration;
         let is_stored = !is_first || configuration.is_quorum(|voter| self.disks.has_entry(voter, index, term));
-        ensure(MAJORITY_ON_DISK, is_stored, || {
+        ensure(MAJORITY_ON_DISK.name, is_stored, || {
             format!("{node} applies entry {index} of term {term}, but no majority has it on disk")
         })?;
-        ensure(STATE_MACHINE_SAFETY, term == first.term, || {
-            let first_term = first.term;
+        ensure(STATE_MACHINE_SAFETY.name, term == first_term, || {
             format!(
                 "{node} applies entry {index} of term {term}, but an entry of term {first_term} was already applied at that index"
             )
@@ -384,7 +360,7 @@ impl Invariants {
     /// Checks that all servers reach the same state after applying entry `last`.
     fn check_state_digest(&mut self, node: NodeId, last: Index, digest: u64) -> CheckResult {
         let is_same = self.applied.get(last).is_none_or(|first| first.digest == digest);
-        ensure(STATE_MACHINE_SAFETY, is_same, || {
+        ensure(STATE_MACHINE_SAFETY.name, is_same, || {
             format!("after entry {last}, the state of {node} differs from that of the first server to apply it")
         })
     }
@@ -417,9 +393,8 @@ mod tests {
         let mut monitor = Invariants::default();
         let members = Configuration::new((0..3).map(NodeId), []);
         for node in [0, 1, 2].map(NodeId) {
-            monitor
-                .check_fact(node, &Fact::Started { generation: 0, term: 0, last_included: 0 })
-                .expect("starting violates no property");
+            let started = Fact::Started { generation: 0, term: 0, last_included: 0 };
+            monitor.check_fact(node, &started).expect("starting violates no property");
             monitor.check_fact(node, &Fact::Configured(members.clone())).expect("the configuration is valid");
         }
         for node in [0, 1].map(NodeId) {
@@ -434,32 +409,25 @@ mod tests {
             monitor.check_fact(NodeId(0), &applied(index)).expect("a majority has the entry on disk");
         }
         let violation = monitor.check_fact(NodeId(0), fact).err();
-        assert_eq!(
-            violation.as_ref().map(|violation| violation.property),
-            expected.map(|check| check.name),
-            "{fact:?}: {violation:?}"
-        );
+        let property = violation.as_ref().map(|violation| violation.property);
+        assert_eq!(property, expected.map(|check| check.name), "{fact:?}: {violation:?}");
     }
 
     #[test]
     fn committed_entries_are_kept_by_a_majority() {
-        for (fact, expected) in [
-            (applied(3), Some(MAJORITY_ON_DISK)),
-            (applied(4), Some(STATE_MACHINE_SAFETY)),
-            (Fact::Elected(TERM), None),
-            (Fact::Elected(TERM + 1), Some(MAJORITY_ON_DISK)),
-            (installed(3, true), None),
-            (installed(3, false), None),
-            (installed(1, true), Some(COMMITTED_KEPT)),
-            (installed(1, false), Some(COMMITTED_KEPT)),
-            (Fact::Snapshot { last: 2, digest: DIGEST }, None),
-            (Fact::Snapshot { last: 3, digest: DIGEST }, Some(STATE_MACHINE_SAFETY)),
-            (applied(2), Some(STATE_MACHINE_SAFETY)),
-            (Fact::Truncated { from: 3, term: TERM }, None),
-            (Fact::Truncated { from: 2, term: TERM }, Some(COMMITTED_KEPT)),
-        ] {
-            check(&fact, expected);
+        check(&applied(3), Some(MAJORITY_ON_DISK));
+        check(&applied(4), Some(STATE_MACHINE_SAFETY));
+        check(&Fact::Elected(TERM), None);
+        check(&Fact::Elected(TERM + 1), Some(MAJORITY_ON_DISK));
+        for keeps_suffix in [true, false] {
+            check(&installed(3, keeps_suffix), None);
+            check(&installed(1, keeps_suffix), Some(COMMITTED_KEPT));
         }
+        check(&Fact::Snapshot { last: 2, digest: DIGEST }, None);
+        check(&Fact::Snapshot { last: 3, digest: DIGEST }, Some(STATE_MACHINE_SAFETY));
+        check(&applied(2), Some(STATE_MACHINE_SAFETY));
+        check(&Fact::Truncated { from: 3, term: TERM }, None);
+        check(&Fact::Truncated { from: 2, term: TERM }, Some(COMMITTED_KEPT));
     }
 
     /// Server 0 commits an entry of term 1 in term 3. Server 1 stores the entry too, but has not applied it.

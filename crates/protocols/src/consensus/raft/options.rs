@@ -1,8 +1,9 @@
-//! Raft's options and planted mistakes: deliberate bugs that the checks must catch. Section numbers refer to the Raft paper.
+//! Raft's options and planted mistakes. Section numbers refer to the Raft paper.
 
 use super::config::Configuration;
 use super::monitor::{ELECTION_SAFETY, LEADER_COMPLETENESS, LOG_MATCHING, STATE_MACHINE_SAFETY, TERM_AND_VOTE};
 use crate::consensus::liveness::LONGEST_GAP;
+use crate::consensus::reads::lease_duration_ns;
 use crate::options::{Field, OptionError, Options as _};
 use crate::registry::Job;
 use crate::replication::judge::LINEARIZABLE;
@@ -161,29 +162,21 @@ pub enum Mistake {
 }
 
 impl Options {
-    /// Whether the scenario enables this planted mistake.
     pub fn has_mistake(&self, mistake: Mistake) -> bool {
         self.mistake == Some(mistake)
     }
 
     /// The duration of a lease in ns on the leader's clock, counted from the start of a round that a majority has acknowledged.
     pub fn lease_duration(&self) -> Nanos {
-        if self.has_mistake(Mistake::LeaseWithoutBound) {
-            return self.election_min;
-        }
-        // Allow for twice the drift: a voter's clock may run fast while the leader's runs slow.
-        let drift = 2 * u128::from(self.drift_ppm);
-        (u128::from(self.election_min) * 1_000_000u128.saturating_sub(drift) / 1_000_000) as Nanos
+        let drift_ppm = if self.has_mistake(Mistake::LeaseWithoutBound) { 0 } else { self.drift_ppm };
+        lease_duration_ns(self.election_min, drift_ppm)
     }
 
     /// Computes the initial configuration, and rejects options that contradict each other.
     fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let option_error = |field, message| Err(OptionError { field, message });
         let (nodes, learners) = (u64::from(job.setup.nodes), self.learners);
-        let members = match self.members {
-            0 => nodes.saturating_sub(learners),
-            members => members,
-        };
+        let members = if self.members == 0 { nodes.saturating_sub(learners) } else { self.members };
         if members > nodes {
             let message = format!("{members} voters exceed the node count of {nodes}; reduce members, or increase nodes");
             return option_error("members", message);

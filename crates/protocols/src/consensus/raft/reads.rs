@@ -6,7 +6,7 @@ use super::message::Timer;
 use super::options::{Mistake, ReadMode};
 use super::server::{Ctx, Raft, Role};
 use crate::replication::machine::Request;
-use quorate_engine::{NodeId, OpId, SharedContent};
+use quorate_engine::{OpId, SharedContent};
 
 impl Raft {
     /// Handles a client's request as the leader.
@@ -32,34 +32,30 @@ impl Raft {
     /// Answers the reads that are ready. If the remaining reads need an entry of this term or a new heartbeat round, appends that
     /// entry or starts that round. The numbered steps quote thesis §6.4.
     pub(super) fn answer_reads(&mut self, ctx: Ctx<'_, '_>) {
+        let has_committed_own_term = self.has_committed_own_term();
         let Role::Leader(leader) = &mut self.role else { return };
         if leader.reads.is_empty() {
             return;
         }
         // 1. "If the leader has not yet marked an entry from its current term committed, it waits until it has done so."
-        let has_committed_own_term =
-            self.log.term(self.commit_index) == Some(self.term) || ctx.options().has_mistake(Mistake::ReadBeforeOwnTerm);
-        if !has_committed_own_term {
+        if !has_committed_own_term && !ctx.options().has_mistake(Mistake::ReadBeforeOwnTerm) {
             return self.ensure_entry_of_own_term(ctx);
         }
         // 2. "The leader saves its current commit index in a local variable readIndex."
         leader.reads.set_read_index(self.commit_index);
-        if ctx.options().read_mode == ReadMode::Lease && self.has_lease(ctx) {
-            return self.answer_ready_reads(ctx, true);
-        }
+        let has_lease = ctx.options().read_mode == ReadMode::Lease && self.has_lease(ctx);
+        self.answer_ready_reads(ctx, has_lease);
         // 3. "The leader issues a new round of heartbeats and waits for acknowledgments from a majority."
-        self.answer_ready_reads(ctx, false);
         let Role::Leader(leader) = &mut self.role else { return };
-        if leader.reads.needs_round() {
-            let followers: Vec<NodeId> = leader.followers.keys().collect();
+        if !has_lease && leader.reads.needs_round() {
             self.begin_round(ctx);
             let Role::Leader(leader) = &mut self.role else { return };
             leader.reads.assign_round();
             let no_entries = SharedContent::new(Entries::default());
-            for follower in followers {
+            for follower in self.follower_nodes() {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
-            self.answer_ready_reads(ctx, false); // a single-server cluster confirms the round immediately
+            self.answer_ready_reads(ctx, has_lease); // a single-server cluster confirms the round immediately
         }
     }
 
@@ -101,7 +97,7 @@ impl Raft {
         !leader.is_lease_void && leader.reads.has_lease(confirmed_round, now, lease)
     }
 
-    /// Implements the deliberate bug [`Mistake::LeaseFromAnswer`]: the lease starts at the response, not when the round began.
+    /// Implements [`Mistake::LeaseFromAnswer`]: the lease starts at the response, not when the round began.
     pub(super) fn restart_lease(&mut self, ctx: Ctx<'_, '_>) {
         let confirmed_round = self.confirmed_round();
         if let Role::Leader(leader) = &mut self.role
@@ -124,7 +120,7 @@ impl Raft {
         }
         leader.disk.check(&self.journal);
         if leader.disk.is_hung(1) && self.commit_index > leader.durable_index {
-            return self.step_down_for_successor(ctx);
+            return self.step_down_on_hung_disk(ctx);
         }
         // Entries of earlier terms commit only through an entry of this term (§8). With the option `noop` off, an idle cluster
         // would otherwise never apply an acknowledged write, or answer the clients of a deposed leader. Wait for the second

@@ -1,6 +1,6 @@
 //! Log replication (Raft paper, §5.3, §5.4.2) for leaders and followers, and the application of committed entries. AppendEntries
 //! uses fast backtracking by term, batching and pipelining (Ongaro's thesis, §10.2.2), and runs in parallel with the leader's own
-//! disk write (thesis §10.2.1). A [`Mistake`] is a deliberate bug that a scenario can enable.
+//! disk write (thesis §10.2.1).
 
 use super::config::Server;
 use super::leader::Progress;
@@ -70,15 +70,7 @@ impl Raft {
         }
     }
 
-    /// Handles the response to an append.
-    pub(super) fn handle_append_response(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: Server,
-        term: Term,
-        result: AppendResult,
-        round: u64,
-    ) {
+    pub(super) fn handle_append_result(&mut self, ctx: Ctx<'_, '_>, from: Server, term: Term, result: AppendResult, round: u64) {
         if !self.record_response(ctx, from, term, round) {
             return;
         }
@@ -161,10 +153,8 @@ impl Raft {
     pub(super) fn send_heartbeats(&mut self, ctx: Ctx<'_, '_>) {
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval);
         self.begin_round(ctx);
-        let Role::Leader(leader) = &mut self.role else { return };
-        let followers: Vec<NodeId> = leader.followers.keys().collect();
         let no_entries = SharedContent::new(Entries::default());
-        for follower in followers {
+        for follower in self.follower_nodes() {
             let Role::Leader(leader) = &mut self.role else { return };
             let must_resend = leader.followers.get_mut(follower).is_some_and(Progress::take_retransmission_due);
             if !(must_resend && self.send_entries(ctx, follower, AppendReason::Retry)) {
@@ -226,7 +216,6 @@ impl Raft {
         }
     }
 
-    /// Handles a client's command.
     pub(super) fn handle_command(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         let Role::Leader(leader) = &mut self.role else { return };
         self.unanswered_operations.insert(operation, self.term);
@@ -250,7 +239,7 @@ impl Raft {
             && let Some((operation, request)) = leader.queued_commands.pop_front()
         {
             ctx.add_cause(operation);
-            self.append_entry(ctx, Entry { term: self.term, payload: Payload::Command(Command { operation, request }) });
+            self.append_entry(ctx, Payload::Command(Command { operation, request }));
         }
         self.replicate_to_all(ctx);
     }
@@ -263,15 +252,12 @@ impl Raft {
         }
     }
 
-    /// Appends a no-op unless the log already extends past `index`.
-    pub(super) fn ensure_entry_after(&mut self, ctx: Ctx<'_, '_>, index: Index) {
-        if self.log.last_index() <= index {
-            self.append_noop(ctx);
-        }
+    pub(super) fn has_committed_own_term(&self) -> bool {
+        self.log.term(self.commit_index) == Some(self.term)
     }
 
-    fn append_noop(&mut self, ctx: Ctx<'_, '_>) {
-        self.append_entry(ctx, Entry { term: self.term, payload: Payload::Noop });
+    pub(super) fn append_noop(&mut self, ctx: Ctx<'_, '_>) {
+        self.append_entry(ctx, Payload::Noop);
         self.replicate_to_all(ctx);
     }
 
@@ -283,16 +269,20 @@ impl Raft {
     }
 
     fn send_to_followers(&mut self, ctx: Ctx<'_, '_>) {
-        let Role::Leader(leader) = &self.role else { return };
-        let followers: Vec<NodeId> = leader.followers.keys().collect();
         let mut batch = None;
-        for follower in followers {
+        for follower in self.follower_nodes() {
             self.send_shared_entries(ctx, follower, AppendReason::New, &mut batch);
         }
     }
 
-    pub(super) fn append_entry(&mut self, ctx: Ctx<'_, '_>, entry: Entry) {
-        self.append_shared_entry(ctx, SharedContent::new(entry));
+    /// The nodes to which this server replicates; none unless it leads.
+    pub(super) fn follower_nodes(&self) -> Vec<NodeId> {
+        if let Role::Leader(leader) = &self.role { leader.followers.keys().collect() } else { Vec::new() }
+    }
+
+    /// Appends a new entry of the current term.
+    pub(super) fn append_entry(&mut self, ctx: Ctx<'_, '_>, payload: Payload) {
+        self.append_shared_entry(ctx, SharedContent::new(Entry { term: self.term, payload }));
     }
 
     /// Appends an entry to the log and the journal without copying it. A configuration entry takes effect immediately.

@@ -20,8 +20,11 @@ use std::collections::BTreeSet;
 /// Maximum number of terms that the JSON summary lists.
 const TERMS_LISTED_MAX: usize = 100;
 
-/// The time of an election, the new leader, and its term.
-type Election = (Time, NodeId, u64);
+struct Election {
+    time: Time,
+    leader: NodeId,
+    term: u64,
+}
 
 pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let object = run.options.object;
@@ -29,11 +32,11 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let lock_holds = judge::lock_holds(run, report, Time::NEVER);
     report.checks.extend(judge::order_and_written_checks(object, &history, &lock_holds));
     report.checks.push(admin_check::check(run, report));
-    let elections: Vec<Election> = run
-        .facts
-        .iter()
-        .filter_map(|(time, node, fact)| if let Fact::Elected(term) = fact { Some((*time, *node, *term)) } else { None })
-        .collect();
+    let to_election = |&(time, leader, ref fact): &(Time, NodeId, Fact)| match *fact {
+        Fact::Elected(term) => Some(Election { time, leader, term }),
+        _ => None,
+    };
+    let elections: Vec<Election> = run.facts.iter().filter_map(to_election).collect();
     let committed = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
     let longest_log = run.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
     let largest_snapshot = run.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
@@ -65,7 +68,6 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     report.evidence = run.with_evidence(|| evidence(run, report, &elections, committed));
 }
 
-/// The term of a [`Fact::Candidate`]; `None` for other facts.
 fn started_term(fact: &Fact) -> Option<u64> {
     if let Fact::Candidate(term) = fact { Some(*term) } else { None }
 }
@@ -89,11 +91,11 @@ fn first_election_metrics(run: &RunView<'_, Raft>, elections: &[Election]) -> Ve
     let until_elected = run.facts.iter().map(|(_, _, fact)| fact).take_while(|fact| !matches!(fact, Fact::Elected(_)));
     let started_terms: BTreeSet<u64> = until_elected.filter_map(started_term).collect();
     let mut metrics = Vec::new();
-    if let Some((time, ..)) = elections.first() {
+    if let Some(Election { time, .. }) = elections.first() {
         metrics.extend([(ELECTION_TIME, time.seconds()), (FIRST_ELECTION_TERMS, started_terms.len() as f64)]);
     }
     if let Some(earliest) = started_terms.first() {
-        let is_split = elections.iter().all(|(_, _, term)| term != earliest);
+        let is_split = elections.iter().all(|election| election.term != *earliest);
         metrics.push((SPLIT_VOTES, f64::from(u8::from(is_split))));
     }
     metrics
@@ -105,7 +107,7 @@ fn evidence(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], co
     let follower_count = run.job.setup.nodes - 1;
     let sent = |kind_name| messages_and_bytes(report, kind_name).0;
     let describe_election =
-        |(time, node, term): &Election| json!({ "term": term, "leader": node.to_string(), "elected_at": time.seconds() });
+        |won: &Election| json!({ "term": won.term, "leader": won.leader.to_string(), "elected_at": won.time.seconds() });
     json!({
         "servers": run.job.setup.nodes,
         "terms": elections.iter().take(TERMS_LISTED_MAX).map(describe_election).collect::<Vec<Value>>(),

@@ -7,10 +7,7 @@ use crate::registry::{ClientOperation, Job, JobError};
 use quorate_engine::NodeId;
 use quorate_engine::workload::AdminCommand;
 
-/// Applies the membership changes of a job in order, starting with the initial members.
-///
-/// # Errors
-/// The first change that is impossible, with the reason.
+/// Applies the membership changes of a job in order, starting with the initial members. Fails at the first impossible change.
 pub(super) fn validate(job: &Job<'_>) -> Result<(), JobError> {
     let options = options::options(job).map_err(JobError::Options)?;
     if job.setup.populations.iter().any(|population| population.mix.joins + population.mix.leaves > 0) {

@@ -1,10 +1,9 @@
 //! A Raft server: its state (Raft paper, figure 2), recovery, event dispatch, and the behaviour that all roles share. The rest is
-//! in [`super::election`], [`super::replication`], [`super::snapshots`] and [`super::reads`]. A [`Mistake`] is a deliberate bug
-//! that a scenario can enable.
+//! in [`super::election`], [`super::replication`], [`super::snapshots`] and [`super::reads`].
 
 use super::config::{Configuration, Server};
 use super::leader::Leader;
-use super::log::{Entry, Index, Log, Payload, Position, Term};
+use super::log::{Index, Log, Payload, Position, Term};
 use super::message::{Message, Record, Snapshot, Timer};
 use super::monitor::Fact;
 use super::options::{Mistake, Options, ReadMode};
@@ -63,13 +62,11 @@ pub struct Raft {
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum Role {
-    /// Answers leaders and candidates.
     Follower,
     /// Asks whether it could win an election. Holds the pre-votes granted so far.
     PreCandidate(BTreeSet<Server>),
     /// Has started an election. Holds the votes granted so far.
     Candidate(BTreeSet<Server>),
-    /// Appends commands to the log and replicates them.
     Leader(Box<Leader>),
 }
 
@@ -107,9 +104,8 @@ impl Actor for Raft {
     }
 
     fn new(node: NodeId, _: u32, options: &Options) -> Raft {
-        let me = Server { node, generation: 0 };
         Raft {
-            me,
+            me: Server { node, generation: 0 },
             term: 0,
             voted_for: None,
             log: Log::default(),
@@ -190,12 +186,10 @@ impl Actor for Raft {
             Message::Vote(vote) => self.handle_vote_refused(ctx, &vote),
             Message::Append(reason, append) => self.handle_append(ctx, from, reason, append),
             Message::AppendResponse { term, result, round, generation, .. } => {
-                self.handle_append_response(ctx, Server { node: from, generation }, term, result, round);
+                self.handle_append_result(ctx, Server { node: from, generation }, term, result, round);
             }
             Message::InstallSnapshot(chunk) => self.handle_install_snapshot(ctx, from, chunk),
-            Message::InstallSnapshotResponse { term, last, bytes, round, generation } => {
-                self.handle_install_response(ctx, Server { node: from, generation }, term, last, bytes, round);
-            }
+            Message::InstallSnapshotResponse(response) => self.handle_install_response(ctx, from, response),
             Message::TimeoutNow { term } => self.handle_timeout_now(ctx, from, term),
             Message::Removed { configuration_index, commit, voters } => {
                 self.handle_removed(ctx, configuration_index, commit, voters)
@@ -268,7 +262,6 @@ impl Raft {
         self.journal.force_for(ctx, ctx.options().group_commit);
     }
 
-    /// Runs an action whose records are durable.
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
         match action {
             AfterSync::Send(to, message) => ctx.send(to, message),
@@ -298,7 +291,7 @@ impl Raft {
             self.become_follower(ctx, None);
             self.set_term_and_vote(ctx, term, None);
             for (operation, request) in queued {
-                self.append_entry(ctx, Entry { term, payload: Payload::Command(Command { operation, request }) });
+                self.append_entry(ctx, Payload::Command(Command { operation, request }));
             }
         }
     }
@@ -347,7 +340,6 @@ impl Raft {
         }
     }
 
-    /// Restarts the election timer with a new random timeout.
     pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
         ctx.set_timer_within(Timer::Election, ctx.options().election_min, ctx.options().election_max);
     }

@@ -3,8 +3,8 @@
 
 use super::config::Server;
 use super::leader::SendState;
-use super::log::{Index, Log, Position, Term};
-use super::message::{AppendReason, Chunk, Message, Record, Snapshot};
+use super::log::{Log, Position};
+use super::message::{AppendReason, Chunk, ChunkResponse, Message, Record, Snapshot};
 use super::monitor::Fact;
 use super::server::{AfterSync, Ctx, Raft, Role};
 use quorate_engine::{NodeId, SharedContent, Wire};
@@ -57,7 +57,8 @@ impl Raft {
         let Chunk { term, snapshot, offset, length, is_last, round } = chunk;
         let last = snapshot.last.index;
         let generation = self.me.generation;
-        let response = |term, bytes, round| Message::InstallSnapshotResponse { term, last, bytes, round, generation };
+        let response =
+            |term, bytes, round| Message::InstallSnapshotResponse(ChunkResponse { term, last, bytes, round, generation });
         // 1. "Reply immediately if term < currentTerm."
         if term < self.term {
             return self.when_durable(ctx, AfterSync::Send(from, response(self.term, 0, 0)));
@@ -107,21 +108,13 @@ impl Raft {
         self.redirect_lost_commands(ctx);
     }
 
-    /// Handles the response to a snapshot chunk.
-    pub(super) fn handle_install_response(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: Server,
-        term: Term,
-        last: Index,
-        bytes: u64,
-        round: u64,
-    ) {
-        if !self.record_response(ctx, from, term, round) {
+    pub(super) fn handle_install_response(&mut self, ctx: Ctx<'_, '_>, node: NodeId, response: ChunkResponse) {
+        let ChunkResponse { term, last, bytes, round, generation } = response;
+        if !self.record_response(ctx, Server { node, generation }, term, round) {
             return;
         }
         let (Role::Leader(leader), Some(snapshot)) = (&mut self.role, &self.snapshot) else { return };
-        let Some(follower) = leader.followers.get_mut(from.node) else { return };
+        let Some(follower) = leader.followers.get_mut(node) else { return };
         if let SendState::Snapshot { last: sent_last, bytes: received, is_in_flight } = &mut follower.send_state
             && *sent_last == last
         {
@@ -134,7 +127,7 @@ impl Raft {
                 follower.record_match(last);
             }
         }
-        self.send_entries(ctx, from.node, AppendReason::New);
+        self.send_entries(ctx, node, AppendReason::New);
         self.advance_membership(ctx);
         self.answer_reads(ctx);
     }

@@ -1,6 +1,7 @@
 //! Leadership transfer to a server with an up-to-date log (Ongaro's thesis on Raft, §3.10).
 
 use super::config::Server;
+use super::election::ElectionCause;
 use super::log::{Entry, Term};
 use super::message::{Message, Timer};
 use super::monitor::Fact;
@@ -13,14 +14,12 @@ use quorate_engine::{NodeId, OpId};
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Transfer {
     pub(super) to: NodeId,
-    /// The operator's request. `None` if the leader hands over because it is no longer a voter (thesis §4.2.2).
+    /// The admin command to answer. `None` if the leader hands over because it is no longer a voter (thesis §4.2.2).
     pub(super) operation: Option<OpId>,
-    /// Whether TimeoutNow has been sent to the target.
     has_sent_timeout_now: bool,
 }
 
 impl Raft {
-    /// Handles an operator's request to transfer the leadership.
     pub(super) fn handle_transfer_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, to: NodeId) {
         let Role::Leader(leader) = &mut self.role else { return };
         let can_lead = self.configuration.voters.iter().any(|server| server.node == to && leader.progress_of(*server).is_some());
@@ -45,8 +44,8 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(transfer) = &mut leader.transfer else { return };
         let Some(target) = leader.followers.get(transfer.to) else { return };
-        // A removed leader will not hear from its successor, so it first commits and answers its own commands. It does not wait
-        // for entries of earlier terms, which it may be unable to commit.
+        // A removed leader will not hear from its successor, so it first commits and answers the client commands of its term. It
+        // does not wait for entries of earlier terms, which it may be unable to commit.
         let is_own_command = |entry: &Entry| entry.term == self.term && entry.operation().is_some();
         if !self.is_member && self.log.iter().any(|(index, entry)| index > self.commit_index && is_own_command(entry)) {
             return;
@@ -58,7 +57,7 @@ impl Raft {
             ctx.fact(Fact::TimeoutNowSent(to));
             ctx.send(to, Message::TimeoutNow { term: self.term });
             if !is_operator_request {
-                // The next leader will not contact a non-member, so a removed server assumes that the target wins.
+                // The next leader will not contact a non-member, so a removed leader records the target as the leader now.
                 self.become_follower(ctx, Some(to).filter(|_| !self.is_member));
             }
         }
@@ -67,9 +66,10 @@ impl Raft {
     /// "If leadership transfer does not complete after about an election timeout, the prior leader aborts the transfer."
     pub(super) fn abort_transfer(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
-        match leader.transfer.take().map(|transfer| transfer.operation) {
-            Some(Some(operation)) => ctx.refuse(operation),
-            Some(None) => leader.has_settled_membership = false,
+        match leader.transfer.take() {
+            Some(Transfer { operation: Some(operation), .. }) => ctx.refuse(operation),
+            // The leader is still not a voter, so `advance_membership` must start another transfer.
+            Some(Transfer { operation: None, .. }) => leader.has_settled_membership = false,
             None => {}
         }
         self.advance_membership(ctx);
@@ -79,7 +79,7 @@ impl Raft {
     /// Starts an election immediately, if the request comes from the current leader.
     pub(super) fn handle_timeout_now(&mut self, ctx: Ctx<'_, '_>, from: NodeId, term: Term) {
         if term == self.term && self.leader == Some(from) && self.may_start_election(ctx) {
-            self.start_election(ctx, true);
+            self.start_election(ctx, ElectionCause::Transfer);
         }
     }
 
@@ -102,7 +102,7 @@ impl Raft {
     }
 
     /// Steps down immediately because the leader's disk hangs, and tells the most up-to-date voter to start an election.
-    pub(super) fn step_down_for_successor(&mut self, ctx: Ctx<'_, '_>) {
+    pub(super) fn step_down_on_hung_disk(&mut self, ctx: Ctx<'_, '_>) {
         if let Some(successor) = self.successor() {
             ctx.fact(Fact::TimeoutNowSent(successor));
             ctx.send(successor, Message::TimeoutNow { term: self.term });
