@@ -49,12 +49,8 @@ fn a_register_that_returns_an_old_value_fails_order_and_session_checks() {
     let value = |value| Some(Response::Value(value));
     let write = (0, Request::Write(1, 5), Some(Response::Done), 0, 10);
     assert_failed_checks(Object::Kv, &[write.clone(), (1, read(1), value(Some(5)), 20, 30)], &[], &[]);
-    assert_failed_checks(
-        Object::Kv,
-        &[write, (1, read(1), value(Some(5)), 20, 30), (1, read(1), value(None), 40, 50)],
-        &[],
-        &["linearizable", "session-guarantees"],
-    );
+    let goes_back = [write, (1, read(1), value(Some(5)), 20, 30), (1, read(1), value(None), 40, 50)];
+    assert_failed_checks(Object::Kv, &goes_back, &[], &["linearizable", "session-guarantees"]);
 }
 
 #[test]
@@ -69,12 +65,8 @@ fn a_list_that_lacks_or_invents_values_is_not_serializable() {
     let outdated = [legal.to_vec(), vec![(2, read(1), list(&[5]), 60, 70)]].concat();
     assert_failed_checks(Object::ListAppend, &outdated, &[], &["linearizable", "strict-serializable"]);
     let invented = [legal.to_vec(), vec![(2, read(1), list(&[5, 6, 7, 8]), 60, 70)]].concat();
-    assert_failed_checks(
-        Object::ListAppend,
-        &invented,
-        &[],
-        &["linearizable", "session-guarantees", "strict-serializable", "written"],
-    );
+    let failed = ["linearizable", "session-guarantees", "strict-serializable", "written"];
+    assert_failed_checks(Object::ListAppend, &invented, &[], &failed);
 }
 
 #[test]
@@ -90,13 +82,8 @@ fn a_counter_that_counts_twice_is_caught() {
 
 /// The lock on key 1 is held from `start` until its holder asks to release it at `end`, or forever if `end` is `None`.
 fn hold(holder: u32, token: u64, start: u64, end: Option<u64>) -> Hold {
-    Hold {
-        key: 1,
-        holder,
-        token,
-        acquired_at: (Time(start), start as u32),
-        release_requested_at: end.map(|at| (Time(at), at as u32)),
-    }
+    let moment = |at: u64| (Time(at), at as u32);
+    Hold { key: 1, holder, token, acquired_at: moment(start), release_requested_at: end.map(moment) }
 }
 
 fn acquire(client: i64, token: u64, start: i64, end: i64) -> TestOperation {

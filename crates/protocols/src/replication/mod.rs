@@ -1,5 +1,5 @@
-//! Replicated key-value stores, which differ in the cost of a write and in the guarantees of its acknowledgement. The protocols
-//! share the state machine ([`machine`]), the write-ahead log ([`journal`]), hung-disk detection, and the history checks.
+//! Replicated key-value stores, which differ in what a write costs and what an acknowledged write guarantees. The protocols share
+//! the state machine, the write-ahead log, the detection of hung and lost disks, and the history checks.
 
 #[cfg(test)]
 mod judge_tests;

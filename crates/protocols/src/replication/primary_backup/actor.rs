@@ -12,9 +12,7 @@ use quorate_engine::{Actor, Context, NodeId, OpId};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum PrimaryBackupNode {
-    /// A node that stores the data.
     Replica(Box<Replica>),
-    /// The node that decides which replica is the primary.
     ViewServer(Box<ViewServer>),
 }
 
@@ -79,7 +77,7 @@ impl Actor for PrimaryBackupNode {
     fn request(&mut self, ctx: &mut Context<'_, PrimaryBackupNode>, operation: OpId, request: Request) {
         match self {
             PrimaryBackupNode::Replica(replica) => replica.request(ctx, operation, request),
-            PrimaryBackupNode::ViewServer(server) => server.request(ctx, operation, &request),
+            PrimaryBackupNode::ViewServer(server) => server.request(ctx, operation),
         }
     }
 

@@ -15,51 +15,39 @@ pub(super) struct BackupState {
 }
 
 impl Replica {
-    fn backup_state(&mut self) -> Option<&mut BackupState> {
-        match &mut self.role {
-            Role::Backup(backup) => Some(backup),
-            _ => None,
-        }
-    }
-
     /// Appends the primary's entries, first truncating any conflicting suffix of the local log.
     pub(super) fn handle_append(&mut self, ctx: Ctx<'_, '_>, from: NodeId, append: Append) {
         if !self.accept_primary(ctx, from, append.view) {
             return;
         }
-        let Append { view, view_start, round, view_before, first, committed, entries } = append;
-        let Some(backup) = self.backup_state() else { return };
-        backup.read_round = backup.read_round.max(round);
-        // The log matching check: the entry before `first` must exist here and come from the same view as the primary's.
-        if first > self.log.len() || self.log.view_before(first) != view_before {
+        let Append { view, view_start_length, read_round, previous_view, first_index, committed_count, entries } = append;
+        let Role::Backup(backup) = &mut self.role else { return };
+        backup.read_round = backup.read_round.max(read_round);
+        // The log matching check: the entry before `first_index` must exist here and come from the same view as the primary's.
+        if first_index > self.log.len() || self.log.view_before(first_index) != previous_view {
             return ctx.send(from, Message::LogMismatch { view, view_ends: self.log.view_ends() });
         }
         let length_before = self.log.len();
-        let mut next_index = first;
-        for entry in entries.iter() {
-            if next_index < self.log.len() && self.log.entry(next_index).view != entry.view {
-                self.truncate(ctx, next_index);
+        let matched_len = (first_index + entries.len() as u32).max(backup.matching_len.unwrap_or(0));
+        backup.matching_len = Some(matched_len);
+        for (entry, index) in entries.iter().zip(first_index..) {
+            if index < self.log.len() && self.log.entry(index).view != entry.view {
+                self.truncate(ctx, index);
             }
-            if next_index == self.log.len() {
+            if index == self.log.len() {
                 self.append_entry(ctx, entry.clone());
             }
-            next_index += 1;
         }
-        let matched_len = self.backup_state().map_or(next_index, |backup| {
-            let matched_len = next_index.max(backup.matching_len.unwrap_or(0));
-            backup.matching_len = Some(matched_len);
-            matched_len
-        });
         // Once the log matches the primary's up to the start of the view, any further entries from older views were never
         // acknowledged, so drop them.
-        if matched_len >= view_start && matched_len < self.log.len() && self.log.entry(matched_len).view < view {
+        if matched_len >= view_start_length && matched_len < self.log.len() && self.log.entry(matched_len).view < view {
             self.truncate(ctx, matched_len);
         }
         // The backup joins the view once it has every entry from earlier views and every committed entry.
-        if matched_len >= view_start.max(committed) {
+        if matched_len >= view_start_length.max(committed_count) {
             self.log_joined_view(ctx, view);
         }
-        self.commit_matching(ctx, committed);
+        self.commit(ctx, committed_count.min(matched_len));
         self.journal.force(ctx);
         // Acknowledge now unless new entries are still being written; in that case `synced` acknowledges them.
         if self.log.len() <= length_before || self.safe_entry_count(ctx) >= matched_len {
@@ -67,36 +55,27 @@ impl Replica {
         }
     }
 
-    /// Learns the primary's commit index from a heartbeat.
+    /// Commits up to the primary's commit index, but not beyond the prefix that is known to match the primary's log.
     pub(super) fn handle_heartbeat(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, committed: u32) {
         if !self.accept_primary(ctx, from, view) {
             return;
         }
-        let Some(backup) = self.backup_state() else { return };
-        if backup.matching_len.is_none() {
+        match self.role {
+            Role::Backup(BackupState { matching_len: Some(matched_len), .. }) => _ = self.commit(ctx, committed.min(matched_len)),
             // This replica has restarted without the primary noticing, so ask the primary to compare logs.
-            return ctx.send(from, Message::LogMismatch { view, view_ends: self.log.view_ends() });
-        }
-        self.commit_matching(ctx, committed);
-    }
-
-    /// Commits up to the primary's commit index, but not beyond the prefix that is known to match the primary's log.
-    fn commit_matching(&mut self, ctx: Ctx<'_, '_>, committed: u32) {
-        let matched_len = self.backup_state().and_then(|backup| backup.matching_len);
-        if let Some(matched_len) = matched_len {
-            self.commit(ctx, committed.min(matched_len));
+            Role::Backup(_) => ctx.send(from, Message::LogMismatch { view, view_ends: self.log.view_ends() }),
+            _ => {}
         }
     }
 
     /// Tells the primary how many matching entries are durable here. A backup that has not yet joined the view must not
     /// acknowledge, because it would not be eligible to replace the primary.
     pub(super) fn acknowledge(&mut self, ctx: Ctx<'_, '_>) {
-        let (safe_len, joined_view) = (self.safe_entry_count(ctx), self.joined_view());
-        let Some((view, primary)) = self.view.as_ref().map(|view| (view.number, view.primary)) else { return };
-        let Some(BackupState { matching_len: Some(matching_len), read_round }) = self.backup_state() else { return };
-        let (safe_entries, round) = (safe_len.min(*matching_len), *read_round);
-        if joined_view == view {
-            ctx.send(primary, Message::Acked { view, round, safe_entries });
+        let Some(view) = &self.view else { return };
+        let Role::Backup(BackupState { matching_len: Some(matching_len), read_round }) = self.role else { return };
+        if self.joined_view() == view.number {
+            let durable_count = self.safe_entry_count(ctx).min(matching_len);
+            ctx.send(view.primary, Message::Acked { view: view.number, read_round, durable_count });
         }
     }
 }

@@ -155,15 +155,10 @@ mod tests {
             }
         }
         assert_eq!(logs.len(), 56);
-        for ours in &logs {
-            for theirs in &logs {
-                let equal = ours.iter().zip(theirs).take_while(|(a, b)| a == b).count() as u32;
-                assert_eq!(
-                    log_with_views(ours).common_prefix_len(&log_with_views(theirs).view_ends()),
-                    equal,
-                    "{ours:?} {theirs:?}"
-                );
-            }
+        for (ours, theirs) in logs.iter().flat_map(|ours| logs.iter().map(move |theirs| (ours, theirs))) {
+            let equal = ours.iter().zip(theirs).take_while(|(a, b)| a == b).count() as u32;
+            let common = log_with_views(ours).common_prefix_len(&log_with_views(theirs).view_ends());
+            assert_eq!(common, equal, "{ours:?} {theirs:?}");
         }
     }
 

@@ -14,8 +14,7 @@ pub struct View {
     pub primary: NodeId,
     /// The replicas that must have a command before it is acknowledged, in ascending order.
     pub backups: Vec<NodeId>,
-    /// The number of the last active view before this one. The primary's log must have caught up in that view. 0 if there is no
-    /// such requirement.
+    /// The last active view before this one, or 0. Only a replica that has joined that view may be the primary of this one.
     pub previous_active: u32,
     /// The end of the primary's log when it was chosen. The primary must not lead if its log has since become shorter.
     pub min_position: Position,
@@ -38,7 +37,7 @@ impl View {
 pub struct ReplicaReport {
     /// The current view. 0 after a restart, until the replica learns of a view.
     pub view: u32,
-    /// The latest view in which the log caught up with the primary's. 0 if it never has, or has been damaged since.
+    /// The latest view that the replica joined: its log caught up with the primary's. 0 if none, or if the log was damaged since.
     pub joined_view: u32,
     /// Whether the tail of the log was unreadable, so that entries may be missing.
     pub is_torn: bool,
@@ -50,19 +49,16 @@ pub struct ReplicaReport {
 pub struct Append {
     pub view: u32,
     /// Length of the primary's log when the view began.
-    pub view_start: u32,
+    pub view_start_length: u32,
     /// The number of the primary's latest leadership check for reads. The backup echoes it in `Acked`.
-    pub round: u32,
-    /// The view of the entry that precedes `first`, for the log matching check.
-    pub view_before: u32,
-    /// The index of the first entry sent.
-    pub first: u32,
-    /// Number of committed entries.
-    pub committed: u32,
+    pub read_round: u32,
+    /// The view of the entry before `first_index`, for the log matching check.
+    pub previous_view: u32,
+    pub first_index: u32,
+    pub committed_count: u32,
     pub entries: SharedContent<Vec<Entry>>,
 }
 
-/// Why entries are sent.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum AppendReason {
     /// A first transmission. An `Append` without entries asks the backup to confirm that it is still in the view.
@@ -76,7 +72,7 @@ pub enum AppendReason {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::forged)]
 pub enum Message {
-    /// From the primary to a backup.
+    /// From the primary to a backup. Reports count an `Append` as one of four kinds, by its reason and whether it is empty.
     #[kind("append")]
     #[kind("confirm", 0: AppendReason::New, 1: append, if append.entries.is_empty())]
     #[kind("append-again", retry, 0: AppendReason::Retry)]
@@ -85,21 +81,17 @@ pub enum Message {
     /// From a backup to the primary: acknowledges entries that are on the backup's disk.
     Acked {
         view: u32,
-        /// The highest [`Append::round`] that the backup has seen.
-        round: u32,
+        /// The highest [`Append::read_round`] that the backup has seen.
+        read_round: u32,
         /// Number of entries that are on the backup's disk and match the primary's log.
-        safe_entries: u32,
+        durable_count: u32,
     },
-    /// From a backup to the primary: the entries sent do not continue the backup's log.
+    /// From a backup to the primary: the entries sent do not continue the backup's log, whose views end at `view_ends`.
     #[kind("behind", recovery)]
     LogMismatch { view: u32, view_ends: ViewEnds },
     /// From the primary to its backups, at regular intervals.
     #[kind(heartbeat)]
-    Heartbeat {
-        view: u32,
-        /// Number of committed entries.
-        committed: u32,
-    },
+    Heartbeat { view: u32, committed_count: u32 },
     /// From a replica to the view server, at regular intervals.
     #[kind(heartbeat)]
     Ping(ReplicaReport),
@@ -112,13 +104,9 @@ pub enum Message {
     /// Without a view server: a primary whose log may be incomplete requests the logs of all other replicas.
     #[kind("fetch", recovery)]
     FetchLog,
-    /// The answer to `FetchLog`.
+    /// The answer to `FetchLog`, with the latest view that the sender knows of.
     #[kind("copied", recovery)]
-    FetchedLog {
-        /// The latest view that the sender knows of.
-        view: u32,
-        entries: SharedContent<Vec<Entry>>,
-    },
+    FetchedLog { view: u32, entries: SharedContent<Vec<Entry>> },
 }
 
 impl Message {
@@ -130,12 +118,10 @@ impl Message {
             Message::Append(_, Append { entries, .. }) | Message::FetchedLog { entries, .. } => {
                 *entries = forge_entries(entries, random)?;
             }
-            Message::Acked { safe_entries: count, .. } | Message::Heartbeat { committed: count, .. } => {
+            Message::Acked { durable_count: count, .. } | Message::Heartbeat { committed_count: count, .. } => {
                 *count = count.saturating_add(1 + (random % 8) as u32);
             }
-            Message::LogMismatch { view_ends, .. } => {
-                view_ends.pop()?;
-            }
+            Message::LogMismatch { view_ends, .. } => _ = view_ends.pop()?,
             Message::Ping(report) => {
                 report.joined_view = if report.joined_view == 0 { report.view } else { 0 };
                 report.position.length = report.position.length.saturating_add((random % 8) as u32);
@@ -182,9 +168,9 @@ pub enum Record {
     /// Replica: the log has caught up with the primary's in this view.
     Joined(u32),
     /// Replica: the tail of the log was unreadable.
-    Torn,
+    TailTorn,
     /// Replica: a durable record could not be read.
-    Lost,
+    RecordLost,
     /// View server: the next view.
     View(View),
     /// View server: the view with this number has become active.

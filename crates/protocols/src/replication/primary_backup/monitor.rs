@@ -1,4 +1,4 @@
-//! The facts (events) that primary-backup nodes report, and a monitor that checks them during a run. A *view* is a numbered
+//! The facts that primary-backup nodes report, and a monitor that checks them during a run. A *view* is a numbered
 //! configuration with one primary and its backups.
 
 use super::actor::PrimaryBackupNode;
@@ -30,13 +30,9 @@ pub enum Fact {
     Damaged,
     /// The view server found that it has lost view records, and permanently stopped changing views.
     ViewsLost,
-    /// The primary of a view has acknowledged entries to clients.
+    /// The primary of a view has acknowledged the first `entry_count` entries to clients.
     #[fact(unnamed, unkept)]
-    Acknowledged {
-        view: u32,
-        /// Number of acknowledged entries, from the start of the log.
-        entry_count: u32,
-    },
+    Acknowledged { view: u32, entry_count: u32 },
 }
 
 /// Property: each view has at most one primary, and a node becomes primary only of increasing views.
@@ -74,9 +70,8 @@ impl ViewMonitor {
                     longest_acknowledged = Some((*earlier_view, *acknowledged));
                 }
             }
-            if let Some((earlier_view, acknowledged)) =
-                longest_acknowledged.filter(|(_, acknowledged)| acknowledged > entry_count)
-            {
+            let longer_prefix = longest_acknowledged.filter(|(_, acknowledged)| acknowledged > entry_count);
+            if let Some((earlier_view, acknowledged)) = longer_prefix {
                 return Some(format!(
                     "view {view} began on {primary} with log length {entry_count}, but view {earlier_view} acknowledged up to entry {acknowledged}"
                 ));

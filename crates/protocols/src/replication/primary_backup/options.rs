@@ -1,4 +1,4 @@
-//! Options of primary-backup replication, and its planted mistakes: deliberate bugs that the checks must catch.
+//! Options of primary-backup replication, and its planted mistakes.
 
 use crate::options::OptionError;
 use crate::registry::Job;

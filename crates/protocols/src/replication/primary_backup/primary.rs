@@ -23,9 +23,17 @@ pub(super) struct PrimaryState {
     /// The latest read-confirmation round started. In each round, all backups confirm that they are still in this view.
     read_round: u32,
     backups: Vec<BackupProgress>,
-    /// Reads that are waiting for confirmation: `(round that all backups must confirm, request id, request)`.
-    pending_reads: VecDeque<(u32, OpId, Request)>,
+    /// Reads that are waiting for confirmation, in order of arrival.
+    pending_reads: VecDeque<PendingRead>,
     is_resend_timer_set: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct PendingRead {
+    /// The round that all backups must confirm first.
+    round: u32,
+    operation: OpId,
+    request: Request,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -44,14 +52,14 @@ struct BackupProgress {
 
 impl PrimaryState {
     pub(super) fn new(view: &View, view_start: u32) -> PrimaryState {
-        let initial_progress = |node: &NodeId| BackupProgress {
-            node: *node,
+        let unprobed = |&node: &NodeId| BackupProgress {
+            node,
             safe_entries: None,
             sent_entries: view_start,
             read_round: 0,
             unanswered_ticks: 0,
         };
-        let backups = view.backups.iter().map(initial_progress).collect();
+        let backups = view.backups.iter().map(unprobed).collect();
         PrimaryState { view: view.number, view_start, backups, ..PrimaryState::default() }
     }
 
@@ -70,11 +78,11 @@ impl PrimaryState {
         let first = indices.start.min(indices.end);
         let append = Append {
             view: self.view,
-            view_start: self.view_start,
-            round: self.read_round,
-            view_before: log.view_before(first),
-            first,
-            committed,
+            view_start_length: self.view_start,
+            read_round: self.read_round,
+            previous_view: log.view_before(first),
+            first_index: first,
+            committed_count: committed,
             entries: SharedContent::new(log.range(first..indices.end).to_vec()),
         };
         ctx.send(to, Message::Append(reason, append));
@@ -88,9 +96,10 @@ impl PrimaryState {
     }
 
     /// Sends the commit index to all backups, if the view is active.
-    pub(super) fn send_heartbeat(&self, ctx: Ctx<'_, '_>, committed: u32) {
+    pub(super) fn send_heartbeat(&self, ctx: Ctx<'_, '_>, committed_count: u32) {
         if self.is_active {
-            ctx.multicast(self.backups.iter().map(|backup| backup.node), Message::Heartbeat { view: self.view, committed });
+            let backups = self.backups.iter().map(|backup| backup.node);
+            ctx.multicast(backups, Message::Heartbeat { view: self.view, committed_count });
         }
     }
 }
@@ -118,8 +127,7 @@ impl Replica {
     /// Activates the view, or asks the view server to do so, once the primary has durably joined the view and, in synchronous
     /// mode, all backups have caught up.
     fn try_activate(&mut self, ctx: Ctx<'_, '_>) {
-        let options = ctx.options();
-        let joined_view = self.joined_view();
+        let (options, joined_view) = (ctx.options(), self.joined_view());
         let Role::Primary(primary) = &mut self.role else { return };
         let are_backups_ready =
             options.mode == Mode::Asynchronous || primary.backups.iter().all(|backup| backup.safe_entries.is_some());
@@ -142,7 +150,6 @@ impl Replica {
         }
     }
 
-    /// Starts serving clients.
     fn activate(&mut self, ctx: Ctx<'_, '_>) {
         let Some(primary) = self.primary_state() else { return };
         primary.is_active = true;
@@ -152,7 +159,9 @@ impl Replica {
         if self.commit(ctx, view_start) {
             ctx.fact(Fact::Acknowledged { view, entry_count: self.committed });
         }
-        self.serve_queued_requests(ctx);
+        for (operation, request) in std::mem::take(&mut self.queued_requests) {
+            self.request(ctx, operation, request);
+        }
         self.send_new_entries(ctx);
     }
 
@@ -185,7 +194,7 @@ impl Replica {
             return ctx.reply(operation, self.machine().read(&request));
         }
         let Some(primary) = self.primary_state() else { return };
-        primary.pending_reads.push_back((primary.read_round + 1, operation, request));
+        primary.pending_reads.push_back(PendingRead { round: primary.read_round + 1, operation, request });
         // If a round is in flight, the next one starts when that round completes.
         if primary.confirmed_round() == primary.read_round {
             self.start_confirmation_round(ctx);
@@ -255,10 +264,10 @@ impl Replica {
         }
         let Some(primary) = self.primary_state() else { return };
         let last_confirmed_round = primary.confirmed_round();
-        let ready_count = primary.pending_reads.iter().take_while(|(read_round, ..)| *read_round <= last_confirmed_round).count();
+        let ready_count = primary.pending_reads.iter().take_while(|read| read.round <= last_confirmed_round).count();
         let ready_reads: Vec<_> = primary.pending_reads.drain(..ready_count).collect();
         let needs_round = !primary.pending_reads.is_empty() && last_confirmed_round == primary.read_round;
-        for (_, operation, request) in ready_reads {
+        for PendingRead { operation, request, .. } in ready_reads {
             ctx.reply(operation, self.machine().read(&request));
         }
         if needs_round {
@@ -328,7 +337,7 @@ impl Replica {
                 }
             }
         }
-        // This deliberate bug drops unresponsive backups without a view change, so a deposed primary keeps serving clients.
+        // This planted mistake drops unresponsive backups without a view change, so a deposed primary keeps serving clients.
         if options.mistake == Some(Mistake::TwoPrimaries) && primary.is_active {
             let ticks_max = options.failure_timeout.div_ceil(options.resend_interval);
             primary.backups.retain(|backup| u64::from(backup.unanswered_ticks) < ticks_max);
@@ -347,6 +356,6 @@ impl Replica {
         if primary.is_active {
             ctx.fact(Fact::Deposed(primary.view));
         }
-        self.queued_requests.extend(primary.pending_reads.into_iter().map(|(_, operation, request)| (operation, request)));
+        self.queued_requests.extend(primary.pending_reads.into_iter().map(|read| (read.operation, read.request)));
     }
 }

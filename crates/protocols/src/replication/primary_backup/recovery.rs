@@ -28,8 +28,8 @@ impl Replica {
                     self.log_status = LogStatus::Joined(*view);
                     self.latest_view = self.latest_view.max(*view);
                 }
-                Record::Torn => self.log_status = LogStatus::Torn,
-                Record::Lost => self.log_status = LogStatus::Lost,
+                Record::TailTorn => self.log_status = LogStatus::Torn,
+                Record::RecordLost => self.log_status = LogStatus::Lost,
                 Record::View(_) | Record::Active(_) | Record::ViewsLost => {
                     unreachable!("a replica's log contains a view server record")
                 }
@@ -41,8 +41,8 @@ impl Replica {
             ctx.fact(Fact::Damaged);
             // If no readable record follows the damage, it may be a write torn by the crash. Otherwise durable data is lost.
             let (log_status, record) = match damage.readable_after {
-                0 => (LogStatus::Torn, Record::Torn),
-                _ => (LogStatus::Lost, Record::Lost),
+                0 => (LogStatus::Torn, Record::TailTorn),
+                _ => (LogStatus::Lost, Record::RecordLost),
             };
             self.log_status = log_status;
             self.damage_record = self.journal.append(ctx, record);
@@ -83,15 +83,9 @@ impl Replica {
 
     /// Collects a backup's log. Once all logs have arrived, the fixed primary continues from the most up-to-date one. In
     /// synchronous mode no acknowledged entry is lost this way, because every backup has them all.
-    pub(super) fn handle_fetched_log(
-        &mut self,
-        ctx: Ctx<'_, '_>,
-        from: NodeId,
-        latest_view: u32,
-        entries: SharedContent<Vec<Entry>>,
-    ) {
+    pub(super) fn handle_fetched_log(&mut self, ctx: Ctx<'_, '_>, from: NodeId, view: u32, entries: SharedContent<Vec<Entry>>) {
         let Role::CollectingLogs(fetched_logs) = &mut self.role else { return };
-        fetched_logs.insert(from, (latest_view, entries));
+        fetched_logs.insert(from, (view, entries));
         if fetched_logs.len() < ctx.others().len() as usize {
             return;
         }

@@ -20,7 +20,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 pub struct Replica {
     pub(super) id: NodeId,
     pub(super) journal: Journal,
-    /// Detects a hung disk.
     disk_watch: DiskWatch,
     pub(super) log: Log,
     /// `(record number, log length after that record)` for each entry that is not durable yet.
@@ -147,9 +146,9 @@ impl Replica {
         self.journal.append(ctx, Record::Truncated(length));
         self.log.truncate(length);
         self.durable_entry_count = self.durable_entry_count.min(length);
-        self.unsynced_entries
-            .iter_mut()
-            .for_each(|(_, length_after_record)| *length_after_record = length.min(*length_after_record));
+        for (_, length_after_record) in &mut self.unsynced_entries {
+            *length_after_record = length.min(*length_after_record);
+        }
         self.committed = self.committed.min(length);
         if self.applied > length {
             self.rebuild_state_machine(ctx);
@@ -192,7 +191,7 @@ impl Replica {
         self.apply_committed(ctx)
     }
 
-    /// Number of entries that would survive a crash of this node. The deliberate bug `AnswerBeforeSync` counts unsynced ones too.
+    /// Number of entries that would survive a crash of this node. `Mistake::AnswerBeforeSync` counts unsynced ones too.
     pub(super) fn safe_entry_count(&self, ctx: Ctx<'_, '_>) -> u32 {
         if ctx.options().mistake == Some(Mistake::AnswerBeforeSync) { self.log.len() } else { self.durable_entry_count }
     }
@@ -257,13 +256,6 @@ impl Replica {
         }
     }
 
-    /// Handles the requests that were queued while there was no active primary.
-    pub(super) fn serve_queued_requests(&mut self, ctx: Ctx<'_, '_>) {
-        for (operation, request) in std::mem::take(&mut self.queued_requests) {
-            self.request(ctx, operation, request);
-        }
-    }
-
     pub(super) fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         match &self.view {
             Some(view) if view.primary != self.id => ctx.redirect(operation, view.primary),
@@ -285,10 +277,8 @@ impl Replica {
         }
         let view = self.view.as_ref().map_or(0, |view| view.number);
         let is_torn = self.log_status == LogStatus::Torn;
-        ctx.send(
-            server,
-            Message::Ping(ReplicaReport { view, joined_view: self.joined_view(), is_torn, position: self.log.position() }),
-        );
+        let report = ReplicaReport { view, joined_view: self.joined_view(), is_torn, position: self.log.position() };
+        ctx.send(server, Message::Ping(report));
     }
 
     /// Enters a newer view announced by the view server or by another replica.
@@ -358,8 +348,8 @@ impl Replica {
     pub(super) fn message(&mut self, ctx: Ctx<'_, '_>, from: NodeId, message: Message) {
         match message {
             Message::Append(_, append) => self.handle_append(ctx, from, append),
-            Message::Heartbeat { view, committed } => self.handle_heartbeat(ctx, from, view, committed),
-            Message::Acked { view, round, safe_entries } => self.handle_acked(ctx, from, view, round, safe_entries),
+            Message::Heartbeat { view, committed_count } => self.handle_heartbeat(ctx, from, view, committed_count),
+            Message::Acked { view, read_round, durable_count } => self.handle_acked(ctx, from, view, read_round, durable_count),
             Message::LogMismatch { view, view_ends } => self.handle_log_mismatch(ctx, from, view, &view_ends),
             Message::View(view) => self.handle_view(ctx, from, view),
             Message::Activated(view) => self.handle_activated(ctx, view),

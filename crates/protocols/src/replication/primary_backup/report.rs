@@ -39,16 +39,12 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     let history = judge::history(object, run, report);
     let checked_history = first_failover.map_or_else(|| history.clone(), |end| judge::truncate_history(&history, end));
     let lock_holds = judge::lock_holds(run, report, first_failover.unwrap_or(Time::NEVER));
-    for check in judge::order_checks(object, &checked_history, &lock_holds) {
-        report.checks.push(match (check, first_failover) {
-            (Check { name, verdict: Verdict::Ok }, Some(end)) => Check {
-                name,
-                verdict: Verdict::NotJudged(format!(
-                    "asynchronous mode guarantees this only until the first failover, at {end}; it held until then"
-                )),
-            },
-            (check, _) => check,
-        });
+    for mut check in judge::order_checks(object, &checked_history, &lock_holds) {
+        if let (Verdict::Ok, Some(end)) = (&check.verdict, first_failover) {
+            let reason = format!("asynchronous mode guarantees this only until the first failover, at {end}; it held until then");
+            check.verdict = Verdict::NotJudged(reason);
+        }
+        report.checks.push(check);
     }
     report.checks.push(judge::check_written(object, &history));
     let writes = judge::possible_writes(run, report);
@@ -59,17 +55,15 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
         durable::lost_writes(&writes, &operation_ids).len()
     });
     report.checks.push(match first_failover {
-        Some(end) => Check {
-            name: judge::NOTHING_LOST.name,
-            verdict: Verdict::NotJudged(format!(
-                "asynchronous mode may lose writes in a failover; the first failover was at {end}"
-            )),
-        },
-        _ => judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone)),
+        Some(end) => {
+            let reason = format!("asynchronous mode may lose writes in a failover; the first failover was at {end}");
+            Check { name: judge::NOTHING_LOST.name, verdict: Verdict::NotJudged(reason) }
+        }
+        None => judge::check_nothing_lost(&writes, surviving_operations.as_deref().map_err(Clone::clone)),
     });
     report.metrics.push((FAILOVERS_METRIC, failovers().count() as f64));
     report.metrics.extend(lost_count.map(|count| (LOST_WRITES_METRIC, count as f64)));
-    report.evidence = run.with_evidence(|| build_evidence(run, report, &active_views, lost_count));
+    report.evidence = run.with_evidence(|| evidence(run, report, &active_views, lost_count));
 }
 
 /// The authoritative log at the end of the run: the log of the latest view's active primary or, if that node is down, of a
@@ -94,12 +88,7 @@ fn surviving_log<'a>(run: &'a RunView<'_, PrimaryBackupNode>) -> Result<&'a Log,
     surviving.ok_or_else(|| format!("no member of the last active view ({latest_view}) is up at the end of the run"))
 }
 
-fn build_evidence(
-    run: &RunView<'_, PrimaryBackupNode>,
-    report: &Report,
-    active_views: &[ActiveView],
-    lost_count: Option<usize>,
-) -> Value {
+fn evidence(run: &RunView<'_, PrimaryBackupNode>, report: &Report, views: &[ActiveView], lost_count: Option<usize>) -> Value {
     let options = run.options;
     let is_synchronous = options.mode == Mode::Synchronous;
     let replica_count = run.job.setup.nodes - u32::from(options.view_server.is_some());
@@ -109,12 +98,15 @@ fn build_evidence(
     let answered = run.exchanges.iter().filter(|(_, response)| response.is_some());
     let (writes, reads): (Vec<_>, Vec<_>) = answered.partition(|(request, _)| request.may_change_state());
     let confirms_reads = is_synchronous && options.view_server.is_some();
-    let describe_view = |ActiveView { activated_at, view, primary, entry_count }: &ActiveView| json!({ "view": view, "primary": primary.to_string(), "active_at": activated_at.seconds(), "entries": entry_count });
+    let describe_view = |ActiveView { activated_at, view, primary, entry_count }: &ActiveView| {
+        let (primary, seconds) = (primary.to_string(), activated_at.seconds());
+        json!({ "view": view, "primary": primary, "active_at": seconds, "entries": entry_count })
+    };
     json!({
         "mode": options.mode.name(),
         "copies": replica_count,
         "view_server": options.view_server.map(|node| node.to_string()),
-        "views": active_views.iter().take(VIEWS_LISTED_MAX).map(describe_view).collect::<Vec<Value>>(),
+        "views": views.iter().take(VIEWS_LISTED_MAX).map(describe_view).collect::<Vec<Value>>(),
         "acknowledged_writes": writes.len(),
         "acknowledged_reads": reads.len(),
         "lost_writes": lost_count,

@@ -9,7 +9,6 @@ use super::actor::Ctx;
 use super::message::{Message, Record, ReplicaReport, Timer, View};
 use super::monitor::Fact;
 use crate::replication::journal::Journal;
-use crate::replication::machine::Request;
 use quorate_engine::{NodeId, OpId};
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -159,20 +158,18 @@ impl ViewServer {
         }
     }
 
-    pub(super) fn request(&self, ctx: Ctx<'_, '_>, operation: OpId, _: &Request) {
+    pub(super) fn request(&self, ctx: Ctx<'_, '_>, operation: OpId) {
         ctx.redirect(operation, self.view.primary);
     }
 
     /// Starts the next view if one is needed and some replica is eligible to lead it.
     fn start_view_if_needed(&mut self, ctx: Ctx<'_, '_>) {
-        let missed_heartbeats_limit = ctx.options().missed_heartbeats_max();
+        let missed_max = ctx.options().missed_heartbeats_max();
         if self.pending_view.is_some() || self.has_lost_views {
             return;
         }
-        let live_replicas: Vec<NodeId> = self.all_replicas().filter(|node| self.is_up(*node, missed_heartbeats_limit)).collect();
-        let Some((primary, previous_active)) = self.primary_for_next_view(&live_replicas, missed_heartbeats_limit) else {
-            return;
-        };
+        let live_replicas: Vec<NodeId> = self.all_replicas().filter(|node| self.is_up(*node, missed_max)).collect();
+        let Some((primary, previous_active)) = self.primary_for_next_view(&live_replicas, missed_max) else { return };
         let backups = live_replicas.into_iter().filter(|node| *node != primary).collect();
         let min_position = self.replicas[primary.index()].report.map_or(self.view.min_position, |report| report.position);
         let next = View { number: self.view.number + 1, primary, backups, previous_active, min_position };
@@ -187,16 +184,16 @@ impl ViewServer {
     }
 
     /// Whether the replica has reported since the view server started and has not timed out.
-    fn is_up(&self, node: NodeId, missed_heartbeats_limit: u32) -> bool {
+    fn is_up(&self, node: NodeId, missed_max: u32) -> bool {
         let replica = &self.replicas[node.index()];
-        replica.report.is_some() && replica.missed_heartbeats < missed_heartbeats_limit
+        replica.report.is_some() && replica.missed_heartbeats < missed_max
     }
 
     /// If a new view is needed, returns `(its primary, number of the active view that this primary must have joined)`. A new view
     /// is needed when the primary has failed, when a backup is down, or when a replica outside the active view is up.
-    fn primary_for_next_view(&self, live_replicas: &[NodeId], missed_heartbeats_limit: u32) -> Option<(NodeId, u32)> {
+    fn primary_for_next_view(&self, live_replicas: &[NodeId], missed_max: u32) -> Option<(NodeId, u32)> {
         let view = &self.view;
-        let is_down = |node: &NodeId| self.replicas[node.index()].missed_heartbeats >= missed_heartbeats_limit;
+        let is_down = |node: &NodeId| self.replicas[node.index()].missed_heartbeats >= missed_max;
         if view.number == 0 {
             // Delay the first view until every replica has either reported or timed out.
             let are_all_known = self.all_replicas().all(|node| live_replicas.contains(&node) || is_down(&node));

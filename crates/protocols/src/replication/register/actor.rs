@@ -21,7 +21,6 @@ pub struct Options {
     pub mistake: Option<Mistake>,
 }
 
-/// Planted mistakes: deliberate bugs that the checks must catch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
     /// The node answers as soon as a record is appended, before it is durable, so a crash loses acknowledged writes.
@@ -134,11 +133,8 @@ impl Actor for RegisterNode {
     type Monitor = DurabilityMonitor;
 
     fn summary(&self) -> StateSummary {
-        StateSummary {
-            role: "",
-            is_highlighted: false,
-            values: [("applied", self.applied_operations.len() as u64), ("", 0), ("", 0)],
-        }
+        let values = [("applied", self.applied_operations.len() as u64), ("", 0), ("", 0)];
+        StateSummary { role: "", is_highlighted: false, values }
     }
 
     fn new(node: NodeId, _: u32, _: &Options) -> RegisterNode {

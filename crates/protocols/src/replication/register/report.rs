@@ -9,14 +9,14 @@ use crate::replication::machine::Object;
 use serde_json::json;
 
 pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
-    let storage_node = run.replicas[0].as_ref();
     let history = judge::history(Object::Kv, run, report);
     let writes = judge::possible_writes(run, report);
-    let applied_operations = storage_node.ok_or("n0 is down at the end, so its log cannot be read").and_then(|storage_node| {
-        storage_node
+    let applied_operations = match &run.replicas[0] {
+        Some(node) => node
             .applied_operations()
-            .ok_or("n0 reported a damaged log and refuses requests; there is no second copy to restore it from")
-    });
+            .ok_or("n0 reported a damaged log and refuses requests; there is no second copy to restore it from"),
+        None => Err("n0 is down at the end, so its log cannot be read"),
+    };
     report.checks.push(judge::check_linearizable(&history));
     report.checks.push(judge::check_written(Object::Kv, &history));
     report.checks.push(judge::check_nothing_lost(&writes, applied_operations.map_err(str::to_string)));
