@@ -6,11 +6,6 @@ use super::options::{Mistake, Options};
 use crate::replication::machine::Response;
 use quorate::prelude::*;
 
-/// Selects all replicas as receivers. Each must know the request, so that it can suspect a leader that withholds it.
-pub(super) fn request_targets(node_count: u32, targets: &mut Vec<NodeId>) {
-    targets.extend((0..node_count).map(NodeId));
-}
-
 /// Completes the operation if enough replies match the newest one. `replies` holds at most one response per replica, with the
 /// newest last.
 pub(super) fn on_replies<A: BftActor>(options: &Options, replies: &[(NodeId, Response)]) -> ClientStep<A> {

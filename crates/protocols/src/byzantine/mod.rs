@@ -32,9 +32,10 @@ use quorate::prelude::*;
 use service::{BftReplica, Timer};
 use std::marker::PhantomData;
 
-pub const PBFT: Protocol = Protocol::erased::<BftProtocol<pbft::Replica, 0>>();
-pub const HOTSTUFF: Protocol = Protocol::erased::<BftProtocol<hotstuff::Replica, 1>>();
-pub const CHAINED_HOTSTUFF: Protocol = Protocol::erased::<BftProtocol<hotstuff::Replica, 2>>();
+pub const PBFT: Protocol = Protocol::erased::<BftProtocol<pbft::Replica, { Algorithm::Pbft as usize }>>();
+pub const HOTSTUFF: Protocol = Protocol::erased::<BftProtocol<hotstuff::Replica, { Algorithm::HotStuff as usize }>>();
+pub const CHAINED_HOTSTUFF: Protocol =
+    Protocol::erased::<BftProtocol<hotstuff::Replica, { Algorithm::ChainedHotStuff as usize }>>();
 
 /// The associated types that the PBFT and HotStuff actors share.
 pub trait BftActor: Actor<Options = Options, Timer = Timer, Fact = Fact, Request = Request, Response = Response> {}
@@ -54,6 +55,7 @@ struct ProtocolInfo {
 
 const HOTSTUFF_SOURCE: &str = "Yin, Malkhi, Reiter, Golan Gueta and Abraham 2019";
 
+/// Indexed by [`Algorithm`].
 const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
     ProtocolInfo {
         algorithm: Algorithm::Pbft,
@@ -123,7 +125,7 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     const FAMILY: &'static str = "byzantine";
     const SUMMARY: &'static str = PROTOCOL_TABLE[INDEX].summary;
     const SOURCE: &'static str = PROTOCOL_TABLE[INDEX].source;
-    /// Empty because the history checks depend on the option `object`; `report` selects and runs them.
+    /// Empty because the history checks depend on the replicated data type (option `object`); `report` runs them.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
@@ -161,7 +163,8 @@ macro_rules! shared_actor_methods {
         }
 
         fn request_targets(_: &Options, node_count: u32, _: &Request, _: NodeId, targets: &mut Vec<NodeId>) {
-            $crate::byzantine::client::request_targets(node_count, targets);
+            // Each replica must know the request, so that it can suspect a leader that withholds it.
+            targets.extend((0..node_count).map(NodeId));
         }
 
         fn on_replies(options: &Options, _: &Request, replies: &[(NodeId, Response)]) -> quorate::prelude::ClientStep<Self> {
@@ -177,7 +180,11 @@ macro_rules! shared_actor_methods {
         }
 
         fn signature_costs(options: &Options) -> quorate::prelude::SignatureCosts {
-            options.signature_costs()
+            quorate::prelude::SignatureCosts {
+                bytes: options.signature_bytes,
+                sign: options.sign_time,
+                verify: options.verify_time,
+            }
         }
     };
 }

@@ -1,4 +1,4 @@
-//! The facts (events) that BFT replicas report, and a monitor that checks them during the run for agreement (honest replicas
+//! The facts that BFT replicas report, and a monitor that checks them during the run for agreement (honest replicas
 //! decide the same batches) and accountability (no honest replica appears to equivocate, unless it has lost durable records).
 
 use super::BftActor;
@@ -94,10 +94,8 @@ impl AgreementMonitor {
         if self.byzantine_replicas.contains(&signer) || self.replicas_with_lost_records.contains(&signer) {
             return Ok(());
         }
-        Err(PropertyViolation {
-            property: ACCOUNTABILITY,
-            evidence: format!("{signer} is honest, but {}", describe_proof(proof)),
-        })
+        let evidence = format!("{signer} is honest, but {}", describe_proof(proof));
+        Err(PropertyViolation { property: ACCOUNTABILITY, evidence })
     }
 }
 
@@ -120,13 +118,9 @@ pub(super) fn describe_proof([first_seen, second_seen]: &EquivocationProof) -> S
         Phase::Checkpoint => "checkpoint",
     };
     let sequence_text = if sequence == 0 { String::new() } else { format!(" for sequence {sequence}") };
-    format!(
-        "{} holds a {phase} of {}{sequence_text} in view {view} with digest {digest:?}, and {} holds one with {:?}",
-        first_seen.witness,
-        first_seen.vote.signer(),
-        second_seen.witness,
-        second_seen.vote.digest
-    )
+    let (signer, second_digest) = (first_seen.vote.signer(), second_seen.vote.digest);
+    let first_text = format!("a {phase} of {signer}{sequence_text} in view {view} with digest {digest:?}");
+    format!("{} holds {first_text}, and {} holds one with {second_digest:?}", first_seen.witness, second_seen.witness)
 }
 
 impl<A: BftActor> Monitor<A> for AgreementMonitor {

@@ -1,4 +1,4 @@
-//! Options, quorum sizes and planted mistakes (deliberate bugs that the checks must catch) of PBFT and HotStuff.
+//! Options, quorum sizes and planted mistakes of PBFT and HotStuff.
 
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, TERMINATION, VALIDITY};
 use crate::options::{Field, OptionError, Options as _, Values, Variants};
@@ -136,10 +136,6 @@ impl Options {
     pub fn view_timeout_after(&self, failed_view_count: u32) -> Nanos {
         self.view_timeout.saturating_mul(u64::from(failed_view_count) + 1)
     }
-
-    pub fn signature_costs(&self) -> SignatureCosts {
-        SignatureCosts { bytes: self.signature_bytes, sign: self.sign_time, verify: self.verify_time }
-    }
 }
 
 /// More than two thirds of the replicas, 2f+1 of 3f+1: two quorums share an honest replica.
@@ -165,19 +161,11 @@ mod tests {
             let correct = options(node_count, "right");
             let (f, quorum, weak_quorum) = (correct.faulty_max(), correct.quorum(), correct.weak_quorum());
             assert!(3 * f < node_count && node_count <= 3 * (f + 1), "f is the largest number below a third of {node_count}");
-            assert!(
-                2 * quorum > node_count + f && weak_quorum > f,
-                "with {node_count} replicas, a weak quorum or the overlap of two quorums may lack an honest replica"
-            );
-            assert!(
-                quorum <= node_count - f && weak_quorum <= node_count - f,
-                "with {node_count} replicas, the honest ones do not form a quorum"
-            );
-            let planted = options(node_count, "three-f");
-            assert!(
-                node_count < 3 || 2 * planted.quorum() <= node_count + node_count / 3,
-                "with {node_count} replicas, the planted mistake has safe quorums"
-            );
+            assert!(weak_quorum > f, "a weak quorum of {node_count} replicas may lack an honest one");
+            assert!(2 * quorum > node_count + f, "the overlap of two quorums of {node_count} replicas may lack an honest one");
+            assert!(quorum.max(weak_quorum) <= node_count - f, "the honest ones of {node_count} replicas do not form a quorum");
+            let is_planted_unsafe = 2 * options(node_count, "three-f").quorum() <= node_count + node_count / 3;
+            assert!(node_count < 3 || is_planted_unsafe, "with {node_count} replicas, the planted mistake has safe quorums");
         }
     }
 }

@@ -105,10 +105,9 @@ fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
     for (sequence, decision) in &run.monitor.decisions {
         for (operation, request) in decision.batch.iter().map(|signed| &**signed) {
             if run.exchanges.get(operation.index()).is_none_or(|(client_request, _)| client_request != request) {
-                return Verdict::Violation(format!(
-                    "{} decided {request:?} for operation {} at sequence {sequence}, but no client made that request",
-                    decision.node, operation.0
-                ));
+                let (node, operation) = (decision.node, operation.0);
+                let decided = format!("{node} decided {request:?} for operation {operation} at sequence {sequence}");
+                return Verdict::Violation(format!("{decided}, but no client made that request"));
             }
         }
     }
@@ -119,15 +118,13 @@ fn check_validity<A: BftReplica>(run: &RunView<'_, A>) -> Verdict {
 /// the end of the run.
 fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> Verdict {
     let Some(stabilised_at) = stabilisation_time(&outcome.strikes) else {
-        return Verdict::NotJudged(
-            "a partition, a degraded link, a pause, or a slow host or disk lasts until the end".to_string(),
-        );
+        let reason = "a partition, a degraded link, a pause, or a slow host or disk lasts until the end";
+        return Verdict::NotJudged(reason.to_string());
     };
     let (honest_count, quorum_size) = (run.live().count(), quorum(run.options.node_count));
     if honest_count < quorum_size as usize {
-        return Verdict::NotJudged(format!(
-            "progress needs {quorum_size} live honest replicas, but the run ends with {honest_count}"
-        ));
+        let reason = format!("progress needs {quorum_size} live honest replicas, but the run ends with {honest_count}");
+        return Verdict::NotJudged(reason);
     }
     // In the worst case the faulty replicas lead one after another, and each failed view lasts longer than the previous one.
     let faulty_count = run.options.node_count - honest_count as u32;
@@ -166,11 +163,8 @@ fn stabilisation_time(faults: &[FaultRecord]) -> Option<Time> {
     let is_byzantine_toggle = |record: &FaultRecord| matches!(record.planned.fault, Fault::Byzantine(..) | Fault::Honest(_));
     let last_applied_at =
         |record: &FaultRecord| record.applications.iter().map(|(time, _)| *time).chain(record.first_applied).max();
-    let mut applied: Vec<(Time, &FaultRecord)> = faults
-        .iter()
-        .filter(|record| !is_byzantine_toggle(record))
-        .filter_map(|record| Some((last_applied_at(record)?, record)))
-        .collect();
+    let benign_faults = faults.iter().filter(|record| !is_byzantine_toggle(record));
+    let mut applied: Vec<_> = benign_faults.filter_map(|record| Some((last_applied_at(record)?, record))).collect();
     // The sort is stable: if a repair is listed before a fault with the same time, it does not count as ending that fault.
     applied.sort_by_key(|(time, _)| *time);
     let has_ended = |index: usize| {

@@ -96,9 +96,8 @@ impl<M: Clone> RequestService<M> {
 
     /// Verifies requests and queues them. Returns whether all are valid.
     pub(super) fn verify_and_enqueue<A: BftActor>(&mut self, ctx: &mut Context<'_, A>, requests: &[SignedRequest]) -> bool {
-        let is_valid = requests
-            .iter()
-            .all(|request| self.pending_requests.get(&operation_of(request)) == Some(request) || verify_request(ctx, request));
+        let is_pending = |request: &SignedRequest| self.pending_requests.get(&operation_of(request)) == Some(request);
+        let is_valid = requests.iter().all(|request| is_pending(request) || verify_request(ctx, request));
         if is_valid {
             self.enqueue(requests);
         }

@@ -96,11 +96,6 @@ pub fn verify_request<A: BftActor>(ctx: &mut Context<'_, A>, request: &SignedReq
 pub struct VoteTable(BTreeMap<(Phase, NodeId), Signed<Vote>>);
 
 impl VoteTable {
-    /// Whether the vote is for a later view than its signer's stored vote in the same phase. True if none is stored.
-    pub fn is_from_later_view(&self, vote: &Signed<Vote>) -> bool {
-        self.get(vote.phase, vote.signer()).is_none_or(|stored| stored.view < vote.view)
-    }
-
     /// Whether an identical vote is stored, in which case it need not be verified again.
     pub fn contains(&self, vote: &Signed<Vote>) -> bool {
         self.get(vote.phase, vote.signer()) == Some(vote)
@@ -112,7 +107,7 @@ impl VoteTable {
 
     /// Stores the vote, unless its signer has already voted in this phase of the same or a later view.
     pub fn insert(&mut self, vote: Signed<Vote>) {
-        if self.is_from_later_view(&vote) {
+        if self.get(vote.phase, vote.signer()).is_none_or(|stored| stored.view < vote.view) {
             self.0.insert((vote.phase, vote.signer()), vote);
         }
     }

@@ -16,7 +16,7 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
         return None;
     }
     Some(match message {
-        Message::NewView { view, .. } => Message::NewView { view: *view, high_qc: Qc(None) },
+        Message::NewView { view, .. } => Message::NewView { view: *view, high_qc: Qc::GENESIS },
         Message::Propose(proposal) => Message::Propose(forge_proposal(proposal, forger)),
         Message::Vote(vote) => {
             Message::Vote(forge_vote(**vote, find_rival_block(vote, forger).unwrap_or(GENESIS), choice, forger))
@@ -24,7 +24,7 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
         Message::Certified(qc) => Message::Certified(forge_rival_qc(qc, forger)?),
         Message::Timeout { wish } => Message::Timeout { wish: wish + VIEWS_AHEAD },
         Message::Status(status) => {
-            Message::Status(Status { view: status.view + VIEWS_AHEAD, high_qc: Qc(None), ..status.clone() })
+            Message::Status(Status { view: status.view + VIEWS_AHEAD, high_qc: Qc::GENESIS, ..status.clone() })
         }
         Message::Requests(requests) => Message::Requests(tamper_with_requests(requests, forger)),
         Message::Retransmitted(message) => Message::Retransmitted(Box::new(forge(message, choice, forger)?)),
@@ -42,7 +42,7 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
 /// if possible.
 fn forge_proposal(original: &Proposal, forger: &Forger<'_>) -> Proposal {
     let (justify, batch) = match select_forgery(original, 8) {
-        0 => (Qc(None), empty_batch()),
+        0 => (Qc::GENESIS, empty_batch()),
         1 => (original.justify.clone(), tamper_with_batch(&original.block.batch, forger)),
         _ => (forge_rival_qc(&original.justify, forger).unwrap_or_else(|| original.justify.clone()), empty_batch()),
     };

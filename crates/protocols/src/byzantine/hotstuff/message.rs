@@ -8,12 +8,10 @@ use quorate_engine::SharedContent;
 #[message(forge_signed = super::forgery::forge)]
 pub enum Message {
     /// Tells the leader of a view that the sender has entered it.
-    NewView {
-        view: u32,
-        high_qc: Qc,
-    },
+    NewView { view: u32, high_qc: Qc },
     /// The paper's `prepare` message, or its `generic` message in chained HotStuff.
     Propose(Proposal),
+    /// A replica's vote, sent to the replica that aggregates the votes of the view.
     Vote(Signed<Vote>),
     /// The leader broadcasts the QC of one phase to start the next phase. Basic HotStuff only.
     #[kind("decide")]
@@ -21,9 +19,7 @@ pub enum Message {
     #[kind("commit", 0: qc, if qc.phase() == Phase::PreCommit)]
     Certified(Qc),
     /// The sender has timed out and asks to move to view `wish` or a later one.
-    Timeout {
-        wish: u32,
-    },
+    Timeout { wish: u32 },
     #[kind(heartbeat)]
     Status(Status),
     /// Forwards client requests that have been pending for a whole status interval, in case the receiver lacks them.
@@ -34,10 +30,7 @@ pub enum Message {
     Retransmitted(Box<Message>),
     /// The block that `qc` certifies and its ancestors, newest first.
     #[kind(recovery)]
-    Chain {
-        qc: Qc,
-        blocks: Vec<Block>,
-    },
+    Chain { qc: Qc, blocks: Vec<Block> },
 }
 
 pub type Block = SharedContent<BlockContent>;
@@ -52,11 +45,13 @@ pub struct BlockContent {
 /// The digest of the genesis block, the root of the block tree. It has view 0 and needs no votes.
 pub const GENESIS: Digest = Digest(0);
 
-/// A quorum certificate. `None` certifies [`GENESIS`].
+/// A quorum certificate. Only [`Qc::GENESIS`] has no votes.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct Qc(pub Option<Certificate<Vote>>);
 
 impl Qc {
+    pub const GENESIS: Qc = Qc(None);
+
     pub fn view(&self) -> u32 {
         self.0.as_ref().map_or(0, |vote| vote.view)
     }
@@ -93,7 +88,7 @@ pub fn vote_for_block(phase: Phase, block: &Block) -> Vote {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Status {
     pub view: u32,
-    /// The latest view that the replica has asked for.
+    /// The latest view that the replica has wished for in a `Timeout`.
     pub wish: u32,
     pub high_qc: Qc,
     /// Whether the replica has the block that `high_qc` certifies.
@@ -106,7 +101,7 @@ pub struct Status {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct HardState {
     pub view: u32,
-    /// The latest view that the replica has asked for. Invariant: at least `view`.
+    /// The latest view that the replica has wished for in a `Timeout`. Invariant: at least `view`.
     pub wish: u32,
     /// The latest view in which the replica has proposed a block.
     pub proposed_view: u32,

@@ -13,9 +13,11 @@ use quorate_engine::trace::StateSummary;
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
 
-/// Three blocks in consecutive views decide the first block, and a fourth block announces the decision. With four views, one
-/// leader can complete a decision regardless of the previous and next leaders.
+/// Three blocks in consecutive views decide the first block, and a fourth block announces the decision. Each leader therefore
+/// keeps four consecutive views, so that it can decide a block even if the previous and next leaders are faulty.
 const CHAINED_VIEWS_PER_LEADER: u32 = 4;
+/// The (view, phase) that precedes every vote, because views count from 1.
+const NEVER_VOTED: (u32, Phase) = (0, Phase::Commit);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Replica {
@@ -39,7 +41,7 @@ pub struct Replica {
     pub(super) last_vote: Option<Signed<Vote>>,
     /// The latest view that each replica is known to have entered, indexed by node.
     pub(super) entered_views: Vec<u32>,
-    /// The latest view that each replica has asked for in a `Timeout`, indexed by node.
+    /// The latest view that each replica has wished for in a `Timeout`, indexed by node.
     pub(super) wished_views: Vec<u32>,
     /// The view for which the view timer was set.
     pub(super) timer_view: Option<u32>,
@@ -101,26 +103,23 @@ impl Actor for Replica {
 
     fn new(id: NodeId, node_count: u32, options: &Options) -> Replica {
         let is_chained = options.algorithm == Algorithm::ChainedHotStuff;
+        let rotates_every_view = !is_chained || options.has_mistake(Mistake::RotateEveryView);
         Replica {
             id,
             node_count,
             is_chained,
-            views_per_leader: if is_chained && !options.has_mistake(Mistake::RotateEveryView) {
-                CHAINED_VIEWS_PER_LEADER
-            } else {
-                1
-            },
+            views_per_leader: if rotates_every_view { 1 } else { CHAINED_VIEWS_PER_LEADER },
             service: RequestService::new(options.object),
             hard_state: HardState {
                 view: 1,
                 wish: 1,
                 proposed_view: 0,
-                voted: (0, Phase::Commit),
+                voted: NEVER_VOTED,
                 locked_view: 0,
-                high_qc: Qc(None),
+                high_qc: Qc::GENESIS,
             },
             block_tree: BlockTree::default(),
-            decision_qc: Qc(None),
+            decision_qc: Qc::GENESIS,
             last_deciding_view: None,
             buffered_proposals: BTreeMap::new(),
             votes: VoteTable::default(),
@@ -144,16 +143,16 @@ impl Actor for Replica {
         }
         self.service.is_recovering = false;
         if ctx.options().has_mistake(Mistake::VoteAmnesia) {
-            (self.hard_state.proposed_view, self.hard_state.voted) = (0, (0, Phase::Commit));
+            (self.hard_state.proposed_view, self.hard_state.voted) = (0, NEVER_VOTED);
         }
         self.wished_views[self.id.index()] = self.hard_state.wish;
         self.enter_view(ctx, self.hard_state.view);
         for qc in [self.decision_qc.clone(), self.hard_state.high_qc.clone()] {
             self.apply_qc(ctx, &qc);
         }
-        self.block_tree
-            .undecided_branch(self.hard_state.high_qc.block())
-            .for_each(|(_, block)| self.service.enqueue(&block.batch));
+        for (_, block) in self.block_tree.undecided_branch(self.hard_state.high_qc.block()) {
+            self.service.enqueue(&block.batch);
+        }
         self.make_progress(ctx);
     }
 

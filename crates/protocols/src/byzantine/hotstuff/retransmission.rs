@@ -1,7 +1,7 @@
 //! Retransmission and block transfer in HotStuff. A quorum certificate (QC) authenticates its block, and each block contains its
 //! parent's digest, so the receiver need not trust the sender.
 
-use super::message::{Block, Message, Qc, Status};
+use super::message::{Block, HardState, Message, Qc, Status};
 use super::replica::{Ctx, Replica};
 use crate::byzantine::vote::Digest;
 use quorate::prelude::NodeId;
@@ -30,7 +30,7 @@ impl Replica {
             return;
         }
         self.handle_timeout(ctx, from, status.wish);
-        let high_qc = &self.hard_state.high_qc;
+        let HardState { view, wish, ref high_qc, .. } = self.hard_state;
         let lacks_high_qc =
             status.high_qc.rank() < high_qc.rank() || (!status.has_high_block && self.block_tree.contains(high_qc.block()));
         let lacks_decision =
@@ -38,15 +38,11 @@ impl Replica {
         let mut replies = Vec::new();
         replies.extend(lacks_decision.then(|| self.chain_message(&self.decision_qc, status.decided_view)));
         replies.extend(lacks_high_qc.then(|| self.chain_message(high_qc, status.decided_view)));
-        let is_current_view = |view: u32| view == self.hard_state.view && view >= status.view;
-        let proposal = self
-            .last_proposal
-            .clone()
-            .filter(|proposal| is_current_view(proposal.block.view) && high_qc.view() < self.hard_state.view);
+        let is_current_view = |other_view: u32| other_view == view && view >= status.view;
+        let proposal = self.last_proposal.clone().filter(|last| is_current_view(last.block.view) && high_qc.view() < view);
         let vote = self.last_vote.clone().filter(|vote| is_current_view(vote.view) && self.vote_collector_of(vote.view) == from);
-        let wish =
-            (self.hard_state.wish > status.view && self.hard_state.wish > high_qc.view() + 1).then_some(self.hard_state.wish);
-        let missed = [proposal.map(Message::Propose), vote.map(Message::Vote), wish.map(|wish| Message::Timeout { wish })];
+        let timeout = (wish > status.view && wish > high_qc.view() + 1).then_some(Message::Timeout { wish });
+        let missed = [proposal.map(Message::Propose), vote.map(Message::Vote), timeout];
         replies.extend(missed.into_iter().flatten().map(|message| Message::Retransmitted(Box::new(message))));
         replies.into_iter().for_each(|reply| self.service.outbox.send(ctx, from, reply));
     }

@@ -70,10 +70,8 @@ impl Replica {
 
     /// Removes and returns a buffered proposal whose view has begun and whose parent is known.
     fn take_ready_proposal(&mut self) -> Option<Proposal> {
-        let (&view, _) = self
-            .buffered_proposals
-            .range(..=self.hard_state.view)
-            .find(|(_, proposal)| self.block_tree.contains(proposal.block.parent))?;
+        let mut begun = self.buffered_proposals.range(..=self.hard_state.view);
+        let (&view, _) = begun.find(|(_, proposal)| self.block_tree.contains(proposal.block.parent))?;
         self.buffered_proposals.remove(&view)
     }
 
@@ -162,10 +160,8 @@ impl Replica {
             let (_, parent, grandparent) = (branch.next(), branch.next(), branch.next());
             // Views increase along a branch, so a difference of two means that the three views are consecutive.
             let three_chain = grandparent.filter(|block| block.view + 2 == qc.view()).map(Digest::of);
-            (
-                parent.map(|block| block.view),
-                if ctx.options().has_mistake(Mistake::DecidesOnOneChain) { Some(qc.block()) } else { three_chain },
-            )
+            let decides_at_once = ctx.options().has_mistake(Mistake::DecidesOnOneChain);
+            (parent.map(|block| block.view), if decides_at_once { Some(qc.block()) } else { three_chain })
         } else {
             ((qc.phase() >= Phase::PreCommit).then(|| qc.view()), (qc.phase() == Phase::Commit).then(|| qc.block()))
         };

@@ -16,6 +16,7 @@ pub(super) fn forge(message: &Message, choice: u64, forger: &Forger<'_>) -> Opti
     }
     Some(match message {
         Message::PrePrepare(pre_prepare) => {
+            // One pre-prepare in four gets altered requests.
             let batch =
                 if select_forgery(pre_prepare, 4) == 0 { tamper_with_batch(&pre_prepare.batch, forger) } else { empty_batch() };
             Message::PrePrepare(replace_batch(pre_prepare, batch, forger))
@@ -56,9 +57,9 @@ fn forge_certificate(
     excluded_signer: Option<NodeId>,
     forger: &Forger<'_>,
 ) -> Vec<Signed<Vote>> {
-    let available_signers = forger.possible_signers(&vote);
-    let counterfeit_signers = (0..forger.nodes()).map(NodeId).filter(|node| !available_signers.contains(node));
-    let signers = available_signers.iter().copied().chain(counterfeit_signers).filter(|signer| Some(*signer) != excluded_signer);
+    let possible_signers = forger.possible_signers(&vote);
+    let counterfeit_signers = (0..forger.nodes()).map(NodeId).filter(|node| !possible_signers.contains(node));
+    let signers = possible_signers.iter().copied().chain(counterfeit_signers).filter(|signer| Some(*signer) != excluded_signer);
     signers.take(signature_count as usize).map(|signer| forger.sign_as(signer, vote)).collect()
 }
 

@@ -30,12 +30,10 @@ impl Replica {
         while self.is_primary() && !self.service.pending_requests.is_empty() {
             let last_assigned = self.unexecuted_pre_prepares().next_back().map_or(self.last_executed, |last| last.vote.sequence);
             let sequence = last_assigned.max(self.new_view_max_sequence) + 1;
-            let batch = self
-                .service
-                .next_batch(ctx.options().batch_size_max, self.unexecuted_pre_prepares().map(|in_flight| &in_flight.batch));
-            if batch.is_empty()
-                || sequence > self.stable_sequence() + WINDOW_IN_CHECKPOINTS / 2 * ctx.options().checkpoint_interval
-            {
+            let in_flight = self.unexecuted_pre_prepares().map(|pre_prepare| &pre_prepare.batch);
+            let batch = self.service.next_batch(ctx.options().batch_size_max, in_flight);
+            let sequence_max = self.stable_sequence() + WINDOW_IN_CHECKPOINTS / 2 * ctx.options().checkpoint_interval;
+            if batch.is_empty() || sequence > sequence_max {
                 return;
             }
             let pre_prepare = sign_pre_prepare(ctx, self.view, sequence, batch);
@@ -56,11 +54,8 @@ impl Replica {
     /// Accepts the primary's first valid pre-prepare for a sequence number in this view, and votes for it.
     pub(super) fn handle_pre_prepare(&mut self, ctx: &mut Ctx<'_>, pre_prepare: PrePrepare) {
         let Vote { view, sequence, .. } = *pre_prepare.vote;
-        if !self.is_view_active
-            || view != self.view
-            || sequence <= self.new_view_max_sequence
-            || !self.is_in_window(ctx, sequence)
-        {
+        let is_for_active_view = self.is_view_active && view == self.view;
+        if !is_for_active_view || sequence <= self.new_view_max_sequence || !self.is_in_window(ctx, sequence) {
             return;
         }
         let accepted = self.slots.get(&sequence).and_then(|slot| slot.pre_prepare.as_ref());
@@ -107,10 +102,9 @@ impl Replica {
         let is_new = slot.map_or_else(|| self.is_in_window(ctx, sequence), |slot| !slot.votes.contains(&vote));
         if is_useful && is_new && (from == self.id || verify_vote(ctx, &vote)) {
             self.slot_mut(sequence).votes.insert(vote);
-            if phase == Phase::Checkpoint {
-                self.try_stabilise_checkpoint(ctx, sequence)
-            } else {
-                self.advance_slot(ctx, sequence)
+            match phase {
+                Phase::Checkpoint => self.try_stabilise_checkpoint(ctx, sequence),
+                _ => self.advance_slot(ctx, sequence),
             }
         }
     }
@@ -126,10 +120,10 @@ impl Replica {
             self.log_and_apply(ctx, Record::Prepared(Prepared { pre_prepare: pre_prepare.clone(), prepares }));
             self.send_vote(ctx, commit);
         }
+        let commits_needed = if ctx.options().has_mistake(Mistake::NoCommitPhase) { 0 } else { quorum };
         let slot = self.slot_mut(sequence);
         if slot.committed.is_none()
-            && let Some(commits) =
-                slot.votes.matching_votes(commit, if ctx.options().has_mistake(Mistake::NoCommitPhase) { 0 } else { quorum })
+            && let Some(commits) = slot.votes.matching_votes(commit, commits_needed)
         {
             self.commit(ctx, Committed { view, sequence, batch: pre_prepare.batch, commits });
         }

@@ -159,9 +159,8 @@ fn latest_checkpoint(view_changes: &[Signed<ViewChange>]) -> u32 {
 
 /// The highest sequence number that the new view must cover: the paper's *max-s*.
 pub(super) fn highest_reproposed_sequence(view_changes: &[Signed<ViewChange>]) -> u32 {
-    prepared_pre_prepares(view_changes)
-        .map(|pre_prepare| pre_prepare.vote.sequence)
-        .fold(latest_checkpoint(view_changes), u32::max)
+    let sequences = prepared_pre_prepares(view_changes).map(|pre_prepare| pre_prepare.vote.sequence);
+    sequences.fold(latest_checkpoint(view_changes), u32::max)
 }
 
 /// Returns the batch to propose again for each sequence number above the latest checkpoint: the one prepared in the highest view,
