@@ -71,20 +71,13 @@ impl Options {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// Asks a higher node whether it is up.
-    Election {
-        round: u64,
-    },
+    Election { round: u64 },
     /// The sender is up, and takes over the election.
-    Answer {
-        round: u64,
-    },
+    Answer { round: u64 },
     /// Tells a lower node to stop leading or campaigning.
-    Halt {
-        round: u64,
-    },
-    Halted {
-        round: u64,
-    },
+    Halt { round: u64 },
+    /// Acknowledges `Halt`.
+    Halted { round: u64 },
     /// The sender has won the election.
     Coordinator,
     #[kind(heartbeat)]
@@ -154,11 +147,8 @@ impl BullyNode {
 
     /// Called once every lower node has halted or is presumed down.
     fn finish_halting(&mut self, ctx: &mut Ctx<'_>) {
-        if ctx.options().requires_quorum && !self.has_majority(ctx) {
-            self.defer_to_higher_node(ctx)
-        } else {
-            self.start_leading(ctx)
-        }
+        let may_lead = !ctx.options().requires_quorum || self.has_majority(ctx);
+        if may_lead { self.start_leading(ctx) } else { self.defer_to_higher_node(ctx) }
     }
 
     fn start_leading(&mut self, ctx: &mut Ctx<'_>) {

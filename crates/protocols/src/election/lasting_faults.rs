@@ -1,5 +1,5 @@
 //! Finds faults that are still in effect at the end of a run, and under which no protocol can guarantee to elect a leader in
-//! time. `Outcome::strikes` lists the injected faults, and `Outcome::ledger` counts messages.
+//! time.
 
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
@@ -13,7 +13,7 @@ const NORMAL_SPEED_PERMILLE: u32 = 1_000;
 
 /// Describes a condition that persists at the end of the run and may prevent an election, if there is one.
 pub(super) fn find_lasting_fault(outcome: &Outcome, node_count: u32) -> Option<String> {
-    if has_network_fault(outcome) {
+    if has_unrepaired_fault(outcome) {
         return Some("the network has not settled".to_string());
     }
     if let Some((node, fault_name)) = find_slow_node(outcome, node_count) {
@@ -24,15 +24,15 @@ pub(super) fn find_lasting_fault(outcome: &Outcome, node_count: u32) -> Option<S
 }
 
 /// Whether a partition, a degraded link or a byzantine node remains at the end.
-fn has_network_fault(outcome: &Outcome) -> bool {
+fn has_unrepaired_fault(outcome: &Outcome) -> bool {
     // Each fault that began counts as +1, and each repair as -1.
-    let net_changes = outcome.strikes.iter().map(|record| match record.planned.fault {
+    let active_fault_deltas = outcome.strikes.iter().map(|record| match record.planned.fault {
         Fault::Partition(..) | Fault::Degrade(..) if record.changed_count > 0 => i64::from(record.times_applied),
         Fault::Byzantine(..) => record.changed_count as i64,
         Fault::Heal(_) | Fault::Mend(_) | Fault::Honest(_) => -(record.changed_count as i64),
         _ => 0,
     });
-    net_changes.sum::<i64>() > 0
+    active_fault_deltas.sum::<i64>() > 0
 }
 
 /// A node whose host or disk is still slow at the end, with the name of the fault.
@@ -52,7 +52,7 @@ fn find_slow_node(outcome: &Outcome, node_count: u32) -> Option<(NodeId, &'stati
 }
 
 /// The percentage of messages lost or corrupted at the links' configured rates. Excludes losses caused by `Degrade` faults, which
-/// the caller has found to be over.
+/// have all ended by now.
 fn baseline_loss_percent(outcome: &Outcome) -> u64 {
     let counts = outcome.ledger.between_replicas();
     let by_cause = DropCause::ALL.into_iter().zip(counts.dropped);

@@ -77,26 +77,17 @@ impl Options {
 /// `requested_at` is the time of the request on the holder's monotonic clock, which never goes back, even across a restart.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    Acquire {
-        requested_at: u64,
-    },
+    /// A candidate asks for a grant.
+    Acquire { requested_at: u64 },
     /// Answers `Acquire`. A node that cannot grant the lease stays silent.
-    Grant {
-        requested_at: u64,
-    },
+    Grant { requested_at: u64 },
     /// The sender gives up all grants that it requested at or before `requested_at`.
-    Release {
-        requested_at: u64,
-    },
+    Release { requested_at: u64 },
     /// A leader asks to extend its grant.
     #[kind(heartbeat)]
-    Renew {
-        requested_at: u64,
-    },
+    Renew { requested_at: u64 },
     #[kind(heartbeat)]
-    Renewed {
-        requested_at: u64,
-    },
+    Renewed { requested_at: u64 },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
@@ -167,13 +158,10 @@ impl LeaseNode {
             return false;
         }
         // Keep the newest request time. Otherwise a delayed request would let a stale release cancel a newer grant.
-        let requested_at = if self.outgoing_grant.holder == Some(holder) {
-            requested_at.max(self.outgoing_grant.requested_at)
-        } else {
-            requested_at
-        };
-        self.outgoing_grant =
-            OutgoingGrant { holder: Some(holder), requested_at, expires_at: now + ctx.options().timing.leader_timeout };
+        let last = self.outgoing_grant;
+        let requested_at = if last.holder == Some(holder) { requested_at.max(last.requested_at) } else { requested_at };
+        let expires_at = now + ctx.options().timing.leader_timeout;
+        self.outgoing_grant = OutgoingGrant { holder: Some(holder), requested_at, expires_at };
         true
     }
 

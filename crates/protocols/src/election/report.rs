@@ -3,7 +3,7 @@
 use super::lasting_faults::find_lasting_fault;
 use super::role::Fact;
 use super::synchrony::find_synchrony_violation;
-use super::timeline::{self, Status, Timeline};
+use super::timeline::{self, Election, Overlap, Status, Timeline};
 use quorate::prelude::*;
 use quorate::registry::{Job, ReportDetail};
 use quorate_engine::outcome::{APPLICATIONS_KEPT_MAX, Outcome};
@@ -52,11 +52,10 @@ pub(super) struct Guarantees {
 
 /// The condition under which a protocol guarantees at most one leader.
 pub(super) enum UniqueLeader {
+    /// Under any message delays.
     Always,
     /// Only while every live node answers within `round_trip_max`.
-    IfSynchronous {
-        round_trip_max: Nanos,
-    },
+    IfSynchronous { round_trip_max: Nanos },
     /// Only within one epoch, which the protocol's own monitor checks.
     PerEpoch,
 }
@@ -114,9 +113,8 @@ fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarante
     let needed_count = if guarantees.needs_majority { majority(timeline.nodes.len() as u32) as usize } else { 1 };
     let voter_count = running_count.saturating_sub(guarantees.non_voter_count);
     if voter_count < needed_count {
-        return Verdict::NotJudged(format!(
-            "an election needs {needed_count} of the nodes, but only {voter_count} can take part"
-        ));
+        let reason = format!("an election needs {needed_count} of the nodes, but only {voter_count} can take part");
+        return Verdict::NotJudged(reason);
     }
     let describe = |(leader, nodes): (&Option<NodeId>, &Vec<NodeId>)| {
         format!("{} according to {}", leader.map_or("none".to_string(), |leader| leader.to_string()), format_nodes(nodes))
@@ -128,9 +126,9 @@ fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarante
     if let Some(cause) = find_lasting_fault(outcome, timeline.nodes.len() as u32) {
         Verdict::NotJudged(format!("{evidence}; {cause}"))
     } else if outcome.ended.since(undisturbed_since) < time_limit {
+        let time_limit = format_duration(time_limit);
         Verdict::NotJudged(format!(
-            "{evidence}; the run ended within the {} allowed for agreement after {undisturbed_since}",
-            format_duration(time_limit)
+            "{evidence}; the run ended within the {time_limit} allowed for agreement after {undisturbed_since}"
         ))
     } else {
         Verdict::Violation(format!("{evidence}; the nodes have disagreed since {undisturbed_since} without any new fault"))
@@ -154,14 +152,10 @@ fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str,
     ];
     if won_count > 0 {
         let election_kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.purpose == MessagePurpose::Protocol);
-        metrics.push((
-            MESSAGES_PER_ELECTION.name,
-            election_kinds.map(|(_, counts)| counts.sent).sum::<u64>() as f64 / won_count as f64,
-        ));
-        metrics.push((
-            MEAN_ELECTION_TIME.name,
-            seconds(timeline.won_elections.iter().map(|election| election.duration).sum()) / won_count as f64,
-        ));
+        let message_count: u64 = election_kinds.map(|(_, counts)| counts.sent).sum();
+        let total_time = timeline.won_elections.iter().map(|election| election.duration).sum();
+        metrics.push((MESSAGES_PER_ELECTION.name, message_count as f64 / won_count as f64));
+        metrics.push((MEAN_ELECTION_TIME.name, seconds(total_time) / won_count as f64));
     }
     if timeline.is_agreed {
         metrics.push((TIME_TO_AGREEMENT.name, seconds(timeline.agreement_changed_at.since(last_fault_time(outcome)))));
@@ -170,24 +164,16 @@ fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str,
 }
 
 fn build_evidence(outcome: &Outcome, timeline: &Timeline) -> Value {
-    let won_elections = timeline.won_elections.iter().take(ITEMS_SHOWN_MAX);
-    let overlaps = timeline.overlaps.iter().take(ITEMS_SHOWN_MAX);
+    let elections = timeline.won_elections.iter().take(ITEMS_SHOWN_MAX).map(|Election { winner, won_at, duration }| {
+    json!({ "winner": winner.to_string(), "at_sec": won_at.seconds(), "took_sec": seconds(*duration) })
+    });
+    let overlaps = timeline.overlaps.iter().take(ITEMS_SHOWN_MAX).map(|Overlap { leaders, from, until }| {
+    json!({ "leaders": format_nodes(leaders), "from_sec": from.seconds(), "until_sec": until.seconds() })
+    });
     let sent = outcome.ledger.by_kind().filter(|(kind, counts)| kind.purpose != MessagePurpose::Client && counts.sent > 0);
     json!({
-        "first_elections": won_elections
-            .map(|election| json!({
-                "winner": election.winner.to_string(),
-                "at_sec": election.won_at.seconds(),
-                "took_sec": seconds(election.duration),
-            }))
-            .collect::<Vec<_>>(),
-        "first_overlaps": overlaps
-            .map(|overlap| json!({
-                "leaders": format_nodes(&overlap.leaders),
-                "from_sec": overlap.from.seconds(),
-                "until_sec": overlap.until.seconds(),
-            }))
-            .collect::<Vec<_>>(),
+        "first_elections": elections.collect::<Vec<_>>(),
+        "first_overlaps": overlaps.collect::<Vec<_>>(),
         "messages": sent.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect::<Map<_, _>>(),
     })
 }

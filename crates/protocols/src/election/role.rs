@@ -1,4 +1,4 @@
-//! A node's role in an election. Each change of role is reported as a fact, an event that checks and fault triggers observe.
+//! A node's role in an election. Each change of role is reported as a fact, which checks and fault triggers observe.
 
 use super::clients::{Leader, Request};
 use quorate::prelude::*;
@@ -34,11 +34,11 @@ pub enum Role {
     /// The node knows no leader and is not a candidate.
     #[default]
     Waiting,
+    /// The node has started an election that is not decided yet.
     Candidate,
-    Follower {
-        leader: NodeId,
-        term: u64,
-    },
+    /// The node follows another node.
+    Follower { leader: NodeId, term: u64 },
+    /// The node considers itself the leader.
     Leader,
 }
 

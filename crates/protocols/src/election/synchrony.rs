@@ -1,5 +1,5 @@
 //! Checks whether a run met the synchrony assumption of the bully and ring elections: a node that does not answer in time is
-//! down. `Outcome::strikes` lists the injected faults, and `Outcome::ledger` counts messages.
+//! down.
 
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;

@@ -1,4 +1,4 @@
-//! Reconstructs which nodes were leaders at each moment, from the role changes that nodes report (facts) and from the crashes and
+//! Reconstructs which nodes were leaders at each moment, from the role changes that nodes report and from the crashes and
 //! pauses of a run.
 //!
 //! Only running nodes count: a paused leader cannot act, so it counts as a leader again only when it resumes. States of zero
@@ -155,10 +155,7 @@ impl Timeline {
         let before = std::mem::replace(&mut self.nodes[node.index()], after);
         if before.status == Status::Running {
             self.leaders.remove(&node);
-            let count = self
-                .supporter_counts
-                .get_mut(&before.leader)
-                .expect("every running node is counted as a supporter of its leader");
+            let count = self.supporter_counts.get_mut(&before.leader).expect("every running node is counted as a supporter");
             *count -= 1;
             if *count == 0 {
                 self.supporter_counts.remove(&before.leader);

@@ -49,33 +49,20 @@ pub enum Mistake {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    Prepare {
-        epoch: u64,
-        ballot: Ballot,
-    },
-    Promise {
-        ballot: Ballot,
-        accepted: Option<Proposal<NodeId>>,
-    },
-    Accept {
-        epoch: u64,
-        proposal: Proposal<NodeId>,
-    },
-    Accepted {
-        ballot: Ballot,
-    },
+    /// Phase 1a of Paxos.
+    Prepare { epoch: u64, ballot: Ballot },
+    /// Phase 1b, with the proposal that the acceptor has accepted for the epoch.
+    Promise { ballot: Ballot, accepted: Option<Proposal<NodeId>> },
+    /// Phase 2a.
+    Accept { epoch: u64, proposal: Proposal<NodeId> },
+    /// Phase 2b.
+    Accepted { ballot: Ballot },
     /// Rejects a `Prepare` or `Accept`, because the acceptor has promised the higher ballot `promised`.
-    Refuse {
-        promised: Ballot,
-    },
-    Decided {
-        epoch: u64,
-        leader: NodeId,
-    },
+    Refuse { promised: Ballot },
+    /// Announces the chosen leader, or answers a message for an epoch that is already decided.
+    Decided { epoch: u64, leader: NodeId },
     #[kind(heartbeat)]
-    Heartbeat {
-        epoch: u64,
-    },
+    Heartbeat { epoch: u64 },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]

@@ -43,23 +43,14 @@ impl Candidacy {
 /// `hop` uniquely identifies a message to a successor, and `Ack` echoes it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
-    Election {
-        candidacy: Candidacy,
-        hop: u64,
-    },
-    Elected {
-        candidacy: Candidacy,
-        leader: NodeId,
-        hop: u64,
-    },
+    /// Carries the greatest candidacy so far around the ring.
+    Election { candidacy: Candidacy, hop: u64 },
+    /// Announces the winner around the ring.
+    Elected { candidacy: Candidacy, leader: NodeId, hop: u64 },
     #[kind(retry)]
-    Ack {
-        hop: u64,
-    },
+    Ack { hop: u64 },
     #[kind(heartbeat)]
-    Heartbeat {
-        candidacy: Candidacy,
-    },
+    Heartbeat { candidacy: Candidacy },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
@@ -191,9 +182,7 @@ impl Actor for RingNode {
                     ctx.cancel_timer(Timer::Skip);
                 }
             }
-            Message::Heartbeat { candidacy } => {
-                self.follow_leader(ctx, from, candidacy);
-            }
+            Message::Heartbeat { candidacy } => _ = self.follow_leader(ctx, from, candidacy),
         }
     }
 
