@@ -66,14 +66,14 @@ pub(super) fn add_checks(run: &RunView<'_, Node>, observations: &Observations, f
         _ => corrupt_resource.map(|(_, reason)| format!("violated, but not promised because {reason}")),
     };
     if let Some(reason) = lost_update_excuse {
-        let violated = report.checks.iter_mut().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
-        violated
-            .filter(|check| check.name == "linearizable")
-            .for_each(|check| check.verdict = Verdict::NotJudged(reason.clone()));
+        for check in report.checks.iter_mut().filter(|check| check.name == "linearizable") {
+            if matches!(check.verdict, Verdict::Violation(_)) {
+                check.verdict = Verdict::NotJudged(reason.clone());
+            }
+        }
     }
-    report
-        .checks
-        .extend(checks_for(&options.service).iter().zip(verdicts).map(|(info, verdict)| Check { name: info.name, verdict }));
+    let checks = checks_for(&options.service).iter().zip(verdicts);
+    report.checks.extend(checks.map(|(info, verdict)| Check { name: info.name, verdict }));
 }
 
 /// The verdict on the first violation of a property, given the first broken assumption.
@@ -121,10 +121,8 @@ fn first_immediate_restart(run: &RunView<'_, Node>) -> Option<Finding> {
 fn describe_overlap((earlier, later): (Tenure, Tenure)) -> Finding {
     let (key, first_holder, second_holder) = (later.lease.key, earlier.lease.id.holder, later.lease.id.holder);
     let Tenure { acquired_at: from, ended_at: to, .. } = earlier;
-    (
-        later.acquired_at,
-        format!("{second_holder} acquired lock {key} at {}, while {first_holder} held it from {from} to {to}", later.acquired_at),
-    )
+    let at = later.acquired_at;
+    (at, format!("{second_holder} acquired lock {key} at {at}, while {first_holder} held it from {from} to {to}"))
 }
 
 fn describe_interleaving(Interleaving { read, other, write }: Interleaving) -> Finding {
@@ -139,16 +137,10 @@ fn describe_interleaving(Interleaving { read, other, write }: Interleaving) -> F
 }
 
 fn describe_regression((earlier, later): (Tenure, Tenure)) -> Finding {
-    let evidence = format!(
-        "{} acquired lock {} at {} with token {}, after {} had acquired it at {} with token {}",
-        later.lease.id.holder,
-        later.lease.key,
-        later.acquired_at,
-        later.lease.token,
-        earlier.lease.id.holder,
-        earlier.acquired_at,
-        earlier.lease.token
-    );
+    let when = |tenure: Tenure| format!("at {} with token {}", tenure.acquired_at, tenure.lease.token);
+    let (key, first_holder, second_holder) = (later.lease.key, earlier.lease.id.holder, later.lease.id.holder);
+    let evidence =
+        format!("{second_holder} acquired lock {key} {}, after {first_holder} had acquired it {}", when(later), when(earlier));
     (later.acquired_at, evidence)
 }
 

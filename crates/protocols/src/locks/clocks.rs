@@ -133,13 +133,9 @@ mod tests {
 
     #[test]
     fn only_fast_servers_and_slow_holders_violate_the_drift_bound() {
-        for (last, is_fast, is_slow) in [
-            (2_010_000, false, false),
-            (1_990_000, false, false),
-            (2_010_100, true, false),
-            (1_989_900, false, true),
-            (0, false, true),
-        ] {
+        let within_bound = [(2_010_000, false, false), (1_990_000, false, false)];
+        let beyond_bound = [(2_010_100, true, false), (1_989_900, false, true), (0, false, true)];
+        for (last, is_fast, is_slow) in within_bound.into_iter().chain(beyond_bound) {
             let readings = readings(&[(0, 0), (1_000_000, 1_000_000), (2_000_000, last)]);
             let too_fast = readings.find_fast_interval(NODE, Clock::Elapsed, 10_000).map(|(time, _)| time);
             assert_eq!(too_fast, is_fast.then_some(Time(2_000_000)), "last reading {last}");

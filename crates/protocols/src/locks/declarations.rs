@@ -1,5 +1,4 @@
-//! Declares the four lock services as protocols. They share one actor, and differ in their options, checks and planted mistakes
-//! (deliberate bugs that the checks must catch).
+//! Declares the four lock services as protocols. They share one actor, and differ in their options, checks and planted mistakes.
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::node::Node;
@@ -97,12 +96,8 @@ impl Declaration for ReplicatedLock {
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         let ReplicatedLock { server_count, guard, common, failover } = Self::from_job(job)?;
-        Ok(Options {
-            guard,
-            server_count: limit_server_count(server_count, job),
-            service: Service::Replicated(failover),
-            ..common
-        })
+        let server_count = limit_server_count(server_count, job);
+        Ok(Options { guard, server_count, service: Service::Replicated(failover), ..common })
     }
 }
 

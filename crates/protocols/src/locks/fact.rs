@@ -1,4 +1,4 @@
-//! The facts (events) that lock holders, lock servers and the resource report. The checks and metrics are computed from them.
+//! The facts that lock holders, lock servers and the resource report. The checks and metrics are computed from them.
 
 use super::clocks::Clock;
 use super::message::{Access, Lease};

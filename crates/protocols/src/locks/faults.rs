@@ -25,9 +25,8 @@ impl NodeFaults {
     }
 
     pub(super) fn next_crash(&self, node: NodeId, since: Time) -> Option<Time> {
-        self.affecting(node)
-            .find(|(at, fault)| *at >= since && matches!(fault, Fault::Crash(..) | Fault::Leave(_)))
-            .map(|(at, _)| *at)
+        let mut crashes = self.affecting(node).filter(|(_, fault)| matches!(fault, Fault::Crash(..) | Fault::Leave(_)));
+        crashes.find(|(at, _)| *at >= since).map(|(at, _)| *at)
     }
 
     pub(super) fn first_corruption(&self, node: NodeId) -> Option<Time> {

@@ -31,15 +31,14 @@ pub(super) struct Holder {
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Phase {
+    /// No update is pending.
     Idle,
+    /// Waits for grants.
     Acquiring(Attempt),
+    /// Waits before the next attempt.
     BackingOff,
     /// `valid_until` is in nanoseconds on the monotonic clock.
-    Holding {
-        lease: Lease,
-        valid_until: u64,
-        step: SectionStep,
-    },
+    Holding { lease: Lease, valid_until: u64, step: SectionStep },
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]

@@ -1,5 +1,5 @@
-//! Reconstructs, from the events that nodes reported in a run (facts), when lock holders had valid leases and in which order the
-//! resource accepted reads and writes.
+//! Reconstructs, from the facts of a run, when lock holders had valid leases and in which order the resource accepted reads and
+//! writes.
 
 use super::clocks::{Clock, ClockReadings};
 use super::fact::Fact;
@@ -56,9 +56,7 @@ impl Observations {
         let mut access_count = 0;
         for &(time, node, fact) in facts {
             match fact {
-                Fact::Requested { .. } => {
-                    last_request_times.insert(node, time);
-                }
+                Fact::Requested { .. } => _ = last_request_times.insert(node, time),
                 Fact::Acquired { lease, valid_until } => {
                     let drift_ppm_max = || faults.drift_ppm_max(run, node);
                     let expiry =
@@ -127,9 +125,8 @@ impl KeyHistory {
             let earlier_count = self.tenures.partition_point(|earlier| earlier.acquired_at < tenure.requested_at);
             let earlier = highest_so_far[..earlier_count].last().filter(|earlier| earlier.lease.token >= tenure.lease.token);
             regressions.extend(earlier.map(|earlier| (*earlier, tenure)));
-            highest_so_far.push(
-                highest_so_far.last().copied().filter(|earlier| earlier.lease.token > tenure.lease.token).unwrap_or(tenure),
-            );
+            let higher = highest_so_far.last().copied().filter(|earlier| earlier.lease.token > tenure.lease.token);
+            highest_so_far.push(higher.unwrap_or(tenure));
         }
         regressions
     }

@@ -1,4 +1,4 @@
-//! Options and planted mistakes (deliberate bugs that the checks must catch) of the lock services.
+//! Options and planted mistakes of the lock services.
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::clocks::{Clock, MILLION};
@@ -77,7 +77,7 @@ pub struct FailoverOptions {
     #[option(name = "heartbeat", default = "50ms")]
     pub heartbeat_interval: Nanos,
     /// How long the first backup in line waits for a silent primary before it takes over. The second waits twice as long.
-    #[option(name = "failover-timeout", default = "300ms")]
+    #[option(default = "300ms")]
     pub failover_timeout: Nanos,
 }
 

@@ -166,10 +166,7 @@ impl Resource {
     pub(super) fn summary(&self) -> StateSummary {
         let sum = self.counters.values().fold(0, |sum: i64, counter| sum.wrapping_add(counter.value));
         let value = u64::try_from(sum).map_or(("", 0), |sum| ("value", sum));
-        StateSummary {
-            role: "resource",
-            is_highlighted: false,
-            values: [("writes", self.applied_operations.len() as u64), value, ("", 0)],
-        }
+        let values = [("writes", self.applied_operations.len() as u64), value, ("", 0)];
+        StateSummary { role: "resource", is_highlighted: false, values }
     }
 }

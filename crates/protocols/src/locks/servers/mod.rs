@@ -14,16 +14,17 @@ pub(super) use single::SingleServer;
 use super::fact::Fact;
 use super::node::Ctx;
 
-/// Returns the start time for a lease that begins now, in nanoseconds on the expiry clock. Reports the reading to the checks.
-fn read_lease_start(ctx: &mut Ctx<'_>) -> i64 {
+/// Reads the clock that the option `clock` selects, in nanoseconds, and reports the reading as a fact.
+fn lease_start_now(ctx: &mut Ctx<'_>) -> i64 {
     let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);
     ctx.fact(Fact::ClockRead(clock, now));
     now
 }
 
-/// Whether a lease that began at `start` has expired. If so, reports the clock reading to the checks.
-fn has_expired(ctx: &mut Ctx<'_>, start: i64) -> bool {
+/// Whether a lease that began at `start` has expired. Reports the clock reading only if it has, because only an early expiry
+/// can break mutual exclusion.
+fn check_lease_expired(ctx: &mut Ctx<'_>, start: i64) -> bool {
     let clock = ctx.options().expiry_clock;
     let now = clock.read(ctx);
     let has_expired = now - start >= ctx.options().lease_duration.cast_signed();

@@ -4,7 +4,7 @@
 //! The log contains no timestamps. Each server times a lease from the moment at which it applies the grant. That is after the
 //! holder's request, so the lease cannot expire at a server before it expires at the holder.
 
-use super::{has_expired, read_lease_start};
+use super::{check_lease_expired, lease_start_now};
 use crate::consensus::raft::server::Raft;
 use crate::consensus::raft::{message as raft, monitor, options as raft_options};
 use crate::locks::fact::Fact;
@@ -102,7 +102,9 @@ impl RaftServer {
             (if is_released { LockRegister::released(register.token()) } else { register }, applied_at)
         });
         let ignores_lease = ctx.options().has_mistake(Mistake::NewLeaderIgnoresLeases) && leader_state.keys_granted.insert(key);
-        if current.is_some_and(|(register, applied_at)| register.is_held() && !has_expired(ctx, applied_at)) && !ignores_lease {
+        if current.is_some_and(|(register, applied_at)| register.is_held() && !check_lease_expired(ctx, applied_at))
+            && !ignores_lease
+        {
             return ctx.send(id.holder, Message::Busy(id));
         }
         let expected = current.map(|(register, _)| register);
@@ -160,7 +162,7 @@ impl RaftServer {
         }
         for (key, value) in machine.registers() {
             if self.registers.get(&key).is_none_or(|(register, _)| register.0 != value) {
-                self.registers.insert(key, (LockRegister(value), read_lease_start(ctx)));
+                self.registers.insert(key, (LockRegister(value), lease_start_now(ctx)));
             }
         }
     }

@@ -1,7 +1,7 @@
 //! A server of `redlock`. It has no disk and does not talk to other servers; the lock holder collects grants from a majority.
 
 use super::table::LockTable;
-use super::{has_expired, read_lease_start};
+use super::{check_lease_expired, lease_start_now};
 use crate::locks::message::Message;
 use crate::locks::node::Ctx;
 use crate::locks::options::{Mistake, RestartPolicy, Service};
@@ -17,21 +17,19 @@ pub(in crate::locks) struct RedlockServer {
 impl RedlockServer {
     pub(in crate::locks) fn start(&mut self, ctx: &mut Ctx<'_>) {
         if ctx.restarts() > 0 && matches!(ctx.options().service, Service::Redlock(RestartPolicy::Delayed)) {
-            self.restarted_at = Some(if ctx.options().has_mistake(Mistake::DelayFromBoot) { 0 } else { read_lease_start(ctx) });
+            self.restarted_at = Some(if ctx.options().has_mistake(Mistake::DelayFromBoot) { 0 } else { lease_start_now(ctx) });
         }
     }
 
     pub(in crate::locks) fn handle_message(&mut self, ctx: &mut Ctx<'_>, message: Message) {
         match message {
             Message::Acquire { key, id } => {
-                self.restarted_at.take_if(|restarted_at| has_expired(ctx, *restarted_at));
+                self.restarted_at.take_if(|restarted_at| check_lease_expired(ctx, *restarted_at));
                 let reply =
                     if self.restarted_at.is_some() { Message::Busy(id) } else { self.table.acquire(ctx, key, id).to_reply() };
                 ctx.send(id.holder, reply);
             }
-            Message::Release(lease) => {
-                self.table.release(ctx, lease);
-            }
+            Message::Release(lease) => _ = self.table.release(ctx, lease),
             _ => {}
         }
     }

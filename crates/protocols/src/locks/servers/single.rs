@@ -40,9 +40,7 @@ impl SingleServer {
                     self.outbox.send(ctx, id.holder, outcome.to_reply());
                 }
             }
-            Message::Release(lease) => {
-                self.table.release(ctx, lease);
-            }
+            Message::Release(lease) => _ = self.table.release(ctx, lease),
             _ => {}
         }
     }

@@ -1,7 +1,7 @@
 //! The in-memory locks of one server. `acquire` is Redis's `SET key id NX PX lease` plus a counter for fencing tokens, and
 //! `release` frees the lock only if it still belongs to that lease.
 
-use super::{has_expired, read_lease_start};
+use super::{check_lease_expired, lease_start_now};
 use crate::locks::fact::Fact;
 use crate::locks::message::{Lease, LeaseId, Lock, Message};
 use crate::locks::node::Ctx;
@@ -36,14 +36,11 @@ impl AcquireOutcome {
 impl LockTable {
     pub(super) fn acquire(&mut self, ctx: &mut Ctx<'_>, key: u32, id: LeaseId) -> AcquireOutcome {
         let (Lock { owner, token }, changed_at) = self.by_key.get(&key).copied().unwrap_or_default();
-        if owner.is_some() && !has_expired(ctx, changed_at) {
-            return if owner == Some(id) {
-                AcquireOutcome::AlreadyGranted(Lease { key, id, token })
-            } else {
-                AcquireOutcome::Busy(id)
-            };
+        let lease = Lease { key, id, token };
+        if owner.is_some() && !check_lease_expired(ctx, changed_at) {
+            return if owner == Some(id) { AcquireOutcome::AlreadyGranted(lease) } else { AcquireOutcome::Busy(id) };
         }
-        let lease = Lease { key, id, token: token + 1 };
+        let lease = Lease { token: token + 1, ..lease };
         self.set(ctx, key, Lock { owner: Some(id), token: lease.token });
         ctx.fact(Fact::Granted(lease));
         AcquireOutcome::Granted(lease)
@@ -59,7 +56,7 @@ impl LockTable {
     /// early.
     pub(super) fn set(&mut self, ctx: &mut Ctx<'_>, key: u32, lock: Lock) {
         if self.get(key) != lock {
-            self.by_key.insert(key, (lock, read_lease_start(ctx)));
+            self.by_key.insert(key, (lock, lease_start_now(ctx)));
         }
     }
 
