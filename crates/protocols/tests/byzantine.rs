@@ -1,48 +1,31 @@
 //! Tests that the checks of byzantine agreement do not fail a correct protocol, and do not pass a run that proves nothing.
 
-use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
+use crate::script::{calm_setup, fault_at, run_correct, single_node, verdict, with_disks, write_at};
+use quorate_engine::NodeSet;
+use quorate_engine::fault::{Fault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
-use quorate_engine::setup::{DiskGroup, Link, Network, Setup};
-use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_protocols::options::Values;
-use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
+use quorate_engine::setup::{Link, Network, Setup};
+use quorate_engine::time::MILLISECOND;
 
 const LATENCY: Distribution = Distribution::Constant { ns: MILLISECOND };
 
-fn run_pbft(setup: &Setup, workload: &[ScheduledOperation]) -> Report {
-    let protocol = find("pbft").expect("the protocol must be registered");
-    let options = Values::defaults(protocol.options);
-    let job = Job { setup, options: &options, variant: "right", workload, text: None, keep: ReportDetail::Metrics };
-    (protocol.run)(&job).expect("the job must be valid")
-}
-
-fn verdict(report: &Report, name: &str) -> &'static str {
-    report.checks.iter().find(|check| check.name == name).expect("the check must be reported").verdict.name()
-}
-
 /// Each fault is `(time in ms, fault)`.
-fn setup(nodes: u32, seconds: u64, faults: &[(u64, Fault)]) -> Setup {
-    let faults = faults.iter().map(|(at_ms, fault)| ScheduledFault::new(Time(at_ms * MILLISECOND), fault.clone())).collect();
-    let disks = vec![DiskGroup { nodes: NodeSet::range(0, nodes), sync: Some(LATENCY.into()), capacity_bytes: None }];
-    Setup { clients: 1, faults, disks, ..Setup::plain(1, nodes, seconds * SECOND, LATENCY) }
-}
-
-fn write_at(at_ms: u64) -> ScheduledOperation {
-    let ask = ClientOperation::Update { key: 0, amount: 1 };
-    ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(0), ask, timeout: None }
+fn setup(nodes: u32, duration_sec: u64, faults: &[(u64, Fault)]) -> Setup {
+    let faults = faults.iter().map(|(at_ms, fault)| fault_at(*at_ms, fault.clone())).collect();
+    with_disks(Setup { faults, ..calm_setup(1, nodes, duration_sec, 1) }, LATENCY)
 }
 
 /// The verdict of the `termination` check for a run with a single write at 1 s.
 fn termination_verdict(setup: &Setup) -> &'static str {
-    verdict(&run_pbft(setup, &[write_at(1_000)]), "termination")
+    let report = run_correct("pbft", &[], setup, &[write_at(1_000, 0, 0)]);
+    report.checks.iter().find(|check| check.name == "termination").expect("the check must be reported").verdict.name()
 }
 
 /// The primary proposes a write that only node 1 sees, loses its log, and assigns the same sequence number to a second write.
 #[test]
 fn a_replica_that_lost_its_disk_is_not_accused() {
-    let primary = || NodeSet::range(0, 1);
+    let primary = || single_node(0);
     for disk_fault in [Fault::Wipe(primary()), Fault::Corrupt(primary(), 1)] {
         let faults = [
             (0, Fault::Crash(NodeSet::range(2, 4), UnsyncedTail::Lost)),
@@ -50,9 +33,9 @@ fn a_replica_that_lost_its_disk_is_not_accused() {
             (1_020, Fault::Crash(primary(), UnsyncedTail::Lost)),
             (1_030, Fault::Restart(NodeSet::range(0, 4))),
         ];
-        let report = run_pbft(&setup(4, 2, &faults), &[write_at(1_000), write_at(1_040)]);
+        let report = run_correct("pbft", &[], &setup(4, 2, &faults), &[write_at(1_000, 0, 0), write_at(1_040, 0, 0)]);
         assert!(report.metrics.contains(&("byzantine.equivocators", 1.0)), "{disk_fault:?}: the primary must contradict itself");
-        assert_eq!(verdict(&report, "accountability"), "ok", "{disk_fault:?}");
+        assert!(verdict(&report, "accountability").starts_with("ok"), "{disk_fault:?}");
     }
 }
 

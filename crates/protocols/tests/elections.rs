@@ -1,13 +1,14 @@
 //! Compares Raft's election time and split-vote rate with chapter 9 of Ongaro's thesis. A correct implementation fails each
 //! comparison with probability 1e-6. The tables `raft-elections` and `split-votes` repeat the comparison over 10,000 seeds.
 
+use crate::script::{job, metric, options_with, protocol_named};
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
-use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
+use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::{NodeSet, Time};
-use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{Job, ReportDetail, find};
+use quorate_protocols::options::Value;
+use quorate_protocols::registry::{Job, ReportDetail};
 
 const SERVER_COUNT: u32 = 5;
 /// The number of runs for each measurement.
@@ -16,24 +17,20 @@ const RUN_COUNT: u64 = 1_000;
 const TOLERANCE_STANDARD_ERRORS: f64 = 4.9;
 
 /// Starts [`RUN_COUNT`] clusters with election timeouts of 300 to 600 ms and `down_count` crashed servers. Returns the value of
-/// `metric` in each run.
-fn measure(metric: &str, down_count: u32, latency: &Distribution) -> Vec<f64> {
-    let raft = find("raft").expect("raft must be registered");
-    let mut options = Values::defaults(raft.options);
-    options.set("election-min", Value::Duration(300 * MILLISECOND));
-    options.set("election-max", Value::Duration(600 * MILLISECOND));
-    options.set("heartbeat", Value::Duration(100 * MILLISECOND));
-    options.set("pre-vote", Value::Flag(false));
+/// the metric in each run.
+fn measure(metric_name: &str, down_count: u32, latency: &Distribution) -> Vec<f64> {
+    let mut options = options_with("raft", &[("pre-vote", Value::Flag(false))]);
+    for (name, duration_ms) in [("election-min", 300), ("election-max", 600), ("heartbeat", 100)] {
+        options.set(name, Value::Duration(duration_ms * MILLISECOND));
+    }
     let run = |seed| {
         let mut setup = Setup::plain(seed, SERVER_COUNT, 10 * SECOND, latency.clone());
         if down_count > 0 {
             let crash = Fault::Crash(NodeSet::range(SERVER_COUNT - down_count, SERVER_COUNT), UnsyncedTail::Lost);
             setup.faults = vec![ScheduledFault::new(Time::ZERO, crash)];
         }
-        let job =
-            Job { setup: &setup, options: &options, variant: "right", workload: &[], text: None, keep: ReportDetail::Metrics };
-        let report = (raft.run)(&job).expect("the job must be valid");
-        report.metrics.iter().find(|(name, _)| *name == metric).unwrap_or_else(|| panic!("seed {seed} has no {metric}")).1
+        let job = Job { keep: ReportDetail::Metrics, ..job(&setup, &options, &[]) };
+        metric(&(protocol_named("raft").run)(&job).expect("the job must be valid"), metric_name)
     };
     (0..RUN_COUNT).map(run).collect()
 }
@@ -55,26 +52,17 @@ fn mean_election_time_matches_the_thesis() {
         let times = measure("raft.election_time", down_count, &latency);
         let mean = mean(&times);
         let variance = times.iter().map(|time| (time - mean) * (time - mean)).sum::<f64>() / (times.len() - 1) as f64;
-        assert_close(
-            &format!("seconds until there is a leader, {down_count} down"),
-            mean,
-            expected,
-            (variance / RUN_COUNT as f64).sqrt(),
-        );
+        let standard_error = (variance / RUN_COUNT as f64).sqrt();
+        assert_close(&format!("seconds until there is a leader, {down_count} down"), mean, expected, standard_error);
     }
 }
 
 #[test]
 fn split_vote_rate_matches_the_formula() {
     for (down_count, latency_ms, expected) in [(1, 30, 0.0523), (1, 60, 0.1808), (2, 60, 0.488)] {
-        let ns: Nanos = latency_ms * MILLISECOND;
-        let rate = mean(&measure("raft.split_votes", down_count, &Distribution::Constant { ns }));
+        let rate = mean(&measure("raft.split_votes", down_count, &Distribution::Constant { ns: latency_ms * MILLISECOND }));
         let standard_error = (expected * (1.0 - expected) / RUN_COUNT as f64).sqrt();
-        assert_close(
-            &format!("share of first terms without a leader, {down_count} down, {latency_ms} ms"),
-            rate,
-            expected,
-            standard_error,
-        );
+        let quantity = format!("share of first terms without a leader, {down_count} down, {latency_ms} ms");
+        assert_close(&quantity, rate, expected, standard_error);
     }
 }

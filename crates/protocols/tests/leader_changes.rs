@@ -1,14 +1,11 @@
 //! Regression tests for writes that are in flight when a Raft or Multi-Paxos leader is replaced. The client never retries and
 //! nobody else writes, so the servers alone must settle the write.
 
-use crate::script::{assert_no_violation, drop_messages, fault_at, operation_at, setup_with_faults};
-use quorate_engine::NodeSet;
-use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
+use crate::script::{Overrides, assert_no_violation, crash_at, drop_messages, run_correct, setup_with_faults, write_at};
+use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
-use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
+use quorate_protocols::options::Value;
 
 const NODE_COUNT: u32 = 5;
 /// When the client sends its write to node 0.
@@ -23,24 +20,16 @@ fn cut_links(faults: &mut Vec<ScheduledFault>, period_ms: [u64; 2], senders: &[u
     }
 }
 
-fn run(protocol: &str, overrides: &[(&'static str, Value)], setup: &Setup, workload: &[ScheduledOperation]) -> Report {
-    let protocol = find(protocol).expect("the protocol must be registered");
-    let mut options = Values::defaults(protocol.options);
-    overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
-    let job = Job { setup, options: &options, variant: "right", workload, text: None, keep: ReportDetail::Evidence };
-    (protocol.run)(&job).expect("the job must be valid")
-}
-
 /// Makes node 0 the leader, and sends it a write at [`WRITE_MS`]. Asserts that the write succeeds by `deadline_ms` and that all
 /// checks hold.
-fn assert_write_succeeds(protocol: &str, overrides: &[(&'static str, Value)], mut faults: Vec<ScheduledFault>, deadline_ms: u64) {
+fn assert_write_succeeds(protocol: &str, overrides: &Overrides, mut faults: Vec<ScheduledFault>, deadline_ms: u64) {
     // At first, only node 0 can reach a majority.
     cut_links(&mut faults, [0, WRITE_MS - 500], &[1, 2, 3, 4], &[1, 2, 3, 4]);
-    let mut write = operation_at(WRITE_MS, 0, ClientOperation::Update { key: 0, amount: 1 });
+    let mut write = write_at(WRITE_MS, 0, 0);
     write.timeout = Some((deadline_ms - WRITE_MS) * MILLISECOND);
     // A warm-up write makes the leader finish probing its followers' logs before the write under test.
-    let workload = [operation_at(WRITE_MS - 200, 0, ClientOperation::Update { key: 1, amount: 1 }), write];
-    let report = run(protocol, overrides, &setup_with_faults(NODE_COUNT, faults), &workload);
+    let workload = [write_at(WRITE_MS - 200, 0, 1), write];
+    let report = run_correct(protocol, overrides, &setup_with_faults(NODE_COUNT, faults), &workload);
     assert_eq!(report.outcome.operations[1].status, OperationStatus::Ok, "{overrides:?}");
     assert_no_violation(&report);
 }
@@ -48,7 +37,7 @@ fn assert_write_succeeds(protocol: &str, overrides: &[(&'static str, Value)], mu
 /// The leader acknowledges the write and crashes before any follower learns that the write is committed.
 #[test]
 fn an_idle_raft_leader_commits_the_entries_of_its_predecessor() {
-    let mut faults = vec![fault_at(WRITE_MS + 100, Fault::Crash(NodeSet::range(0, 1), UnsyncedTail::Lost))];
+    let mut faults = vec![crash_at(WRITE_MS + 100, 0)];
     cut_links(&mut faults, [WRITE_MS + 3, WRITE_MS + 100], &[0], &[1, 2, 3, 4]);
     assert_write_succeeds("raft", &[("noop", Value::Flag(false))], faults, WRITE_MS + 100);
 }
@@ -85,9 +74,9 @@ fn a_deposed_paxos_leader_learns_the_outcome_from_its_peers() {
 #[test]
 fn a_paxos_leader_does_not_commit_its_own_proposals_by_installing_a_snapshot() {
     let overrides = [("snapshot-every", Value::Integer(1))];
-    let update = |at_ms, node, key| operation_at(at_ms, node, ClientOperation::Update { key, amount: 1 });
-    let warm_up = || update(WRITE_MS - 200, 0, 1);
-    let leader = run("multi-paxos", &overrides, &setup_with_faults(7, Vec::new()), &[warm_up()]).outcome.operations[0].to.0;
+    let warm_up = || write_at(WRITE_MS - 200, 0, 1);
+    let leader =
+        run_correct("multi-paxos", &overrides, &setup_with_faults(7, Vec::new()), &[warm_up()]).outcome.operations[0].to.0;
     let nodes: Vec<u32> = (leader..leader + 7).map(|node| node % 7).collect();
     let (minority, majority, bridge) = (&nodes[..2], &nodes[2..6], &nodes[6..]);
 
@@ -96,6 +85,6 @@ fn a_paxos_leader_does_not_commit_its_own_proposals_by_installing_a_snapshot() {
     cut_links(&mut faults, [WRITE_MS - 1, 8_000], majority, minority);
     cut_links(&mut faults, [WRITE_MS - 1, 5_500], majority, bridge);
     cut_links(&mut faults, [WRITE_MS - 1, 6_000], bridge, minority);
-    let workload = [warm_up(), update(WRITE_MS, leader, 0), update(5_000, majority[0], 2)];
-    assert_no_violation(&run("multi-paxos", &overrides, &setup_with_faults(7, faults), &workload));
+    let workload = [warm_up(), write_at(WRITE_MS, leader, 0), write_at(5_000, majority[0], 2)];
+    assert_no_violation(&run_correct("multi-paxos", &overrides, &setup_with_faults(7, faults), &workload));
 }

@@ -2,15 +2,14 @@
 //! pass all checks in simulation, replay and exhaustive search. Each planted variant, which contains one deliberate mistake, must
 //! fail the check that it names. A new registry entry is tested without further code.
 
-use crate::common::{WORLDS, World, all_settings, default_options, needs_other_options};
+use crate::common::{WORLDS, World, all_settings, default_options, has_option, needs_other_options};
+use crate::script::{job, operation_at};
 use quorate_check::Verdict;
-use quorate_engine::explore::SearchBounds;
+use quorate_engine::NodeSet;
+use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{
-    ClientOperation, Job, Protocol, Report, ReportDetail, ScheduledOperation, Variant, find, protocols,
-};
+use quorate_protocols::registry::{ClientOperation, Job, Protocol, Report, Variant, find, protocols};
 
 /// The number of seeds for each protocol and world.
 const SEEDS: u64 = 100;
@@ -45,10 +44,8 @@ fn assert_report_is_correct(protocol: &Protocol, world: World, seed: u64, values
     assert!(report.outcome.verified > 0 || !is_verified, "{name} seed {seed}");
     assert!(report.outcome.mismatches.is_empty(), "{name} seed {seed}");
     if world == World::Partition {
-        assert!(
-            report.outcome.strikes.iter().all(|fault| fault.was_applied() && fault.changed_count > 0),
-            "{name}: every fault must have an effect"
-        );
+        let all_had_effect = report.outcome.strikes.iter().all(|fault| fault.was_applied() && fault.changed_count > 0);
+        assert!(all_had_effect, "{name}: every fault must have an effect");
         let unknown = report.outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Unknown).count();
         assert!(report.outcome.convergence.unacknowledged as usize <= unknown, "{name} seed {seed}");
     }
@@ -105,14 +102,7 @@ fn replays_match_their_runs() {
         for variant in variants {
             for (world, seed) in worlds_and_seeds(0..20) {
                 let (setup, workload, values) = (world.setup(seed), world.workload(seed), default_options(protocol));
-                let job = Job {
-                    setup: &setup,
-                    options: &values,
-                    variant,
-                    workload: &workload,
-                    text: None,
-                    keep: ReportDetail::Evidence,
-                };
+                let job = Job { variant, ..job(&setup, &values, &workload) };
                 let replayed = (protocol.replay)(&job).expect("the job must be valid");
                 assert_eq!(replayed.difference, None, "{} {variant} in {world:?} seed {seed}", protocol.name);
                 assert!(replayed.steps > 10, "{} {variant} in {world:?} seed {seed}", protocol.name);
@@ -126,6 +116,9 @@ fn replays_match_their_runs() {
 fn needs_other_replication(protocol: &Protocol, variant: &str) -> bool {
     protocol.family == "crdt" && ["delta-gap", "counter-dup-op", "actor-id-reuse"].contains(&variant)
 }
+
+/// Protocols, each with some of its planted variants.
+type VariantTable = &'static [(&'static str, &'static [&'static str])];
 
 /// Planted variants that these worlds do not expose. The randomised (swarm) scenarios of their protocols do.
 ///
@@ -142,61 +135,44 @@ fn needs_other_replication(protocol: &Protocol, variant: &str) -> bool {
 ///   mistakes need large clock drift, late grants, or a restart during a partial partition.
 /// - Locks: a holder or a message must be delayed for longer than a lease, or a holder must outlive a restart of most servers.
 /// - Byzantine agreement: the mistakes need a byzantine replica, or one that stays down.
-const NOT_CAUGHT_HERE: &[(&str, &str)] = &[
-    ("resettable-counter", "pncounter-reset"),
-    ("mv-register", "vv-per-server"),
-    ("or-set", "orset-no-tombstone"),
-    ("or-set", "tombstone-doomstone"),
-    ("shopping-cart", "remove-first"),
-    ("shopping-cart", "clamp"),
-    ("text", "sort-by-id"),
-    ("two-phase-commit", "early-release"),
-    ("paxos-commit", "vote-after-promise"),
-    ("paxos", "accept-no-promise"),
-    ("multi-paxos", "accept-no-promise"),
-    ("raft", "commit-earlier-term"),
-    ("raft", "vote-amnesia"),
-    ("raft", "lease-without-bound"),
-    ("raft", "relabel-queue"),
-    ("raft", "change-before-own-term"),
-    ("raft", "config-on-commit"),
-    ("raft", "wiped-returns"),
-    ("raft", "lease-from-answer"),
-    ("suzuki-kasami", "forgetful"),
-    ("maekawa", "no-inquiry"),
-    ("maekawa", "overtaken-untold"),
-    ("unique-ids", "block-reused"),
-    ("unique-ids", "snowflake-steps-back"),
-    ("unique-ids", "worker-reused"),
-    ("reliable-broadcast", "no-relay"),
-    ("uniform-broadcast", "delivers-before-majority"),
-    ("fixed-sequencer", "no-seal"),
-    ("bully", "no-halt"),
-    ("bully", "waits-forever"),
-    ("ring-election", "duplicate-ids"),
-    ("ring-election", "no-skip"),
-    ("lease-election", "no-drift-margin"),
-    ("lease-election", "grants-after-restart"),
-    ("lease-election", "counts-released"),
-    ("lease-lock", "no-fencing"),
-    ("lease-lock", "unfenced-reads"),
-    ("lease-lock", "resource-forgets-token"),
-    ("lease-lock", "validity-from-grant"),
-    ("lease-lock", "no-drift-allowance"),
-    ("replicated-lock", "duplicate-read-marks"),
-    ("redlock", "validity-from-grant"),
-    ("redlock", "delay-from-boot"),
-    ("pbft", "first-answer"),
-    ("pbft", "unchecked-request"),
-    ("pbft", "unchecked-vote"),
-    ("pbft", "unchecked-new-view"),
-    ("hotstuff", "first-answer"),
-    ("hotstuff", "unchecked-request"),
-    ("hotstuff", "no-lock"),
-    ("hotstuff", "unchecked-certificate"),
-    ("chained-hotstuff", "no-lock"),
-    ("chained-hotstuff", "unchecked-certificate"),
-    ("chained-hotstuff", "rotate-every-view"),
+const NOT_CAUGHT_HERE: VariantTable = &[
+    ("resettable-counter", &["pncounter-reset"]),
+    ("mv-register", &["vv-per-server"]),
+    ("or-set", &["orset-no-tombstone", "tombstone-doomstone"]),
+    ("shopping-cart", &["remove-first", "clamp"]),
+    ("text", &["sort-by-id"]),
+    ("two-phase-commit", &["early-release"]),
+    ("paxos-commit", &["vote-after-promise"]),
+    ("paxos", &["accept-no-promise"]),
+    ("multi-paxos", &["accept-no-promise"]),
+    (
+        "raft",
+        &[
+            "commit-earlier-term",
+            "vote-amnesia",
+            "lease-without-bound",
+            "relabel-queue",
+            "change-before-own-term",
+            "config-on-commit",
+            "wiped-returns",
+            "lease-from-answer",
+        ],
+    ),
+    ("suzuki-kasami", &["forgetful"]),
+    ("maekawa", &["no-inquiry", "overtaken-untold"]),
+    ("unique-ids", &["block-reused", "snowflake-steps-back", "worker-reused"]),
+    ("reliable-broadcast", &["no-relay"]),
+    ("uniform-broadcast", &["delivers-before-majority"]),
+    ("fixed-sequencer", &["no-seal"]),
+    ("bully", &["no-halt", "waits-forever"]),
+    ("ring-election", &["duplicate-ids", "no-skip"]),
+    ("lease-election", &["no-drift-margin", "grants-after-restart", "counts-released"]),
+    ("lease-lock", &["no-fencing", "unfenced-reads", "resource-forgets-token", "validity-from-grant", "no-drift-allowance"]),
+    ("replicated-lock", &["duplicate-read-marks"]),
+    ("redlock", &["validity-from-grant", "delay-from-boot"]),
+    ("pbft", &["first-answer", "unchecked-request", "unchecked-vote", "unchecked-new-view"]),
+    ("hotstuff", &["first-answer", "unchecked-request", "no-lock", "unchecked-certificate"]),
+    ("chained-hotstuff", &["no-lock", "unchecked-certificate", "rotate-every-view"]),
 ];
 
 /// Whether the mistake only delays replies, so that no check catches it. The scenarios in `museum/` catch it by bounding
@@ -226,43 +202,36 @@ fn planted_variants_are_caught() {
             }
         }
     }
-    assert_eq!(sorted(&missed), sorted(NOT_CAUGHT_HERE));
+    let mut expected: Vec<_> = pairs(NOT_CAUGHT_HERE).collect();
+    expected.sort_unstable();
+    missed.sort_unstable();
+    assert_eq!(missed, expected);
 }
 
-fn sorted<'a>(variants: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
-    let mut sorted = variants.to_vec();
-    sorted.sort_unstable();
-    sorted
+/// Iterates over each (protocol, variant) of a table.
+fn pairs(table: VariantTable) -> impl Iterator<Item = (&'static str, &'static str)> {
+    table.iter().flat_map(|&(protocol, variants)| variants.iter().map(move |&variant| (protocol, variant)))
 }
 
 /// Exhaustively explores the schedules of `nodes` replicas with skewed clocks, of which two each get one update. The search
 /// ignores timing.
-fn search(protocol: &Protocol, nodes: u32, variant: &str, bounds: &SearchBounds) -> quorate_engine::explore::SearchResult {
-    let mut setup = World::Partition.setup(1);
+fn search(protocol: &Protocol, nodes: u32, variant: &str, bounds: &SearchBounds) -> SearchResult {
+    let mut setup = World::Partition.setup(CLOCKS_SEED);
     setup.nodes = nodes;
     setup.clocks[0].nodes = NodeSet::range(0, nodes);
     setup.faults.clear();
     let mut values = default_options(protocol);
-    if nodes < 3 && protocol.options.iter().any(|field| field.name == "failover") {
+    if nodes < 3 && has_option(protocol, "failover") {
         values.set("failover", Value::Choice("none"));
     }
-    if nodes < 3 && protocol.options.iter().any(|field| field.name == "faults") {
+    if nodes < 3 && has_option(protocol, "faults") {
         values.set("faults", Value::Integer(0));
     }
-    if protocol.options.iter().any(|field| field.name == "fanout") {
+    if has_option(protocol, "fanout") {
         values.set("fanout", Value::Integer(1));
     }
-    let update = |to, amount| ScheduledOperation {
-        at: Time::ZERO,
-        client: 0,
-        to: NodeId(to),
-        ask: ClientOperation::Update { key: 1, amount },
-        timeout: None,
-    };
-    let workload = [update(0, 2), update(1, 3)];
-    setup.seed = CLOCKS_SEED;
-    let job = Job { setup: &setup, options: &values, variant, workload: &workload, text: None, keep: ReportDetail::Evidence };
-    (protocol.explore)(&job, bounds).expect("the job must be valid")
+    let workload = [(0, 2), (1, 3)].map(|(to, amount)| operation_at(0, to, ClientOperation::Update { key: 1, amount }));
+    (protocol.explore)(&Job { variant, ..job(&setup, &values, &workload) }, bounds).expect("the job must be valid")
 }
 
 /// Planted variants that a search of this size cannot find, and what it would take to expose them.
@@ -286,133 +255,90 @@ fn search(protocol: &Protocol, nodes: u32, variant: &str, bounds: &SearchBounds)
 /// - Elections: overlapping leaders and agreement are judged at the end of a run. Two leaders of an epoch need two full ballots.
 /// - Locks: the checks run only at the end of a run, because they compare leases with true time.
 /// - Byzantine agreement: the mistakes need a byzantine replica, a view change or more nodes.
-const NOT_FOUND_BY_SEARCH: &[(&str, &str)] = &[
-    ("gossip", "strict-timestamp"),
-    ("flooding-broadcast", "no-resend"),
-    ("flooding-broadcast", "no-resume"),
-    ("resettable-counter", "pncounter-reset"),
-    ("lww-register", "lww-skew"),
-    ("mv-register", "vv-per-server"),
-    ("or-set", "orset-no-tombstone"),
-    ("or-set", "tombstone-doomstone"),
-    ("shopping-cart", "cart-id"),
-    ("shopping-cart", "remove-first"),
-    ("shopping-cart", "clamp"),
-    ("text", "sort-by-id"),
-    ("replicated-tree", "tree-move-cycle"),
-    ("hybrid-counter", "reset-loses"),
-    ("coordination-pattern", "ack-early"),
-    ("coordination-pattern", "silence-is-consent"),
-    ("coordination-pattern", "leave-off"),
-    ("state-sync", "no-repair"),
-    ("primary-backup", "answer-before-sync"),
-    ("primary-backup", "recover-without-replay"),
-    ("primary-backup", "two-primaries"),
-    ("two-phase-commit", "coordinator-forgets"),
-    ("two-phase-commit", "unilateral-abort"),
-    ("two-phase-commit", "early-release"),
-    ("two-phase-commit", "prepared-amnesia"),
-    ("three-phase-commit", "3pc-partition"),
-    ("three-phase-commit", "precommit-amnesia"),
-    ("paxos-commit", "acceptor-forgets"),
-    ("paxos-commit", "leader-aborts-alone"),
-    ("paxos-commit", "phase-one-ignored"),
-    ("paxos-commit", "vote-after-promise"),
-    ("paxos", "accept-no-promise"),
-    ("multi-paxos", "accept-no-promise"),
-    ("paxos", "state-ttl"),
-    ("multi-paxos", "ballot-reuse"),
-    ("multi-paxos", "state-ttl"),
-    ("raft", "commit-earlier-term"),
-    ("raft", "vote-amnesia"),
-    ("raft", "truncate-always"),
-    ("raft", "commit-past-match"),
-    ("raft", "vote-by-length"),
-    ("raft", "match-from-next"),
-    ("raft", "local-read"),
-    ("raft", "lease-without-bound"),
-    ("raft", "read-before-own-term"),
-    ("raft", "relabel-queue"),
-    ("raft", "change-before-own-term"),
-    ("raft", "config-on-commit"),
-    ("raft", "wiped-returns"),
-    ("raft", "lease-from-answer"),
-    ("token-ring", "token-doubled"),
-    ("token-ring", "regenerates-from-own"),
-    ("token-ring", "delivers-unstable"),
-    ("token-ring", "drops-gap"),
-    ("moving-sequencer", "token-doubled"),
-    ("moving-sequencer", "regenerates-from-own"),
-    ("moving-sequencer", "delivers-unstable"),
-    ("moving-sequencer", "drops-gap"),
-    ("suzuki-kasami", "token-doubled"),
-    ("suzuki-kasami", "forgetful"),
-    ("maekawa", "no-inquiry"),
-    ("maekawa", "overtaken-untold"),
-    ("unique-ids", "block-reused"),
-    ("unique-ids", "snowflake-steps-back"),
-    ("unique-ids", "worker-reused"),
-    ("reliable-broadcast", "no-relay"),
-    ("uniform-broadcast", "delivers-before-majority"),
-    ("uniform-broadcast", "forgets-delivered"),
-    ("fifo-broadcast", "fifo-no-hold"),
-    ("causal-broadcast", "causal-no-wait"),
-    ("lamport-broadcast", "forgets-delivered"),
-    ("consensus-broadcast", "delivers-before-commit"),
-    ("fixed-sequencer", "sequencer-failover"),
-    ("fixed-sequencer", "no-seal"),
-    ("fixed-sequencer", "numbers-again"),
-    ("fixed-sequencer", "delivers-unstable"),
-    ("fixed-sequencer", "drops-gap"),
-    ("sequencer-per-channel", "sequencer-failover"),
-    ("sequencer-per-channel", "no-seal"),
-    ("sequencer-per-channel", "numbers-again"),
-    ("sequencer-per-channel", "delivers-unstable"),
-    ("sequencer-per-channel", "drops-gap"),
-    ("bully", "no-halt"),
-    ("bully", "waits-forever"),
-    ("bully", "ignores-rival"),
-    ("ring-election", "duplicate-ids"),
-    ("ring-election", "no-skip"),
-    ("ring-election", "ignores-rival"),
-    ("lease-election", "no-drift-margin"),
-    ("lease-election", "counts-from-grant"),
-    ("lease-election", "grants-after-restart"),
-    ("lease-election", "counts-released"),
-    ("consensus-election", "proposes-itself"),
-    ("consensus-election", "acceptor-amnesia"),
-    ("consensus-election", "ignores-rival"),
-    ("lease-lock", "no-fencing"),
-    ("lease-lock", "unfenced-reads"),
-    ("lease-lock", "resource-forgets-token"),
-    ("lease-lock", "validity-from-grant"),
-    ("lease-lock", "no-drift-allowance"),
-    ("lease-lock", "release-any"),
-    ("lease-lock", "grant-before-sync"),
-    ("replicated-lock", "backup-grants"),
-    ("replicated-lock", "duplicate-read-marks"),
-    ("raft-lock", "grant-before-commit"),
-    ("raft-lock", "new-leader-expires"),
-    ("redlock", "validity-from-grant"),
-    ("redlock", "counts-duplicates"),
-    ("redlock", "delay-from-boot"),
-    ("pbft", "three-f"),
-    ("pbft", "first-answer"),
-    ("pbft", "unchecked-request"),
-    ("pbft", "unchecked-vote"),
-    ("pbft", "no-commit-phase"),
-    ("pbft", "unchecked-new-view"),
-    ("pbft", "no-null-requests"),
-    ("hotstuff", "three-f"),
-    ("hotstuff", "first-answer"),
-    ("hotstuff", "unchecked-request"),
-    ("hotstuff", "no-lock"),
-    ("hotstuff", "unchecked-certificate"),
-    ("chained-hotstuff", "three-f"),
-    ("chained-hotstuff", "no-lock"),
-    ("chained-hotstuff", "unchecked-certificate"),
-    ("chained-hotstuff", "one-chain"),
-    ("chained-hotstuff", "rotate-every-view"),
+const NOT_FOUND_BY_SEARCH: VariantTable = &[
+    ("gossip", &["strict-timestamp"]),
+    ("flooding-broadcast", &["no-resend", "no-resume"]),
+    ("resettable-counter", &["pncounter-reset"]),
+    ("lww-register", &["lww-skew"]),
+    ("mv-register", &["vv-per-server"]),
+    ("or-set", &["orset-no-tombstone", "tombstone-doomstone"]),
+    ("shopping-cart", &["cart-id", "remove-first", "clamp"]),
+    ("text", &["sort-by-id"]),
+    ("replicated-tree", &["tree-move-cycle"]),
+    ("hybrid-counter", &["reset-loses"]),
+    ("coordination-pattern", &["ack-early", "silence-is-consent", "leave-off"]),
+    ("state-sync", &["no-repair"]),
+    ("primary-backup", &["answer-before-sync", "recover-without-replay", "two-primaries"]),
+    ("two-phase-commit", &["coordinator-forgets", "unilateral-abort", "early-release", "prepared-amnesia"]),
+    ("three-phase-commit", &["3pc-partition", "precommit-amnesia"]),
+    ("paxos-commit", &["acceptor-forgets", "leader-aborts-alone", "phase-one-ignored", "vote-after-promise"]),
+    ("paxos", &["accept-no-promise", "state-ttl"]),
+    ("multi-paxos", &["accept-no-promise", "ballot-reuse", "state-ttl"]),
+    (
+        "raft",
+        &[
+            "commit-earlier-term",
+            "vote-amnesia",
+            "truncate-always",
+            "commit-past-match",
+            "vote-by-length",
+            "match-from-next",
+            "local-read",
+            "lease-without-bound",
+            "read-before-own-term",
+            "relabel-queue",
+            "change-before-own-term",
+            "config-on-commit",
+            "wiped-returns",
+            "lease-from-answer",
+        ],
+    ),
+    ("token-ring", &["token-doubled", "regenerates-from-own", "delivers-unstable", "drops-gap"]),
+    ("moving-sequencer", &["token-doubled", "regenerates-from-own", "delivers-unstable", "drops-gap"]),
+    ("suzuki-kasami", &["token-doubled", "forgetful"]),
+    ("maekawa", &["no-inquiry", "overtaken-untold"]),
+    ("unique-ids", &["block-reused", "snowflake-steps-back", "worker-reused"]),
+    ("reliable-broadcast", &["no-relay"]),
+    ("uniform-broadcast", &["delivers-before-majority", "forgets-delivered"]),
+    ("fifo-broadcast", &["fifo-no-hold"]),
+    ("causal-broadcast", &["causal-no-wait"]),
+    ("lamport-broadcast", &["forgets-delivered"]),
+    ("consensus-broadcast", &["delivers-before-commit"]),
+    ("fixed-sequencer", &["sequencer-failover", "no-seal", "numbers-again", "delivers-unstable", "drops-gap"]),
+    ("sequencer-per-channel", &["sequencer-failover", "no-seal", "numbers-again", "delivers-unstable", "drops-gap"]),
+    ("bully", &["no-halt", "waits-forever", "ignores-rival"]),
+    ("ring-election", &["duplicate-ids", "no-skip", "ignores-rival"]),
+    ("lease-election", &["no-drift-margin", "counts-from-grant", "grants-after-restart", "counts-released"]),
+    ("consensus-election", &["proposes-itself", "acceptor-amnesia", "ignores-rival"]),
+    (
+        "lease-lock",
+        &[
+            "no-fencing",
+            "unfenced-reads",
+            "resource-forgets-token",
+            "validity-from-grant",
+            "no-drift-allowance",
+            "release-any",
+            "grant-before-sync",
+        ],
+    ),
+    ("replicated-lock", &["backup-grants", "duplicate-read-marks"]),
+    ("raft-lock", &["grant-before-commit", "new-leader-expires"]),
+    ("redlock", &["validity-from-grant", "counts-duplicates", "delay-from-boot"]),
+    (
+        "pbft",
+        &[
+            "three-f",
+            "first-answer",
+            "unchecked-request",
+            "unchecked-vote",
+            "no-commit-phase",
+            "unchecked-new-view",
+            "no-null-requests",
+        ],
+    ),
+    ("hotstuff", &["three-f", "first-answer", "unchecked-request", "no-lock", "unchecked-certificate"]),
+    ("chained-hotstuff", &["three-f", "no-lock", "unchecked-certificate", "one-chain", "rotate-every-view"]),
 ];
 
 #[test]
@@ -429,7 +355,7 @@ fn searches_find_planted_variants_and_nothing_in_correct_protocols() {
         let is_searched = |variant: &&Variant| {
             !needs_other_replication(protocol, variant.name)
                 && !only_delays_replies(protocol, variant)
-                && !NOT_FOUND_BY_SEARCH.contains(&(protocol.name, variant.name))
+                && !pairs(NOT_FOUND_BY_SEARCH).any(|pair| pair == (protocol.name, variant.name))
         };
         for variant in protocol.variants.iter().filter(is_searched) {
             let explored = search(protocol, 2, variant.name, &bounds(60_000));
@@ -438,8 +364,8 @@ fn searches_find_planted_variants_and_nothing_in_correct_protocols() {
             assert!(step_count.is_some(), "no search finds {} of {}", variant.name, protocol.name);
         }
     }
-    let is_planted = |(name, variant): &(&str, &str)| {
-        find(name).is_some_and(|protocol| protocol.variants.iter().any(|planted| planted.name == *variant))
-    };
-    assert!(NOT_FOUND_BY_SEARCH.iter().all(is_planted), "NOT_FOUND_BY_SEARCH names a variant that does not exist");
+    for (name, variant) in pairs(NOT_FOUND_BY_SEARCH) {
+        let exists = find(name).is_some_and(|protocol| protocol.variants.iter().any(|planted| planted.name == variant));
+        assert!(exists, "NOT_FOUND_BY_SEARCH names {variant} of {name}, which does not exist");
+    }
 }

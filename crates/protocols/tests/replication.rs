@@ -1,24 +1,17 @@
 //! Tests the replicated registers: the cost of operations, disk failures, and the limits of a single copy.
 
-use crate::common::{FAULTS_END, World, needs_other_options};
-use crate::script::{fault_at, metric, operation_at, verdict};
+use crate::common::{FAULTS_END, NODES, World, default_options, needs_other_options};
+use crate::script::*;
 use quorate_engine::fault::{Behaviour, Fault, Partition, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::random::{Probability, StreamKey};
 use quorate_engine::setup::{DiskGroup, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RetryPolicy};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
-
-/// Returns the protocol's default options with `overrides` applied.
-fn options_with(protocol: &str, overrides: &[(&'static str, Value)]) -> Values {
-    let mut values = Values::defaults(find(protocol).expect("the protocol must be registered").options);
-    overrides.iter().for_each(|(name, value)| values.set(name, value.clone()));
-    values
-}
+use quorate_protocols::registry::{Report, ScheduledOperation};
 
 fn primary_backup_options(mode: &'static str, failover: &'static str) -> Values {
     options_with("primary-backup", &[("mode", Value::Choice(mode)), ("failover", Value::Choice(failover))])
@@ -26,50 +19,34 @@ fn primary_backup_options(mode: &'static str, failover: &'static str) -> Values 
 
 /// Runs the correct variant of a protocol, and drops the checks that do not apply with the default options.
 fn run(protocol: &str, setup: &Setup, options: &Values, workload: &[ScheduledOperation]) -> Report {
-    let job = Job { setup, options, variant: "right", workload, text: None, keep: ReportDetail::Evidence };
-    let mut report = (find(protocol).expect("the protocol must be registered").run)(&job)
-        .unwrap_or_else(|error| panic!("{protocol}: {error:?}"));
-    report.checks.retain(|check| !needs_other_options(find(protocol).expect("the protocol must be registered"), check.name));
+    let protocol = protocol_named(protocol);
+    let mut report =
+        (protocol.run)(&job(setup, options, workload)).unwrap_or_else(|error| panic!("{}: {error:?}", protocol.name));
+    report.checks.retain(|check| !needs_other_options(protocol, check.name));
     report
-}
-
-fn assert_passed(report: &Report, case: impl std::fmt::Display) {
-    for check in &report.checks {
-        assert_eq!(check.verdict.name(), "ok", "{case}: {}: {}", check.name, check.verdict.evidence());
-    }
-}
-
-fn write(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
-    operation_at(at_ms, to, ClientOperation::Update { key, amount: 1 })
-}
-
-fn read(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
-    operation_at(at_ms, to, ClientOperation::Read { key })
 }
 
 /// Every message takes 5 ms.
 fn fault_free_setup(seed: u64, nodes: u32) -> Setup {
-    Setup { clients: 1, verify: true, ..Setup::plain(seed, nodes, 20 * SECOND, Distribution::Constant { ns: 5 * MILLISECOND }) }
+    Setup { verify: true, ..calm_setup(seed, nodes, 20, 5) }
 }
 
 /// Gives all nodes disks whose forced writes take a random time within these bounds.
 fn with_slow_disks(setup: Setup, low_ms: u64, high_ms: u64) -> Setup {
-    let sync = Distribution::Uniform { low_ns: low_ms * MILLISECOND, high_ns: high_ms * MILLISECOND };
-    let disks = vec![DiskGroup { nodes: NodeSet::range(0, setup.nodes), sync: Some(sync.into()), capacity_bytes: None }];
-    Setup { disks, ..setup }
+    with_disks(setup, Distribution::Uniform { low_ns: low_ms * MILLISECOND, high_ns: high_ms * MILLISECOND })
 }
 
-fn node_set(node: u32) -> NodeSet {
-    NodeSet::one(NodeId(node))
+fn operations_invoked_after(report: &Report, time: Time) -> impl Iterator<Item = &OperationOutcome> {
+    report.outcome.operations.iter().filter(move |operation| operation.invoked() > Some(time))
 }
 
 #[test]
 fn costs_match_the_closed_form() {
     const WRITES: u64 = 20;
     const READS: u64 = 10;
-    let writes = (0..WRITES).map(|index| write(2_000 + 100 * index, 0, index as u32 % 3));
+    let writes = (0..WRITES).map(|index| write_at(2_000 + 100 * index, 0, index as u32 % 3));
     let workload: Vec<ScheduledOperation> =
-        writes.chain((0..READS).map(|index| read(5_000 + 100 * index, 0, index as u32 % 3))).collect();
+        writes.chain((0..READS).map(|index| read_at(5_000 + 100 * index, 0, index as u32 % 3))).collect();
     for (nodes, mode, failover) in [
         (2, "synchronous", "none"),
         (2, "asynchronous", "none"),
@@ -82,10 +59,6 @@ fn costs_match_the_closed_form() {
         let setup = fault_free_setup(1, nodes);
         let report = run("primary-backup", &setup, &primary_backup_options(mode, failover), &workload);
         let idle = run("primary-backup", &setup, &primary_backup_options(mode, failover), &[]);
-        let sent = |report: &Report, name: &str| {
-            let kind_and_tally = report.outcome.ledger.by_kind().find(|(kind, _)| kind.name == name);
-            kind_and_tally.expect("the message kind must exist").1.sent
-        };
         // Subtract the background traffic, which a run without operations sends too.
         let sent_for_operations = |name: &str| sent(&report, name) - sent(&idle, name);
         let closed_form = |name: &str| report.evidence["closed_form"][name].as_u64().expect("the closed form must be an integer");
@@ -106,7 +79,7 @@ fn costs_match_the_closed_form() {
 #[test]
 fn group_commit_forces_all_waiting_writes_at_once() {
     // Four writes arrive during the first forced write, and four during the second.
-    let workload: Vec<ScheduledOperation> = (0..9).map(|index| write(1_000 + 5 * index, 0, index as u32)).collect();
+    let workload: Vec<ScheduledOperation> = (0..9).map(|index| write_at(1_000 + 5 * index, 0, index as u32)).collect();
     // Returns the number of forced writes, the client writes per forced write, and the time of the last response.
     let run_register = |group_commit: bool| {
         let options = options_with("register", &[("group-commit", Value::Flag(group_commit))]);
@@ -122,17 +95,19 @@ fn group_commit_forces_all_waiting_writes_at_once() {
 
 #[test]
 fn a_register_with_a_damaged_log_refuses_all_requests() {
-    let workload: Vec<ScheduledOperation> =
-        (0..20).map(|index| write(1_000 + 100 * index, 0, index as u32)).chain([read(5_500, 0, 1), read(8_500, 0, 1)]).collect();
+    let workload: Vec<ScheduledOperation> = (0..20)
+        .map(|index| write_at(1_000 + 100 * index, 0, index as u32))
+        .chain([read_at(5_500, 0, 1), read_at(8_500, 0, 1)])
+        .collect();
     let (mut refusing_runs, mut truncated_runs) = (0, 0);
     for seed in 0..200 {
         let mut setup = with_slow_disks(fault_free_setup(seed, 1), 2, 10);
         setup.faults = vec![
-            fault_at(4_000, Fault::Corrupt(node_set(0), 1)),
-            fault_at(4_500, Fault::Crash(node_set(0), UnsyncedTail::Torn)),
-            fault_at(5_000, Fault::Restart(node_set(0))),
-            fault_at(6_000, Fault::Crash(node_set(0), UnsyncedTail::Lost)),
-            fault_at(7_000, Fault::Restart(node_set(0))),
+            fault_at(4_000, Fault::Corrupt(single_node(0), 1)),
+            fault_at(4_500, Fault::Crash(single_node(0), UnsyncedTail::Torn)),
+            restart_at(5_000, 0),
+            crash_at(6_000, 0),
+            restart_at(7_000, 0),
         ];
         let report = run("register", &setup, &options_with("register", &[]), &workload);
         let [.., first, second] = &report.outcome.operations[..] else { panic!("the workload must end with two reads") };
@@ -140,10 +115,8 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
         if first.status == OperationStatus::Refused {
             refusing_runs += 1;
             assert!(verdict(&report, "nothing-lost").starts_with("unknown: n0 reported a damaged log"), "seed {seed}");
-            assert!(
-                verdict(&report, "linearizable").starts_with("ok"),
-                "seed {seed}: the register must never return a wrong value"
-            );
+            let linearizable = verdict(&report, "linearizable");
+            assert!(linearizable.starts_with("ok"), "seed {seed}: the register must never return a wrong value");
         } else {
             // The corruption hit the last record, which recovery cannot tell from a torn write, and so discards.
             truncated_runs += 1;
@@ -168,17 +141,17 @@ fn setup_with_failing_disks(seed: u64) -> Setup {
         let node = draw(1, 2) as u32;
         let restart_at_ms = crash_at_ms + 1 + draw(2, 1_000);
         match draw(3, 3) {
-            0 => faults.push(fault_at(crash_at_ms, Fault::Wipe(node_set(node)))),
-            1 => faults.push(fault_at(crash_at_ms, Fault::Corrupt(node_set(node), 1 + draw(4, 3) as u32))),
+            0 => faults.push(fault_at(crash_at_ms, Fault::Wipe(single_node(node)))),
+            1 => faults.push(fault_at(crash_at_ms, Fault::Corrupt(single_node(node), 1 + draw(4, 3) as u32))),
             _ => {}
         }
         let tail = [UnsyncedTail::Lost, UnsyncedTail::Torn][draw(5, 2) as usize];
-        faults.push(fault_at(crash_at_ms, Fault::Crash(node_set(node), tail)));
+        faults.push(fault_at(crash_at_ms, Fault::Crash(single_node(node), tail)));
         if draw(6, 4) == 0 {
-            faults.push(fault_at(crash_at_ms + draw(7, 50), Fault::Crash(node_set(2), tail)));
-            faults.push(fault_at(crash_at_ms + 50 + draw(8, 900), Fault::Restart(node_set(2))));
+            faults.push(fault_at(crash_at_ms + draw(7, 50), Fault::Crash(single_node(2), tail)));
+            faults.push(restart_at(crash_at_ms + 50 + draw(8, 900), 2));
         }
-        faults.push(fault_at(restart_at_ms, Fault::Restart(node_set(node))));
+        faults.push(restart_at(restart_at_ms, node));
     }
     faults.sort_by_key(|fault| fault.at);
     let disks = DiskGroup { nodes: NodeSet::range(0, 3), ..base.disks[0].clone() };
@@ -202,16 +175,11 @@ fn primary_backup_survives_the_loss_of_either_disk() {
             report.outcome.strikes.iter().filter(|record| matches!(record.planned.fault, Fault::Wipe(_) | Fault::Corrupt(..)));
         damaged_disks += disk_faults.filter(|record| record.changed_count > 0).count();
         takeovers += metric(&report, "replication.takeovers");
-        let is_ok = |operation: &&quorate_engine::outcome::OperationOutcome| operation.status == OperationStatus::Ok;
-        let final_reads =
-            report.outcome.operations.iter().filter(|operation| operation.invoked() > Some(Time(FAULTS_END + 5 * SECOND)));
-        answered_final_reads += final_reads.filter(is_ok).count();
+        let final_reads = operations_invoked_after(&report, Time(FAULTS_END + 5 * SECOND));
+        answered_final_reads += final_reads.filter(|operation| operation.status == OperationStatus::Ok).count();
     }
     println!("{damaged_disks} disks corrupted or wiped, {takeovers} takeovers, {answered_final_reads} reads answered at the end");
-    assert!(
-        damaged_disks > 500 && takeovers > 300.0 && answered_final_reads > 1_000,
-        "{damaged_disks}, {takeovers}, {answered_final_reads}"
-    );
+    assert!(damaged_disks > 500 && takeovers > 300.0 && answered_final_reads > 1_000);
 }
 
 #[test]
@@ -219,15 +187,15 @@ fn without_failover_the_backup_restores_the_primarys_log() {
     for seed in 0..50 {
         let mut setup = with_slow_disks(fault_free_setup(seed, 2), 2, 10);
         setup.faults = vec![
-            fault_at(3_000, Fault::Wipe(node_set(0))),
-            fault_at(3_000, Fault::Crash(node_set(0), UnsyncedTail::Lost)),
-            fault_at(4_000, Fault::Restart(node_set(0))),
-            fault_at(6_000, Fault::Corrupt(node_set(0), 2)),
-            fault_at(6_000, Fault::Crash(node_set(0), UnsyncedTail::Torn)),
-            fault_at(7_000, Fault::Restart(node_set(0))),
+            fault_at(3_000, Fault::Wipe(single_node(0))),
+            crash_at(3_000, 0),
+            restart_at(4_000, 0),
+            fault_at(6_000, Fault::Corrupt(single_node(0), 2)),
+            fault_at(6_000, Fault::Crash(single_node(0), UnsyncedTail::Torn)),
+            restart_at(7_000, 0),
         ];
         let workload: Vec<ScheduledOperation> =
-            (0..8).map(|index| write(1_000 + 1_000 * index, 0, index as u32 % 4)).chain([read(10_000, 0, 2)]).collect();
+            (0..8).map(|index| write_at(1_000 + 1_000 * index, 0, index as u32 % 4)).chain([read_at(10_000, 0, 2)]).collect();
         let report = run("primary-backup", &setup, &primary_backup_options("synchronous", "none"), &workload);
         assert_passed(&report, format_args!("seed {seed}"));
         let last = report.outcome.operations.last().expect("the workload must end with a read");
@@ -238,13 +206,12 @@ fn without_failover_the_backup_restores_the_primarys_log() {
 #[test]
 fn a_failover_loses_writes_only_in_asynchronous_mode() {
     // The primary is first partitioned from its backup, then from all nodes. Its clients continue to write.
-    let writes = (0..60).map(|index| write(1_000 + 50 * index, 0, index as u32 % 5));
-    let workload: Vec<ScheduledOperation> = writes.chain([read(8_000, 1, 0), read(8_100, 1, 1)]).collect();
-    let isolate_each = |nodes: &[u32]| Partition::Groups(nodes.iter().map(|node| node_set(*node)).collect());
+    let writes = (0..60).map(|index| write_at(1_000 + 50 * index, 0, index as u32 % 5));
+    let workload: Vec<ScheduledOperation> = writes.chain([read_at(8_000, 1, 0), read_at(8_100, 1, 1)]).collect();
     let mut setup = fault_free_setup(3, 3);
     setup.faults = vec![
-        fault_at(2_000, Fault::Partition(0, isolate_each(&[0, 1]))),
-        fault_at(2_600, Fault::Partition(1, Partition::Groups(vec![node_set(0), NodeSet::range(1, 3)]))),
+        fault_at(2_000, Fault::Partition(0, Partition::Groups(vec![single_node(0), single_node(1)]))),
+        fault_at(2_600, Fault::Partition(1, Partition::Groups(vec![single_node(0), NodeSet::range(1, 3)]))),
         fault_at(5_000, Fault::Heal(0)),
         fault_at(5_000, Fault::Heal(1)),
     ];
@@ -267,19 +234,18 @@ fn a_failover_loses_writes_only_in_asynchronous_mode() {
 /// even in a protocol that normally needs every backup to store every write.
 #[test]
 fn writes_continue_when_a_disk_hangs() {
-    let paxos = ("multi-paxos", options_with("multi-paxos", &[]));
+    let primary_backup = ("primary-backup", primary_backup_options("synchronous", "view-server"));
     for (protocol, options) in
-        [("raft", options_with("raft", &[])), paxos, ("primary-backup", primary_backup_options("synchronous", "view-server"))]
+        [("raft", options_with("raft", &[])), ("multi-paxos", options_with("multi-paxos", &[])), primary_backup]
     {
         for hanging_node in [0, 1] {
             let mut setup = with_slow_disks(fault_free_setup(1, 3), 2, 2);
-            setup.faults = vec![fault_at(5_000, Fault::SlowDisk(node_set(hanging_node), u32::MAX))];
+            setup.faults = vec![fault_at(5_000, Fault::SlowDisk(single_node(hanging_node), u32::MAX))];
             let workload: Vec<ScheduledOperation> =
-                (20..180).map(|tenth_of_second| write(100 * tenth_of_second, 1 - hanging_node, 0)).collect();
+                (20..180).map(|tenth_of_second| write_at(100 * tenth_of_second, 1 - hanging_node, 0)).collect();
             let report = run(protocol, &setup, &options, &workload);
             // A silent node counts as down after 0.5 s. A disk counts as hung after ten times as long, at about 10 s here.
-            let late_operations =
-                report.outcome.operations.iter().filter(|operation| operation.invoked() > Some(Time(12 * SECOND)));
+            let late_operations = operations_invoked_after(&report, Time(12 * SECOND));
             let unanswered = late_operations.filter(|operation| operation.status != OperationStatus::Ok).count();
             assert_eq!(unanswered, 0, "{protocol}, disk {hanging_node}");
             assert!(verdict(&report, "linearizable").starts_with("ok"), "{protocol}, disk {hanging_node}");
@@ -291,13 +257,13 @@ fn writes_continue_when_a_disk_hangs() {
 fn byzantine_messages_do_not_make_other_nodes_panic() {
     let half = Probability::from_f64(0.5).expect("0.5 is a valid probability");
     for protocol in ["gossip", "g-counter", "pn-counter", "primary-backup"] {
-        let options = crate::common::default_options(find(protocol).expect("the protocol must be registered"));
+        let options = default_options(protocol_named(protocol));
         let mut tampered_count = 0;
         for seed in 0..60 {
             for behaviour in [Behaviour::Forging(half), Behaviour::Equivocating, Behaviour::Replaying(half)] {
                 let byzantine_node = (seed % 5) as u32;
                 let mut setup = World::Crashes.setup(seed);
-                setup.faults.insert(0, fault_at(500, Fault::Byzantine(node_set(byzantine_node), behaviour)));
+                setup.faults.insert(0, fault_at(500, Fault::Byzantine(single_node(byzantine_node), behaviour)));
                 let report = run(protocol, &setup, &options, &World::Crashes.workload(seed));
                 tampered_count += report.outcome.strikes[0].messages_changed;
             }
@@ -309,7 +275,7 @@ fn byzantine_messages_do_not_make_other_nodes_panic() {
 
 /// Adds clients that read, write, compare-and-set and run transactions until the faults end, and that retry at other nodes. A
 /// second population reads after the system has recovered.
-fn with_busy_clients(setup: Setup, nodes: u32) -> Setup {
+fn with_busy_clients(setup: Setup) -> Setup {
     let load_model =
         LoadModel::Closed { think_time: Distribution::Uniform { low_ns: MILLISECOND, high_ns: 150 * MILLISECOND }.into() };
     let backoff = Backoff { initial: 50 * MILLISECOND, factor: 2_000, max: 800 * MILLISECOND, jitter: true };
@@ -335,7 +301,7 @@ fn with_busy_clients(setup: Setup, nodes: u32) -> Setup {
         replica_choice: ReplicaChoice::Sticky,
         timeout: Some(3 * SECOND),
         retries: Some(retries),
-        ..Population::plain(0, 8, NodeSet::range(0, nodes), load_model.clone())
+        ..Population::plain(0, 8, NodeSet::range(0, NODES), load_model.clone())
     };
     let final_readers = Population {
         from: Time(FAULTS_END + 4 * SECOND),
@@ -350,12 +316,12 @@ fn with_busy_clients(setup: Setup, nodes: u32) -> Setup {
 
 #[test]
 fn retried_operations_take_effect_once() {
+    let primary_backup = |failover| options_with("primary-backup", &[("failover", Value::Choice(failover))]);
     for (protocol, failover) in [("register", None), ("primary-backup", Some("none")), ("primary-backup", Some("view-server"))] {
-        let options =
-            options_with(protocol, &failover.map(|name| ("failover", Value::Choice(name))).into_iter().collect::<Vec<_>>());
+        let options = failover.map_or_else(|| options_with(protocol, &[]), primary_backup);
         let (mut retried, mut redirected, mut answered, mut answered_after_recovery) = (0u64, 0u64, 0, 0);
         for seed in 0..100 {
-            let setup = with_busy_clients(World::Crashes.setup(seed), crate::common::NODES);
+            let setup = with_busy_clients(World::Crashes.setup(seed));
             let report = run(protocol, &setup, &options, &[]);
             assert_passed(&report, format_args!("{protocol} {failover:?} seed {seed}"));
             for operation in &report.outcome.operations {

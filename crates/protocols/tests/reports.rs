@@ -1,41 +1,30 @@
 //! Tests the reports of individual protocols: evidence fields, rejected jobs, and the verdicts of runs that cannot converge.
 //! `registry.rs` tests that the checks catch planted mistakes.
 
-use crate::script::{operation_at, verdict};
-use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
-use quorate_engine::latency::Distribution;
-use quorate_engine::outcome::OperationStatus;
+use crate::script::*;
+use quorate_engine::NodeSet;
+use quorate_engine::fault::{Fault, Partition};
+use quorate_engine::outcome::OperationStatus::{Ok, Refused};
 use quorate_engine::setup::Setup;
-use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_protocols::options::Values;
-use quorate_protocols::registry::{ClientOperation, Job, JobError, Report, ReportDetail, ScheduledOperation, find};
+use quorate_protocols::registry::{ClientOperation, Job, JobError, Report, ScheduledOperation};
 use serde_json::{Value, json};
 
 /// Every message takes 5 ms.
 fn fault_free_setup(nodes: u32) -> Setup {
-    Setup { clients: 1, ..Setup::plain(7, nodes, 20 * SECOND, Distribution::Constant { ns: 5 * MILLISECOND }) }
+    calm_setup(7, nodes, 20, 5)
 }
 
 fn update(at_ms: u64, to: u32, amount: i64) -> ScheduledOperation {
     operation_at(at_ms, to, ClientOperation::Update { key: 1, amount })
 }
 
-fn run(name: &str, setup: &Setup, workload: &[ScheduledOperation], variant: &str) -> Result<Report, JobError> {
-    let protocol = find(name).expect("the protocol must be registered");
-    (protocol.run)(&Job {
-        setup,
-        options: &Values::defaults(protocol.options),
-        variant,
-        workload,
-        text: None,
-        keep: ReportDetail::Evidence,
-    })
+fn run_variant(name: &str, variant: &str, setup: &Setup, workload: &[ScheduledOperation]) -> Result<Report, JobError> {
+    (protocol_named(name).run)(&Job { variant, ..job(setup, &options_with(name, &[]), workload) })
 }
 
 #[test]
 fn gossip_reports_its_convergence() {
-    let report = run("gossip", &fault_free_setup(100), &[update(1_500, 0, 1)], "right").expect("the job must be valid");
+    let report = run_correct("gossip", &[], &fault_free_setup(100), &[update(1_500, 0, 1)]);
     let evidence = &report.evidence;
     assert_eq!(evidence["gossip_protocol"], "push_pull");
     assert_eq!((&evidence["network_size"], &evidence["fanout"]), (&json!(100), &json!(3)));
@@ -54,14 +43,9 @@ fn gossip_reports_its_convergence() {
 
 #[test]
 fn a_counter_below_zero_reports_its_state_and_merges() {
-    let workload = [
-        update(1_000, 0, 5),
-        update(2_000, 1, -12),
-        update(3_000, 0, 3),
-        operation_at(15_000, 2, ClientOperation::Read { key: 1 }),
-    ];
-    let report = run("pn-counter", &fault_free_setup(4), &workload, "right").expect("the job must be valid");
-    assert!(report.checks.iter().all(|check| check.verdict.name() == "ok"), "{:?}", report.checks);
+    let workload = [update(1_000, 0, 5), update(2_000, 1, -12), update(3_000, 0, 3), read_at(15_000, 2, 1)];
+    let report = run_correct("pn-counter", &[], &fault_free_setup(4), &workload);
+    assert_passed(&report, "pn-counter");
     let evidence = &report.evidence;
     assert_eq!((&evidence["crdt_type"], &evidence["node_id"]), (&json!("pn_counter"), &json!("n0")));
     assert_eq!(evidence["vector_clock"], json!({ "n0": 8, "n1": -12 }));
@@ -72,13 +56,13 @@ fn a_counter_below_zero_reports_its_state_and_merges() {
     let merge_laws = |evidence: &Value| evidence["convergence_evidence"].clone();
     let expected = json!({ "deterministic": true, "commutative": true, "idempotent": true, "coordination_required": false });
     assert_eq!(merge_laws(evidence), expected);
-    let with_mistake = run("pn-counter", &fault_free_setup(4), &workload, "sum-merge").expect("the job must be valid");
+    let with_mistake = run_variant("pn-counter", "sum-merge", &fault_free_setup(4), &workload).expect("the job must be valid");
     assert_eq!(merge_laws(&with_mistake.evidence)["idempotent"], json!(false), "the evidence must detect the broken law");
 }
 
 #[test]
 fn a_grow_only_counter_refuses_subtractions() {
-    let error = run("g-counter", &fault_free_setup(3), &[update(1_000, 0, 5), update(2_000, 1, -1)], "right")
+    let error = run_variant("g-counter", "right", &fault_free_setup(3), &[update(1_000, 0, 5), update(2_000, 1, -1)])
         .expect_err("a negative amount must be rejected");
     let JobError::Workload(index, reason) = error else { panic!("{error:?}") };
     assert_eq!(index, 1);
@@ -88,7 +72,7 @@ fn a_grow_only_counter_refuses_subtractions() {
 #[test]
 fn an_unknown_variant_is_an_error() {
     for name in ["local", "gossip", "g-counter", "pn-counter"] {
-        let error = run(name, &fault_free_setup(3), &[], "nonesuch").expect_err("an unknown variant must be rejected");
+        let error = run_variant(name, "nonesuch", &fault_free_setup(3), &[]).expect_err("an unknown variant must be rejected");
         assert!(matches!(error, JobError::Options(error) if error.message.contains("nonesuch")), "{name}");
     }
 }
@@ -96,34 +80,26 @@ fn an_unknown_variant_is_an_error() {
 #[test]
 fn reports_describe_the_effects_of_a_lasting_partition() {
     let sides = vec![NodeSet::range(0, 2), NodeSet::range(2, 5)];
-    let mut setup = fault_free_setup(5);
-    setup.faults = vec![ScheduledFault::new(Time(SECOND), Fault::Partition(0, Partition::Groups(sides)))];
-    let report = run("gossip", &setup, &[update(2_000, 0, 1)], "right").expect("the job must be valid");
+    let setup = Setup { faults: vec![fault_at(1_000, Fault::Partition(0, Partition::Groups(sides)))], ..fault_free_setup(5) };
+    let report = run_correct("gossip", &[], &setup, &[update(2_000, 0, 1)]);
     let text = verdict(&report, "converges");
     assert!(text.starts_with("violation: 5 live replicas are in 2 different states: n2, n3, n4 | n0, n1"), "{text}");
     assert!(text.contains("missing at some live replicas: ") && text.contains("n0#1 (operation 0 Write(1, 1)) (only "), "{text}");
-    let report = run("g-counter", &setup, &[update(2_000, 0, 1)], "right").expect("the job must be valid");
+    let report = run_correct("g-counter", &[], &setup, &[update(2_000, 0, 1)]);
     assert_eq!(verdict(&report, "specified"), "ok: ", "every read must match the operations that its replica has seen");
     assert_eq!(verdict(&report, "nothing-lost"), "violation: n2 is missing operation n0#1, which was acknowledged to a client");
 }
 
 #[test]
 fn acknowledged_updates_survive_the_crash_of_their_only_replica() {
-    let node_0 = || NodeSet::one(NodeId(0));
-    let mut setup = fault_free_setup(3);
-    setup.faults = vec![
-        ScheduledFault::new(Time(SECOND), Fault::Partition(0, Partition::Groups(vec![node_0(), NodeSet::range(1, 3)]))),
-        ScheduledFault::new(Time(3 * SECOND), Fault::Crash(node_0(), UnsyncedTail::Lost)),
-        ScheduledFault::new(Time(4 * SECOND), Fault::Restart(node_0())),
-        ScheduledFault::new(Time(5 * SECOND), Fault::Heal(0)),
-    ];
+    let partition = Fault::Partition(0, Partition::Groups(vec![single_node(0), NodeSet::range(1, 3)]));
+    let faults = vec![fault_at(1_000, partition), crash_at(3_000, 0), restart_at(4_000, 0), fault_at(5_000, Fault::Heal(0))];
+    let setup = Setup { faults, ..fault_free_setup(3) };
     let workload = [update(2_000, 0, 5), update(2_000, 0, 6), update(3_500, 0, 7), update(4_500, 0, 8)];
     for name in ["gossip", "g-counter", "pn-counter"] {
-        let report = run(name, &setup, &workload, "right").expect("the job must be valid");
-        assert!(report.checks.iter().all(|check| check.verdict.name() == "ok"), "{name}: {:?}", report.checks);
-        let statuses: Vec<OperationStatus> = report.outcome.operations.iter().map(|operation| operation.status).collect();
-        use OperationStatus::{Ok, Refused};
-        assert_eq!(statuses, [Ok, Ok, Refused, Ok], "{name}: a crashed replica must refuse the update");
+        let report = run_correct(name, &[], &setup, &workload);
+        assert_passed(&report, name);
+        assert_eq!(statuses(&report), [Ok, Ok, Refused, Ok], "{name}: a crashed replica must refuse the update");
         assert_eq!(report.outcome.convergence.updates.len(), 3, "{name}");
         assert_eq!(report.outcome.ledger.forced_writes, 3, "{name}");
     }
@@ -131,9 +107,8 @@ fn acknowledged_updates_survive_the_crash_of_their_only_replica() {
 
 #[test]
 fn local_replicas_never_send_messages_or_agree() {
-    let report =
-        run("local", &fault_free_setup(3), &[update(1_000, 0, 1), update(2_000, 0, 1)], "right").expect("the job must be valid");
-    assert!(report.checks.iter().all(|check| check.verdict.name() == "ok"), "{:?}", report.checks);
+    let report = run_correct("local", &[], &fault_free_setup(3), &[update(1_000, 0, 1), update(2_000, 0, 1)]);
+    assert_passed(&report, "local");
     assert_eq!(report.outcome.ledger.between_replicas().sent, 0);
     let convergence = &report.outcome.convergence;
     assert!(convergence.replicated && convergence.since.is_none());

@@ -2,12 +2,10 @@
 //! model of Pittel (1987), Frieze and Grimmett (1985) and Karp et al. (2000). The expected values come from independent
 //! simulations of that model. Each test averages 400 runs and allows ±0.15 rounds.
 
-use quorate_engine::latency::Distribution;
+use crate::script::{Overrides, calm_setup, run_correct, write_at};
 use quorate_engine::setup::{Setup, StopCondition};
-use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_engine::{NodeId, Time};
-use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
+use quorate_protocols::options::Value;
+use quorate_protocols::registry::Report;
 
 /// The number of runs for each mean.
 const RUN_COUNT: u64 = 400;
@@ -21,18 +19,9 @@ pub(crate) fn spread_update(
     seed: u64,
     duration_sec: u64,
     until: StopCondition,
-    options: &[(&'static str, Value)],
+    options: &Overrides,
 ) -> Report {
-    let protocol = find(protocol).expect("the protocol must be registered");
-    let mut values = Values::defaults(protocol.options);
-    options.iter().for_each(|(name, value)| values.set(name, value.clone()));
-    let update = ClientOperation::Update { key: 0, amount: 1 };
-    let workload = [ScheduledOperation { at: Time(SECOND / 2), client: 0, to: NodeId(0), ask: update, timeout: None }];
-    let latency = Distribution::Constant { ns: MILLISECOND };
-    let setup = Setup { clients: 1, until, ..Setup::plain(seed, nodes, duration_sec * SECOND, latency) };
-    let job =
-        Job { setup: &setup, options: &values, variant: "right", workload: &workload, text: None, keep: ReportDetail::Evidence };
-    (protocol.run)(&job).expect("the job must be valid")
+    run_correct(protocol, options, &Setup { until, ..calm_setup(seed, nodes, duration_sec, 1) }, &[write_at(500, 0, 0)])
 }
 
 /// Runs gossip in synchronous rounds with one partner per round, until all nodes have the update.
@@ -42,24 +31,18 @@ fn run_gossip(nodes: u32, seed: u64, mode: &'static str, reply: &'static str) ->
     spread_update("gossip", nodes, seed, 200, StopCondition::Converged, &options)
 }
 
-/// The mean number of rounds until all nodes have the update.
-fn mean_rounds(nodes: u32, mode: &'static str, reply: &'static str) -> f64 {
+/// Checks the mean number of rounds until all nodes have the update.
+fn assert_mean_rounds(nodes: u32, mode: &'static str, reply: &'static str, expected: f64) {
     let count_rounds = |seed| {
         let report = run_gossip(nodes, seed, mode, reply);
         let rounds = report.outcome.convergence.rounds.expect("gossip converges within 200 rounds") as f64;
         assert_eq!(report.metrics, [("gossip.rounds", rounds)], "the gossip.rounds metric differs from convergence.rounds");
         rounds
     };
-    (0..RUN_COUNT).map(count_rounds).sum::<f64>() / RUN_COUNT as f64
-}
-
-fn assert_mean_rounds(nodes: u32, mode: &'static str, reply: &'static str, expected: f64) {
-    let mean = mean_rounds(nodes, mode, reply);
-    println!("{mode}, {reply}, {nodes} nodes: {mean:.3} rounds, expected {expected}");
-    assert!(
-        (mean - expected).abs() <= TOLERANCE_ROUNDS,
-        "{mode}, {reply}, {nodes} nodes: {mean:.3} rounds, expected {expected} ± {TOLERANCE_ROUNDS}"
-    );
+    let mean = (0..RUN_COUNT).map(count_rounds).sum::<f64>() / RUN_COUNT as f64;
+    let summary = format!("{mode}, {reply}, {nodes} nodes: {mean:.3} rounds, expected {expected} ± {TOLERANCE_ROUNDS}");
+    println!("{summary}");
+    assert!((mean - expected).abs() <= TOLERANCE_ROUNDS, "{summary}");
 }
 
 #[test]

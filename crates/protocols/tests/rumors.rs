@@ -2,22 +2,17 @@
 //! et al. (1987, §1.4) as reproduced by an independent simulation of the same model.
 
 use crate::rounds::spread_update;
-use crate::script::metric;
+use crate::script::{Overrides, assert_passed, metric, sent};
 use quorate_engine::outcome::StopReason;
 use quorate_engine::setup::StopCondition;
 use quorate_protocols::options::Value;
 use quorate_protocols::registry::Report;
 
 /// Spreads one rumor among `nodes` nodes, and asserts that all checks pass.
-fn run(nodes: u32, seed: u64, duration_sec: u64, options: &[(&'static str, Value)]) -> Report {
+fn run(nodes: u32, seed: u64, duration_sec: u64, options: &Overrides) -> Report {
     let report = spread_update("rumor-mongering", nodes, seed, duration_sec, StopCondition::Duration, options);
-    assert!(report.checks.iter().all(|check| check.verdict.name() == "ok"), "{:?}", report.checks);
+    assert_passed(&report, format_args!("{nodes} nodes, seed {seed}"));
     report
-}
-
-/// The number of sent messages of one kind.
-fn sent(report: &Report, kind: &str) -> u64 {
-    report.outcome.ledger.by_kind().find(|(info, _)| info.name == kind).map_or(0, |(_, tally)| tally.sent)
 }
 
 /// The number of nodes that heard the rumor.
@@ -68,11 +63,8 @@ fn two_nodes_exchange_the_expected_messages() {
     assert_eq!([metric(&report, "rumor.t_last"), metric(&report, "rumor.t_ave")], [1.0, 0.5]);
     let pulled = run(2, 1, 100, &[MODE_PULL]);
     assert_eq!((sent(&pulled, "pull-reply"), sent(&pulled, "feedback")), (3, 3));
-    assert_eq!(
-        (sent(&pulled, "pull"), pulled.outcome.stop_reason),
-        (2 * 99, StopReason::Duration),
-        "nodes that pull never stop asking"
-    );
+    assert_eq!(sent(&pulled, "pull"), 2 * 99, "nodes that pull never stop asking");
+    assert_eq!(pulled.outcome.stop_reason, StopReason::Duration);
     let push_pull = run(2, 1, 100, &[("mode", Value::Choice("push-pull"))]);
     // In cycle 1 the origin both pushes the rumor and returns it in a pull reply. Later replies omit the rumor, because the
     // requesting node pushes it too.
@@ -81,7 +73,7 @@ fn two_nodes_exchange_the_expected_messages() {
 
 /// Runs 1,000 nodes `run_count` times, and compares the means of metrics with the expected means at a significance level of 1e-6.
 /// Each entry of `expected_means` is `(metric, expected mean, standard deviation of a single run)`.
-fn assert_means(options: &[(&'static str, Value)], duration_sec: u64, run_count: u64, expected_means: &[(&str, f64, f64)]) {
+fn assert_means(options: &Overrides, duration_sec: u64, run_count: u64, expected_means: &[(&str, f64, f64)]) {
     let reports: Vec<Report> = (0..run_count).map(|seed| run(1_000, seed, duration_sec, options)).collect();
     for (name, expected, run_stddev) in expected_means {
         let mean = reports.iter().map(|report| metric(report, name)).sum::<f64>() / run_count as f64;
@@ -93,18 +85,10 @@ fn assert_means(options: &[(&'static str, Value)], duration_sec: u64, run_count:
 
 #[test]
 fn push_with_feedback_and_a_counter_matches_table_1() {
-    assert_means(
-        &[k(1)],
-        200,
-        200,
-        &[("rumor.residue", 0.174, 0.016), ("rumor.traffic", 1.745, 0.036), ("rumor.t_last", 16.84, 1.2)],
-    );
-    assert_means(
-        &[k(2)],
-        200,
-        100,
-        &[("rumor.residue", 0.037, 0.007), ("rumor.traffic", 3.299, 0.033), ("rumor.t_last", 16.96, 1.2)],
-    );
+    let means_for_k_1 = [("rumor.residue", 0.174, 0.016), ("rumor.traffic", 1.745, 0.036), ("rumor.t_last", 16.84, 1.2)];
+    assert_means(&[k(1)], 200, 200, &means_for_k_1);
+    let means_for_k_2 = [("rumor.residue", 0.037, 0.007), ("rumor.traffic", 3.299, 0.033), ("rumor.t_last", 16.96, 1.2)];
+    assert_means(&[k(2)], 200, 100, &means_for_k_2);
 }
 
 #[test]
@@ -117,12 +101,8 @@ fn live_state_without_reset_matches_the_closed_form() {
 #[test]
 fn blind_push_with_a_coin_matches_the_closed_form() {
     // For n → ∞, the residue s and the traffic m (messages per node) satisfy s = e^(-k(1-s)) and m = k(1-s).
-    assert_means(
-        &[WITHOUT_FEEDBACK, REMOVAL_BY_COIN, k(3)],
-        200,
-        200,
-        &[("rumor.residue", 0.0595, 0.01), ("rumor.traffic", 2.82, 0.1)],
-    );
+    let expected_means = [("rumor.residue", 0.0595, 0.01), ("rumor.traffic", 2.82, 0.1)];
+    assert_means(&[WITHOUT_FEEDBACK, REMOVAL_BY_COIN, k(3)], 200, 200, &expected_means);
 }
 
 #[test]

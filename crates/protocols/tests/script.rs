@@ -1,15 +1,58 @@
 //! Shared helpers for tests that script each fault and operation of a run, and inspect its report.
 
-use quorate_engine::fault::{Degradation, Fault, ScheduledFault};
+use quorate_engine::fault::{Degradation, Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
+use quorate_engine::outcome::OperationStatus;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{DiskGroup, Reordering, Setup};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_protocols::registry::{ClientOperation, Report, ScheduledOperation};
+use quorate_protocols::options::{Value, Values};
+use quorate_protocols::registry::{ClientOperation, Job, Protocol, Report, ReportDetail, ScheduledOperation, find};
+
+/// The options that differ from a protocol's defaults.
+pub(crate) type Overrides = [(&'static str, Value)];
+
+pub(crate) fn protocol_named(name: &str) -> &'static Protocol {
+    find(name).expect("the protocol must be registered")
+}
+
+pub(crate) fn options_with(protocol: &str, overrides: &Overrides) -> Values {
+    let mut options = Values::defaults(protocol_named(protocol).options);
+    overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
+    options
+}
+
+/// A job for the correct variant of a protocol, whose report includes the evidence.
+pub(crate) fn job<'a>(setup: &'a Setup, options: &'a Values, workload: &'a [ScheduledOperation]) -> Job<'a> {
+    Job { setup, options, variant: "right", workload, text: None, keep: ReportDetail::Evidence }
+}
+
+pub(crate) fn run_correct(protocol: &str, overrides: &Overrides, setup: &Setup, workload: &[ScheduledOperation]) -> Report {
+    (protocol_named(protocol).run)(&job(setup, &options_with(protocol, overrides), workload)).expect("the job must be valid")
+}
+
+pub(crate) fn single_node(node: u32) -> NodeSet {
+    NodeSet::one(NodeId(node))
+}
 
 pub(crate) fn fault_at(at_ms: u64, fault: Fault) -> ScheduledFault {
     ScheduledFault::new(Time(at_ms * MILLISECOND), fault)
+}
+
+/// Crashes a node, which loses the writes that it has not synced.
+pub(crate) fn crash_at(at_ms: u64, node: u32) -> ScheduledFault {
+    fault_at(at_ms, Fault::Crash(single_node(node), UnsyncedTail::Lost))
+}
+
+pub(crate) fn restart_at(at_ms: u64, node: u32) -> ScheduledFault {
+    fault_at(at_ms, Fault::Restart(single_node(node)))
+}
+
+/// Delays every message on `link` (`[from, to]`) during `period_ms` (`[start, end]`).
+pub(crate) fn delay_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2], delay: Nanos) -> [ScheduledFault; 2] {
+    let delay = Some(Distribution::Constant { ns: delay }.into());
+    degrade_link(fault_id, period_ms, link, |degradation| Degradation { delay, ..degradation })
 }
 
 /// Duplicates every message on `link` (`[from, to]`) during `period_ms` (`[start, end]`), and delays one copy by `delay`.
@@ -25,28 +68,51 @@ pub(crate) fn drop_messages(fault_id: u32, period_ms: [u64; 2], link: [u32; 2]) 
 }
 
 /// Returns the fault that degrades one direction of a link, and the fault that repairs it. `fault_id` pairs the two.
-pub(crate) fn degrade_link(
+fn degrade_link(
     fault_id: u32,
     [start_ms, end_ms]: [u64; 2],
     [from, to]: [u32; 2],
     change: impl FnOnce(Degradation) -> Degradation,
 ) -> [ScheduledFault; 2] {
-    let [from, to] = [from, to].map(|node| NodeSet::range(node, node + 1));
-    let unchanged = Degradation { both_ways: false, ..Degradation::without_effect(from, to) };
+    let unchanged = Degradation { both_ways: false, ..Degradation::without_effect(single_node(from), single_node(to)) };
     [fault_at(start_ms, Fault::Degrade(fault_id, change(unchanged))), fault_at(end_ms, Fault::Mend(fault_id))]
 }
 
-pub(crate) fn operation_at(at_ms: u64, to: u32, ask: ClientOperation) -> ScheduledOperation {
-    ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask, timeout: None }
+pub(crate) fn operation_at(at_ms: u64, to: u32, operation: ClientOperation) -> ScheduledOperation {
+    ScheduledOperation { at: Time(at_ms * MILLISECOND), client: 0, to: NodeId(to), ask: operation, timeout: None }
 }
 
-/// Every message takes 2 ms, and every forced write takes 1 ms.
-pub(crate) fn setup_with_faults(nodes: u32, mut faults: Vec<ScheduledFault>) -> Setup {
+pub(crate) fn write_at(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
+    operation_at(at_ms, to, ClientOperation::Update { key, amount: 1 })
+}
+
+pub(crate) fn read_at(at_ms: u64, to: u32, key: u32) -> ScheduledOperation {
+    operation_at(at_ms, to, ClientOperation::Read { key })
+}
+
+/// A run with one client and no faults, in which every message takes `latency_ms`.
+pub(crate) fn calm_setup(seed: u64, node_count: u32, duration_sec: u64, latency_ms: u64) -> Setup {
+    let latency = Distribution::Constant { ns: latency_ms * MILLISECOND };
+    Setup { clients: 1, ..Setup::plain(seed, node_count, duration_sec * SECOND, latency) }
+}
+
+/// Gives every node a disk on which a sync takes `sync_time`.
+pub(crate) fn with_disks(setup: Setup, sync_time: Distribution) -> Setup {
+    let disks = DiskGroup { nodes: NodeSet::range(0, setup.nodes), sync: Some(sync_time.into()), capacity_bytes: None };
+    Setup { disks: vec![disks], ..setup }
+}
+
+/// A 20 s run with one client, in which every message takes 2 ms and every sync 1 ms.
+pub(crate) fn setup_with_faults(node_count: u32, mut faults: Vec<ScheduledFault>) -> Setup {
     faults.sort_by_key(|fault| fault.at);
-    let latency = Distribution::Constant { ns: 2 * MILLISECOND };
-    let sync = Distribution::Constant { ns: MILLISECOND };
-    let disks = vec![DiskGroup { nodes: NodeSet::range(0, nodes), sync: Some(sync.into()), capacity_bytes: None }];
-    Setup { clients: 1, disks, faults, ..Setup::plain(1, nodes, 20 * SECOND, latency) }
+    with_disks(Setup { faults, ..calm_setup(1, node_count, 20, 2) }, Distribution::Constant { ns: MILLISECOND })
+}
+
+#[track_caller]
+pub(crate) fn assert_passed(report: &Report, case: impl std::fmt::Display) {
+    for check in &report.checks {
+        assert_eq!(check.verdict.name(), "ok", "{case}: {}: {}", check.name, check.verdict.evidence());
+    }
 }
 
 pub(crate) fn assert_no_violation(report: &Report) {
@@ -59,6 +125,15 @@ pub(crate) fn assert_no_violation(report: &Report) {
 pub(crate) fn verdict(report: &Report, check: &str) -> String {
     let check = report.checks.iter().find(|entry| entry.name == check).expect("the report must contain the check");
     format!("{}: {}", check.verdict.name(), check.verdict.evidence())
+}
+
+pub(crate) fn statuses(report: &Report) -> Vec<OperationStatus> {
+    report.outcome.operations.iter().map(|operation| operation.status).collect()
+}
+
+/// The number of sent messages of one kind.
+pub(crate) fn sent(report: &Report, kind: &str) -> u64 {
+    report.outcome.ledger.by_kind().find(|(info, _)| info.name == kind).expect("the message kind must exist").1.sent
 }
 
 pub(crate) fn metric(report: &Report, name: &str) -> f64 {

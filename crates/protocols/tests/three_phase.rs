@@ -1,35 +1,30 @@
 //! Finds the shortest schedule in which three-phase commit without quorums violates atomicity. Also shows that no schedule of
 //! that length violates atomicity when termination uses quorums.
 
+use crate::script::{job, options_with, protocol_named, write_at};
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, Network, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_engine::{NodeId, Time};
-use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{ClientOperation, Job, ReportDetail, ScheduledOperation, find};
+use quorate_protocols::options::Value;
+
+const PROTOCOL: &str = "three-phase-commit";
 
 /// Explores one transaction with two participants, the first of which is also the coordinator. No message is lost and no node
 /// crashes, but any message may arrive after any timeout, as in a partition. `termination` is "quorum", or "skeen" for the
 /// original termination rule without quorums.
 fn explore_transaction(termination: &'static str, depth: u32) -> SearchResult {
-    let three_phase = find("three-phase-commit").expect("the protocol must be registered");
     // Declare the links lossy, because on reliable links the check `commit-when-calm` forbids any abort.
     let loss = Probability::from_f64(0.01).expect("0.01 is a valid probability");
     let latency = Distribution::Constant { ns: MILLISECOND };
     let network = Network::mesh(Link { loss, ..Link::faultless(latency.clone()) });
     let setup = Setup { clients: 1, network, ..Setup::plain(1, 2, 20 * SECOND, latency) };
-    let mut options = Values::defaults(three_phase.options);
-    options.set("termination", Value::Choice(termination));
-    options.set("retries", Value::Integer(0));
+    let options = options_with(PROTOCOL, &[("termination", Value::Choice(termination)), ("retries", Value::Integer(0))]);
     // With bank accounts, an update also debits the next account, so both nodes participate.
-    let update = ClientOperation::Update { key: 0, amount: 1 };
-    let workload = [ScheduledOperation { at: Time::ZERO, client: 0, to: NodeId(0), ask: update, timeout: None }];
-    let job =
-        Job { setup: &setup, options: &options, variant: "right", workload: &workload, text: None, keep: ReportDetail::Evidence };
+    let workload = [write_at(0, 0, 0)];
     let bounds = SearchBounds { depth, states: 2_000_000, losses: 0, duplications: 0, crashes: 0 };
-    let result = (three_phase.explore)(&job, &bounds).expect("the job must be valid");
+    let result = (protocol_named(PROTOCOL).explore)(&job(&setup, &options, &workload), &bounds).expect("the job must be valid");
     let SearchResult { states, transitions, complete, .. } = result;
     println!("{termination}: {states} states, {transitions} transitions, complete {complete}");
     for step in result.violation.iter().flat_map(|(_, path)| path) {

@@ -1,18 +1,15 @@
 //! Regression tests for two-phase commit. Each test is the smallest schedule for a fixed bug in which a duplicate message arrived
 //! after its transaction had ended.
 
-use crate::script::{
-    assert_no_violation, degrade_link, drop_messages, duplicate_messages, fault_at, metric, operation_at, setup_with_faults,
-};
+use crate::script::*;
 use quorate_engine::NodeSet;
-use quorate_engine::fault::{Degradation, Fault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, RetryPolicy};
-use quorate_protocols::options::{Value, Values};
-use quorate_protocols::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation, find};
+use quorate_protocols::options::Value;
+use quorate_protocols::registry::{ClientOperation, Report, ScheduledOperation};
 
 /// Nodes 0 to 2 are participants and store keys. The remaining nodes are coordinators.
 const PARTICIPANT_COUNT: u64 = 3;
@@ -20,16 +17,20 @@ const PARTICIPANT_COUNT: u64 = 3;
 /// Makes the participants store lists instead of bank accounts.
 const LIST_APPEND: [(&str, Value); 1] = [("object", Value::Choice("list-append"))];
 
-fn run(setup: &Setup, overrides: &[(&'static str, Value)], workload: &[ScheduledOperation]) -> Report {
-    let protocol = find("two-phase-commit").expect("the protocol must be registered");
-    let mut options = Values::defaults(protocol.options);
-    options.set("participants", Value::Integer(PARTICIPANT_COUNT));
-    options.set("prepare-timeout", Value::Duration(SECOND));
-    options.set("commit-timeout", Value::Duration(100 * MILLISECOND));
-    options.set("retries", Value::Integer(0));
-    overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
-    let job = Job { setup, options: &options, variant: "right", workload, text: None, keep: ReportDetail::Evidence };
-    (protocol.run)(&job).expect("the job must be valid")
+fn run(setup: &Setup, overrides: &Overrides, workload: &[ScheduledOperation]) -> Report {
+    let common = [
+        ("participants", Value::Integer(PARTICIPANT_COUNT)),
+        ("prepare-timeout", Value::Duration(SECOND)),
+        ("commit-timeout", Value::Duration(100 * MILLISECOND)),
+        ("retries", Value::Integer(0)),
+    ];
+    run_correct("two-phase-commit", &[&common[..], overrides].concat(), setup, workload)
+}
+
+/// A transaction that updates each of `keys`.
+fn transaction_at(at_ms: u64, to: u32, keys: &[u32]) -> ScheduledOperation {
+    let updates = keys.iter().map(|&key| ClientOperation::Update { key, amount: 1 });
+    operation_at(at_ms, to, ClientOperation::Transaction(updates.collect()))
 }
 
 /// A participant forwards a transaction, and the coordinator receives the request twice. The duplicate arrives after all
@@ -41,12 +42,7 @@ fn a_finished_transaction_does_not_start_again() {
     for node in 0..3 {
         faults.extend(drop_messages(2 + node, [2_900, 5_000], [node, 3]));
     }
-    let update = |key| ClientOperation::Update { key, amount: 1 };
-    let report = run(
-        &setup_with_faults(4, faults),
-        &LIST_APPEND,
-        &[operation_at(1_000, 0, ClientOperation::Transaction(vec![update(0), update(1), update(2)]))],
-    );
+    let report = run(&setup_with_faults(4, faults), &LIST_APPEND, &[transaction_at(1_000, 0, &[0, 1, 2])]);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 1.0));
     assert_no_violation(&report);
 }
@@ -56,20 +52,13 @@ fn a_finished_transaction_does_not_start_again() {
 /// because the coordinator never received the no vote and would commit.
 #[test]
 fn a_no_vote_that_caused_an_abort_is_not_changed() {
-    let update = |key| ClientOperation::Update { key, amount: 1 };
-    let mut faults = Vec::new();
     // The first transaction holds the lock on key 2 for 100 ms, because its decision is delayed.
-    faults.extend(degrade_link(1, [1_012, 1_100], [3, 2], |degradation| {
-        let delay = Some(Distribution::Constant { ns: 100 * MILLISECOND }.into());
-        Degradation { delay, ..degradation }
-    }));
+    let mut faults = delay_messages(1, [1_012, 1_100], [3, 2], 100 * MILLISECOND).to_vec();
     // The second transaction finds key 2 locked. The no vote is lost, and a duplicate of the vote request arrives 500 ms later.
     faults.extend(duplicate_messages(2, [1_000, 1_200], [4, 2], 500 * MILLISECOND));
     faults.extend(drop_messages(3, [1_000, 1_500], [2, 4]));
-    faults.push(fault_at(1_400, Fault::Crash(NodeSet::range(2, 3), UnsyncedTail::Lost)));
-    faults.push(fault_at(1_410, Fault::Restart(NodeSet::range(2, 3))));
-    let workload =
-        [operation_at(1_010, 3, update(2)), operation_at(1_030, 4, ClientOperation::Transaction(vec![update(0), update(2)]))];
+    faults.extend([crash_at(1_400, 2), restart_at(1_410, 2)]);
+    let workload = [write_at(1_010, 3, 2), transaction_at(1_030, 4, &[0, 2])];
     let report = run(&setup_with_faults(5, faults), &LIST_APPEND, &workload);
     assert_no_violation(&report);
     assert_eq!(metric(&report, "commit.committed"), 1.0);
@@ -99,15 +88,11 @@ fn a_duplicate_abort_does_not_abort_the_retry() {
     let mut faults = drop_messages(1, [900, 1_900], [3, 1]).to_vec();
     faults.extend(duplicate_messages(2, [1_950, 2_030], [3, 0], 500 * MILLISECOND));
     // Delay the retry's vote request until the duplicate abort has arrived.
-    faults.extend(degrade_link(3, [2_030, 2_200], [3, 1], |degradation| {
-        let delay = Some(Distribution::Constant { ns: 600 * MILLISECOND }.into());
-        Degradation { delay, ..degradation }
-    }));
+    faults.extend(delay_messages(3, [2_030, 2_200], [3, 1], 600 * MILLISECOND));
     let setup = Setup { populations: vec![client], ..setup_with_faults(4, faults) };
     let report = run(&setup, &[("cooperative", Value::Flag(false))], &[]);
-    let statuses: Vec<OperationStatus> = report.outcome.operations.iter().map(|operation| operation.status).collect();
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (2.0, 1.0));
-    assert_eq!(statuses, [OperationStatus::Ok]);
+    assert_eq!(statuses(&report), [OperationStatus::Ok]);
     assert_no_violation(&report);
 }
 
@@ -116,19 +101,15 @@ fn a_duplicate_abort_does_not_abort_the_retry() {
 /// participant 1 would be in doubt again after its crash, and the coordinator would tell it to commit.
 #[test]
 fn an_abort_learned_from_a_peer_is_durable_before_the_no_vote() {
-    let update = |key| ClientOperation::Update { key, amount: 1 };
-    let mut faults = Vec::new();
     // Participant 0 never receives the vote request, and the yes vote of participant 1 is lost.
-    faults.extend(drop_messages(1, [900, 1_100], [3, 0]));
+    let mut faults = drop_messages(1, [900, 1_100], [3, 0]).to_vec();
     faults.extend(drop_messages(2, [900, 1_100], [1, 3]));
     faults.extend(duplicate_messages(3, [900, 1_100], [3, 1], 200 * MILLISECOND));
     // After the restart, only the coordinator answers the inquiry.
     faults.extend(drop_messages(4, [1_250, 2_000], [0, 1]));
-    faults.push(fault_at(1_300, Fault::Crash(NodeSet::range(1, 2), UnsyncedTail::Lost)));
-    faults.push(fault_at(1_310, Fault::Restart(NodeSet::range(1, 2))));
+    faults.extend([crash_at(1_300, 1), restart_at(1_310, 1)]);
     let options = [("object", Value::Choice("list-append")), ("presumption", Value::Choice("commit"))];
-    let workload = [operation_at(1_000, 3, ClientOperation::Transaction(vec![update(0), update(1)]))];
-    let report = run(&setup_with_faults(4, faults), &options, &workload);
+    let report = run(&setup_with_faults(4, faults), &options, &[transaction_at(1_000, 3, &[0, 1])]);
     assert_no_violation(&report);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 0.0));
 }

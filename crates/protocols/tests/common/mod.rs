@@ -1,18 +1,17 @@
 //! Shared fixtures for the tests that run every protocol of the registry. A [`World`] is a fault schedule with a workload. Both
 //! depend only on the seed, so a correct protocol and its deliberately broken variants face the same conditions.
 
-#![allow(dead_code, reason = "each test binary uses only some of these fixtures")]
-
+use crate::script::{crash_at, fault_at, job, operation_at, read_at, restart_at, single_node, with_disks};
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::{Probability, StreamKey};
-use quorate_engine::setup::{ClockGroup, DiskGroup, Link, Network, Setup};
+use quorate_engine::setup::{ClockGroup, Link, Network, Setup};
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND};
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_protocols::options::{FieldKind, Value, Values};
-use quorate_protocols::registry::{ClientOperation, Job, Protocol, Report, ReportDetail, ScheduledOperation};
+use quorate_protocols::registry::{ClientOperation, Job, Protocol, Report, ScheduledOperation};
 
 /// The number of replicas in each world.
 pub(crate) const NODES: u32 = 5;
@@ -50,8 +49,7 @@ impl World {
             World::Partition => Setup { network: lossy, faults: partition_faults(), ..plain },
             World::Crashes => {
                 let sync = Distribution::Uniform { low_ns: 2 * MILLISECOND, high_ns: 15 * MILLISECOND };
-                let disks = DiskGroup { nodes: NodeSet::range(0, NODES), sync: Some(sync.into()), capacity_bytes: None };
-                Setup { clients: CLIENTS, network: lossy, faults: random_crashes(seed), disks: vec![disks], ..plain }
+                with_disks(Setup { clients: CLIENTS, network: lossy, faults: random_crashes(seed), ..plain }, sync)
             }
         }
     }
@@ -70,26 +68,21 @@ impl World {
             setup.populations.push(locking_clients());
             workload.clear();
         }
-        let job = Job { setup: &setup, options: values, variant, workload: &workload, text: None, keep: ReportDetail::Evidence };
+        let job = Job { variant, ..job(&setup, values, &workload) };
         (protocol.run)(&job).unwrap_or_else(|error| panic!("{} {variant} in {self:?} seed {seed}: {error:?}", protocol.name))
     }
 }
 
-fn single_node(node: u32) -> NodeSet {
-    NodeSet::one(NodeId(node))
-}
-
 /// The faults of [`World::Partition`].
 fn partition_faults() -> Vec<ScheduledFault> {
-    let fault_at = |at_ms: u64, fault| ScheduledFault::new(Time(at_ms * MILLISECOND), fault);
     let sides = vec![NodeSet::range(0, 3), NodeSet::range(3, 5)];
     vec![
         fault_at(4_000, Fault::Pause(single_node(1))),
         fault_at(5_000, Fault::Resume(single_node(1))),
         fault_at(5_500, Fault::ClockJump(single_node(2), -250 * MILLISECOND as i64)),
         fault_at(6_000, Fault::Partition(0, Partition::Groups(sides))),
-        fault_at(9_000, Fault::Crash(single_node(0), UnsyncedTail::Lost)),
-        fault_at(10_000, Fault::Restart(single_node(0))),
+        crash_at(9_000, 0),
+        restart_at(10_000, 0),
         fault_at(12_000, Fault::Heal(0)),
     ]
 }
@@ -97,14 +90,7 @@ fn partition_faults() -> Vec<ScheduledFault> {
 /// The workload of [`World::Partition`] and [`World::Calm`]: sequential writes to different replicas, two concurrent writes,
 /// writes on both sides of the partition, and reads.
 fn scripted_workload() -> Vec<ScheduledOperation> {
-    let operation = |at_ms: u64, to: u32, ask| ScheduledOperation {
-        at: Time(at_ms * MILLISECOND),
-        client: 0,
-        to: NodeId(to),
-        ask,
-        timeout: None,
-    };
-    let update = |at_ms, to, key, amount| operation(at_ms, to, ClientOperation::Update { key, amount });
+    let update = |at_ms, to, key, amount| operation_at(at_ms, to, ClientOperation::Update { key, amount });
     vec![
         update(1_000, 0, 1, 5),
         update(1_300, 1, 1, 3),
@@ -117,10 +103,10 @@ fn scripted_workload() -> Vec<ScheduledOperation> {
         update(7_100, 4, 4, 9),
         update(8_000, 1, 1, 1),
         update(8_200, 3, 4, 3),
-        operation(8_500, 0, ClientOperation::Read { key: 4 }),
-        operation(8_500, 3, ClientOperation::Read { key: 4 }),
+        read_at(8_500, 0, 4),
+        read_at(8_500, 3, 4),
         update(13_000, 3, 5, 8),
-        operation(14_000, 2, ClientOperation::Read { key: 1 }),
+        read_at(14_000, 2, 1),
         update(14_000, 2, 5, 3),
     ]
 }
@@ -153,10 +139,10 @@ impl TestRandom {
 }
 
 /// Crashes a node, and restarts it after a random time.
-fn crash_and_restart(faults: &mut Vec<ScheduledFault>, random: &mut TestRandom, node: u32, crash_at: Nanos) {
+fn crash_and_restart(faults: &mut Vec<ScheduledFault>, random: &mut TestRandom, node: u32, at: Nanos) {
     let tail = [UnsyncedTail::Lost, UnsyncedTail::Torn][random.below(2) as usize];
-    faults.push(ScheduledFault::new(Time(crash_at), Fault::Crash(single_node(node), tail)));
-    faults.push(ScheduledFault::new(Time(crash_at + random.outage_duration()), Fault::Restart(single_node(node))));
+    faults.push(ScheduledFault::new(Time(at), Fault::Crash(single_node(node), tail)));
+    faults.push(ScheduledFault::new(Time(at + random.outage_duration()), Fault::Restart(single_node(node))));
 }
 
 /// The faults of [`World::Crashes`], one every 0.7 s on average. Each fault either crashes and restarts nodes (one, all but one,
@@ -211,14 +197,8 @@ fn random_workload(seed: u64) -> Vec<ScheduledOperation> {
         operations.push(ScheduledOperation { at: Time(*request_at), client, to, ask, timeout: None });
     }
     for (node, key) in (0..NODES).flat_map(|node| (0..3).map(move |key| (node, key))) {
-        let at = Time(FAULTS_END + 5 * SECOND + u64::from(node * 3 + key) * MILLISECOND);
-        operations.push(ScheduledOperation {
-            at,
-            client: node,
-            to: NodeId(node),
-            ask: ClientOperation::Read { key },
-            timeout: None,
-        });
+        let at_ms = (FAULTS_END + 5 * SECOND) / MILLISECOND + u64::from(node * 3 + key);
+        operations.push(ScheduledOperation { client: node, ..read_at(at_ms, node, key) });
     }
     operations
 }
@@ -243,22 +223,20 @@ pub(crate) fn needs_other_options(protocol: &Protocol, check: &str) -> bool {
         || (["commit", "crdt"].contains(&protocol.family) && check == "linearizable")
 }
 
+pub(crate) fn has_option(protocol: &Protocol, name: &str) -> bool {
+    protocol.options.iter().any(|field| field.name == name)
+}
+
 /// The protocol's defaults, except for 200 ms rounds, automatic failover, and timeouts short enough to fire during the run.
 pub(crate) fn default_options(protocol: &Protocol) -> Values {
     let mut values = Values::defaults(protocol.options);
-    let has_option = |name: &str| protocol.options.iter().any(|field| field.name == name);
-    if has_option("interval") {
-        values.set("interval", Value::Duration(200 * MILLISECOND));
-    }
-    if has_option("failover") {
+    if has_option(protocol, "failover") {
         values.set("failover", Value::Choice("view-server"));
     }
-    for (name, milliseconds) in
-        [("prepare-timeout", 400), ("commit-timeout", 200), ("backoff", 50), ("lock-timeout", 100), ("sync-interval", 1_000)]
-    {
-        if has_option(name) {
-            values.set(name, Value::Duration(milliseconds * MILLISECOND));
-        }
+    let timeouts_ms = [("prepare-timeout", 400), ("commit-timeout", 200), ("lock-timeout", 100)];
+    let intervals_ms = [("interval", 200), ("backoff", 50), ("sync-interval", 1_000)];
+    for (name, duration_ms) in timeouts_ms.into_iter().chain(intervals_ms).filter(|(name, _)| has_option(protocol, name)) {
+        values.set(name, Value::Duration(duration_ms * MILLISECOND));
     }
     values
 }
