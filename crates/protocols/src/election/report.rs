@@ -165,10 +165,10 @@ fn compute_metrics(outcome: &Outcome, timeline: &Timeline) -> Vec<(&'static str,
 
 fn build_evidence(outcome: &Outcome, timeline: &Timeline) -> Value {
     let elections = timeline.won_elections.iter().take(ITEMS_SHOWN_MAX).map(|Election { winner, won_at, duration }| {
-    json!({ "winner": winner.to_string(), "at_sec": won_at.seconds(), "took_sec": seconds(*duration) })
+        json!({ "winner": winner.to_string(), "at_sec": won_at.seconds(), "took_sec": seconds(*duration) })
     });
     let overlaps = timeline.overlaps.iter().take(ITEMS_SHOWN_MAX).map(|Overlap { leaders, from, until }| {
-    json!({ "leaders": format_nodes(leaders), "from_sec": from.seconds(), "until_sec": until.seconds() })
+        json!({ "leaders": format_nodes(leaders), "from_sec": from.seconds(), "until_sec": until.seconds() })
     });
     let sent = outcome.ledger.by_kind().filter(|(kind, counts)| kind.purpose != MessagePurpose::Client && counts.sent > 0);
     json!({
