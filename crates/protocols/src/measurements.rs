@@ -5,7 +5,7 @@ use quorate_engine::ledger::Ledger;
 use serde_json::{Map, Value, json};
 
 pub(crate) fn count_sent(ledger: &Ledger, purpose: MessagePurpose) -> u64 {
-    ledger.by_kind().filter(|(kind, _)| kind.purpose == purpose).map(|(_, counts)| counts.sent).sum()
+    ledger.by_kind().filter(|(kind, _)| kind.role == purpose).map(|(_, counts)| counts.sent).sum()
 }
 
 pub(crate) fn ratio(amount: u64, count: u64) -> Option<f64> {
@@ -24,7 +24,7 @@ pub(crate) fn with_value(metrics: impl IntoIterator<Item = (&'static str, Option
 
 /// Counts the messages between nodes by kind.
 pub(crate) fn sent_counts_as_json(ledger: &Ledger) -> Map<String, Value> {
-    let between_nodes = ledger.by_kind().filter(|(kind, counts)| kind.purpose != MessagePurpose::Client && counts.sent > 0);
+    let between_nodes = ledger.by_kind().filter(|(kind, counts)| kind.role != MessagePurpose::Client && counts.sent > 0);
     between_nodes.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()
 }
 
