@@ -50,7 +50,10 @@ def read_scenarios():
             text = path.read_text(encoding="utf-8")
             keys = tomllib.loads(text)
             name = f"{path.parent.name}/{path.stem}"
-            yield {"name": name, "summary": keys.get("summary", name), "teaches": keys.get("teaches"), "suggestions": suggestions(text), "text": text}
+            # The key is either the protocol's name, or a table with that name as its only key.
+            [protocol] = [keys["protocol"]] if isinstance(keys["protocol"], str) else keys["protocol"]
+            described = {"name": name, "protocol": protocol, "summary": keys.get("summary", name), "teaches": keys.get("teaches")}
+            yield described | {"suggestions": suggestions(text), "text": text}
 
 
 def read_planted():

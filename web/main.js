@@ -1,7 +1,7 @@
 // Holds the page's state, which is exactly what its address says, and connects the panel to the results.
 
 import { readAddress, writeAddress } from './address.js';
-import { loadLibrary, loadModule, packedFiles } from './assets.js';
+import { loadLibrary } from './assets.js';
 import { announce, byId, copyText, element, fill, showTabs } from './dom.js';
 import { showProblems, showText } from './editor.js';
 import { DEFAULT_SEED_COUNT, Pane } from './pane.js';
@@ -21,8 +21,8 @@ function showNotice(text) {
   fill(byId('notice'), text).hidden = !text;
 }
 
-const [module, library] = await Promise.all([loadModule(), loadLibrary()]).catch((error) => {
-  showNotice(`The simulator could not be loaded: ${error.message}`);
+const library = await loadLibrary().catch((error) => {
+  showNotice(`The scenarios could not be loaded: ${error.message}`);
   throw error;
 });
 library.scenarios = new Map(library.scenarios.map((scenario) => [scenario.name, scenario]));
@@ -108,10 +108,20 @@ function caption(label, { request }) {
   return state.pin && element('p.pane-caption', element('b', label), `${request.scenario ?? 'scenario'}, ${changes || 'unchanged'}`);
 }
 
+let offlineRegistration;
+
+/**
+ * Downloads the other protocols in the background, so it is called only once the first result is complete. Browsers allow service
+ * workers only on secure origins. Elsewhere the page loads each protocol when it is needed, and does not work offline.
+ */
+function storeForOfflineUse() {
+  offlineRegistration ??= navigator.serviceWorker?.register('offline.js').catch(() => {});
+}
+
 const figureStyle = new CSSStyleSheet();
 document.adoptedStyleSheets = [figureStyle];
 
-const current = new Pane(byId('current'), module, library, {
+const current = new Pane(byId('current'), library, {
   changed(message) {
     // An answer to an earlier position must not pull back a slider that is still moving.
     if (drawTimer) return;
@@ -121,6 +131,7 @@ const current = new Pane(byId('current'), module, library, {
       byId('seed').value = message.seed;
     }
     if (message.kind === 'problems') showProblems(message.problems);
+    if (message.kind === 'done') storeForOfflineUse();
     const digest = currentReport()?.digest;
     if (digest && promisedDigest && !digest.startsWith(promisedDigest)) {
       showNotice('This is not the run that the link was made for. The link was edited, or it comes from another version of quorate.');
@@ -135,7 +146,7 @@ const current = new Pane(byId('current'), module, library, {
   extras: (result) => ({ hint: plantedHint(result), baseline: pinned.result?.run?.values }),
 });
 
-const pinned = new Pane(byId('pinned'), module, library, {
+const pinned = new Pane(byId('pinned'), library, {
   changed: ({ kind }) => kind === 'run' && current.draw(),
   restart: draw,
   openSeed: (seed) => navigate({ ...state, pin: { ...state.pin, seed }, view: 'overview' }),
@@ -225,6 +236,3 @@ byId('open-lessons').onclick = () => {
 };
 addEventListener('popstate', openAddress);
 await openAddress();
-
-// Browsers allow service workers only on secure origins. Elsewhere the page works, but not offline.
-navigator.serviceWorker?.register(`offline.js?${new URLSearchParams(packedFiles.map((file) => ['file', file]))}`).catch(() => {});

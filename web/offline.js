@@ -10,10 +10,8 @@ const PREFIX = `quorate ${registration.scope} `;
 const CACHE = PREFIX + BUILD;
 
 oninstall = (event) => event.waitUntil((async () => {
-  // The page names the compressed files that this browser can unpack.
-  const files = [...FILES, ...new URLSearchParams(location.search).getAll('file')];
   // Revalidation keeps files of the previous build out, and costs no second download of unchanged ones.
-  await (await caches.open(CACHE)).addAll(files.map((file) => new Request(file, { cache: 'no-cache' })));
+  await (await caches.open(CACHE)).addAll(FILES.map((file) => new Request(file, { cache: 'no-cache' })));
 })());
 
 onactivate = (event) => event.waitUntil((async () => {

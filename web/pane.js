@@ -11,7 +11,7 @@ export class Pane {
   /** The messages of the current request, by kind. */
   result;
   #node;
-  #simulator;
+  #simulator = new Simulator();
   #library;
   #events;
   #view;
@@ -23,16 +23,16 @@ export class Pane {
   #content = element('div.content');
 
   /** `events` has `changed(message)`, `restart()`, `openSeed(seed)`, `caption(result)` and `extras(result)`. */
-  constructor(node, module, library, events) {
+  constructor(node, library, events) {
     this.#node = fill(node, this.#activity, this.#content);
-    this.#simulator = new Simulator(module);
     this.#library = library;
     this.#events = events;
   }
 
   show(state, view) {
     const { scenario, set, seed, from, until, nodes, past } = state;
-    const text = state.text ?? this.#library.scenarios.get(scenario).text;
+    const builtIn = this.#library.scenarios.get(scenario);
+    const text = state.text ?? builtIn.text;
     const selection = view === 'seeds' ? { seeds: state.seeds ?? DEFAULT_SEED_COUNT } : { from, until, nodes, past };
     const request = { scenario, text, edited: state.text !== undefined, set, seed, ...selection };
     const key = JSON.stringify(request);
@@ -46,7 +46,7 @@ export class Pane {
       return this.#showKnown();
     }
     const result = this.result = { isRunning: true, request, seedVerdicts: [] };
-    this.#simulator.ask({ ...request, files: this.#library.files }, (message) => {
+    const receive = (message) => {
       if (message.kind === 'seed') result.seedVerdicts.push(message);
       else result[message.kind] = message;
       result.isRunning = !result.done && !result.crash;
@@ -54,7 +54,8 @@ export class Pane {
       if (result.done) this.#finished.set('seeds' in request, { key, result });
       if (message.kind !== 'seed') this.#events.changed(message);
       this.#frame ??= requestAnimationFrame(() => this.draw());
-    });
+    };
+    this.#simulator.ask({ ...request, files: this.#library.files }, receive, builtIn?.protocol);
     this.draw();
   }
 
@@ -94,7 +95,7 @@ export class Pane {
       label.textContent = `${result.seedVerdicts.length} of ${result.request.seeds} seeds`;
     } else {
       progress.removeAttribute('value');
-      label.textContent = result.run ? 'Drawing' : 'Running';
+      label.textContent = result.run ? 'Drawing' : result.scenario ? 'Running' : 'Loading';
     }
   }
 

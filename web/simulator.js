@@ -1,30 +1,37 @@
-// Owns a worker, and replaces it to cancel a run or to recover from a panic.
+// Owns a worker, and replaces it to cancel a run, to recover from a panic, or to run another protocol.
+
+import { loadModule } from './assets.js';
 
 /** WebAssembly memory never shrinks, so a worker that has grown beyond this is replaced. */
 const KEPT_MEMORY_BYTES_MAX = 256 << 20;
 
 export class Simulator {
+  /** A promise of the module, which has the code of `#protocol` only. */
   #module;
+  #protocol;
   #worker;
   #isBusy = false;
 
-  constructor(module) {
-    this.#module = module;
-  }
-
-  /** Cancels the previous request. The last message that `receive` gets is of the kind `done` or `crash`. */
-  ask(request, receive) {
+  /**
+   * Cancels the previous request. The last message that `receive` gets is of the kind `done` or `crash`.
+   * Only the simulator can tell which protocol a request needs, but a right `likelyProtocol` makes the first result come sooner.
+   */
+  ask(request, receive, likelyProtocol) {
     this.cancel();
+    if (!this.#module) this.#load(likelyProtocol);
     this.#isBusy = true;
-    this.#worker ??= new Worker('worker.js');
+    const worker = this.#worker ??= new Worker('worker.js');
     let panic;
     const crash = (message) => {
       this.#discardWorker();
       receive({ kind: 'crash', message });
     };
-    this.#worker.onerror = () => crash('The browser could not start the simulator. Reload the page.');
-    this.#worker.onmessage = ({ data: message }) => {
-      if (message.kind === 'panic') {
+    worker.onerror = () => crash('The browser could not start the simulator. Reload the page.');
+    worker.onmessage = ({ data: message }) => {
+      if (message.kind === 'scenario' && message.protocol !== this.#protocol) {
+        this.#load(message.protocol);
+        this.ask(request, receive);
+      } else if (message.kind === 'panic') {
         panic = message.message;
       } else if (message.kind === 'trap') {
         crash(panic ?? `The run probably needs more memory than a page may have (${message.message}). Try fewer nodes or a shorter run.`);
@@ -34,11 +41,20 @@ export class Simulator {
         receive(message);
       }
     };
-    this.#worker.postMessage({ module: this.#module, request });
+    this.#module.then((module) => worker.postMessage({ module, request }), (error) => {
+      if (worker !== this.#worker) return;
+      this.#module = undefined;
+      crash(`The simulator could not be loaded (${error.message}). Check the connection, or reload the page.`);
+    });
   }
 
   cancel() {
     if (this.#isBusy) this.#discardWorker();
+  }
+
+  #load(protocol) {
+    this.#protocol = protocol;
+    this.#module = loadModule(protocol);
   }
 
   #discardWorker() {

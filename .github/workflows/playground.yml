@@ -18,7 +18,6 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup target add wasm32-unknown-unknown
-      - run: command -v brotli || (sudo apt-get update && sudo apt-get install -y brotli)
       - run: scripts/web target/playground
       - uses: actions/upload-pages-artifact@v4
         with:

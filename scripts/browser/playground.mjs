@@ -2,16 +2,17 @@
 // Screenshots go to FOLDER.
 import { strict as assert } from 'node:assert';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { gunzipSync } from 'node:zlib';
 import { faintText } from './common.mjs';
 import { act, digestOf, go, settled, startSession } from './playground-session.mjs';
 
 const [site, quorate, out] = process.argv.slice(2);
 const session = await startSession(site);
 const { open, test } = session;
-const library = JSON.parse(gunzipSync(readFileSync(`${site}/library.json.gzip`)));
+const packed = readdirSync(site).find((name) => name.startsWith('packed-'));
+const readPackedJson = (name) => JSON.parse(spawnSync('xz', ['--decompress', '--stdout', `${site}/${packed}/${name}.lzma`], { maxBuffer: 1 << 28 }).stdout);
+const library = readPackedJson('library.json');
 const golden = new Map(readFileSync('crates/cli/tests/golden-digests.txt', 'utf8').trim().split('\n').map((line) => line.split('.toml ')));
 const scratch = mkdtempSync(`${tmpdir()}/playground-`);
 
@@ -29,8 +30,7 @@ await test('digests', async () => {
   // Every eighth scenario of each family, and the first of each protocol. ALL=1 takes all but the largest, which need minutes.
   const seen = new Set();
   const isNew = (key) => !seen.has(key) && Boolean(seen.add(key));
-  const protocolOf = ({ text }) => text.match(/^\[protocol\.([\w-]+)|^protocol = "([\w-]+)/m).slice(1).join('');
-  const isChosen = (scenario, index) => [isNew(protocolOf(scenario)), isNew(`/${scenario.name.split('/')[0]}`), index % 8 === 0].includes(true);
+  const isChosen = (scenario, index) => [isNew(scenario.protocol), isNew(`/${scenario.name.split('/')[0]}`), index % 8 === 0].includes(true);
   const candidates = library.scenarios.filter(({ name }) => golden.has(name) && !/bench|thousand|million/.test(name));
   const chosen = candidates.filter((scenario, index) => isChosen(scenario, index) || process.env.ALL);
   assert.ok(chosen.length >= 40);
@@ -210,8 +210,22 @@ await test('offline', async () => {
   await page.waitForFunction(() => navigator.serviceWorker.controller);
   session.isOnline = false;
   await act(page, page.reload());
-  await go(page, 'scenario=commit/two-phase');
-  assert.equal(await digestOf(page), golden.get('commit/two-phase'));
+  await go(page, 'scenario=raft/leader-crash');
+  assert.equal(await digestOf(page), golden.get('raft/leader-crash'));
+});
+
+await test('protocols on demand', async () => {
+  const page = await open('#scenario=commit/partition&set=protocol=three-phase-commit', { serviceWorkers: 'block' });
+  assert.equal(await digestOf(page), nativeDigest(await commandOf(page)));
+  assert.deepEqual(session.complaints.splice(0).filter((complaint) => !/registration blocked/.test(complaint)), []);
+  session.isOnline = false;
+  await go(page, 'scenario=gossip/push');
+  assert.match(await page.textContent('.problems'), /could not be loaded/);
+  assert.match(session.complaints.splice(0).join(), /Failed to load resource/);
+  session.isOnline = true;
+  await act(page, page.click('#next-seed'));
+  assert.equal(await digestOf(page), nativeDigest(await commandOf(page)));
+  return 'an override loads its protocol, and a failed download is reported and tried again';
 });
 
 await test('looks', async () => {
@@ -249,10 +263,20 @@ await test('loading', async () => {
     });
   };
   const page = await open('', { prepare });
-  const [bytes, ms] = [[...session.bytesSent.values()].reduce((sum, size) => sum + size), await page.evaluate(() => window.firstResultMs)];
-  const format = [...session.bytesSent.keys()].find((name) => name.startsWith('quorate.wasm')).split('.').pop();
-  const note = `${(bytes / 1e6).toFixed(2)} MB with ${format}, first result after ${(ms / 1e3).toFixed(2)} s at 25 Mbit/s and 30 ms`;
-  assert.ok(bytes <= 1.5e6 && ms <= 2000, `the limits are 1.5 MB and 2 s; ${note}`);
+  const ms = await page.evaluate(() => window.firstResultMs);
+  await page.waitForFunction(() => navigator.serviceWorker.controller);
+  const sizeOf = (names) => names.reduce((sum, name) => sum + session.bytesSent.get(name), 0);
+  // The page asks for the service worker once the first result is complete.
+  const names = [...session.bytesSent.keys()];
+  const firstNames = names.slice(0, names.indexOf('offline.js'));
+  // The limit also holds for a link to any other protocol.
+  const protocols = Object.values(readPackedJson('manifest.json').partsOf).map((parts) => parts.map((part) => `${packed}/${part}.lzma`));
+  const commonNames = firstNames.filter((name) => !protocols.flat().includes(name));
+  const bytesMax = Math.max(sizeOf(firstNames), sizeOf(commonNames) + Math.max(...protocols.map(sizeOf)));
+  const megabytes = (bytes) => `${(bytes / 1e6).toFixed(2)} MB`;
+  const note = `first result after ${megabytes(sizeOf(firstNames))} and ${(ms / 1e3).toFixed(2)} s at 25 Mbit/s and 30 ms; `
+    + `${megabytes(bytesMax)} with the largest protocol; ${megabytes(sizeOf(names))} with all ${protocols.length}, for offline use`;
+  assert.ok(bytesMax <= 1.5e6 && ms <= 2000, `the limits are 1.5 MB and 2 s; ${note}`);
   return note;
 });
 
@@ -262,7 +286,7 @@ await test('speed', async () => {
   for (const [scenario, seeds] of [['raft/wan-failover', 20], ['gossip/push-pull-100', 40], ['commit/swarm', 100], ['byzantine/pbft', 10], ['crdt/cart-swarm', 40]]) {
     const request = { scenario, seeds: String(seeds), text: library.scenarios.find(({ name }) => name === scenario).text, files: library.files };
     const inPage = () => page.evaluate(async (request) => {
-      window.simulator ??= new (await import('./simulator.js')).Simulator(await (await import('./assets.js')).loadModule());
+      window.simulator ??= new (await import('./simulator.js')).Simulator();
       const began = performance.now();
       await new Promise((done) => window.simulator.ask(request, ({ kind }) => kind === 'done' && done()));
       return performance.now() - began;

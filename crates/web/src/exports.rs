@@ -1,8 +1,10 @@
 //! The C interface of the WebAssembly module. The host copies a request into the buffer of [`quorate_request_buffer`] and calls
 //! [`quorate_answer`], which passes each message to the imported function `host.emit`.
 
+use quorate_harness::registry::Protocol;
 use serde_json::{Value, json};
 use std::cell::RefCell;
+use std::mem::offset_of;
 
 thread_local! {
     static REQUEST: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
@@ -12,6 +14,25 @@ thread_local! {
 unsafe extern "C" {
     /// Receives a message as UTF-8 JSON. The bytes are valid only during the call.
     safe fn emit(message: *const u8, length: usize);
+}
+
+/// Tells `scripts/web-split.py` how to find the code of each protocol. Nothing reads it at run time.
+#[unsafe(no_mangle)]
+static QUORATE_REGISTRY_LAYOUT: RegistryLayout = RegistryLayout {
+    protocols: &quorate_protocols::PROTOCOLS,
+    entry_bytes: size_of::<Protocol>(),
+    name_offset: offset_of!(Protocol, name),
+    run_offset: offset_of!(Protocol, run),
+    trace_offset: offset_of!(Protocol, trace),
+};
+
+#[repr(C)]
+struct RegistryLayout {
+    protocols: &'static &'static [Protocol],
+    entry_bytes: usize,
+    name_offset: usize,
+    run_offset: usize,
+    trace_offset: usize,
 }
 
 /// Returns a buffer of `length` bytes for the next request.

@@ -11,6 +11,8 @@
 //! | `seed` | for each of many seeds | its verdict |
 //! | `seeds` | after the last `seed` | verdict, distributions, full report and command |
 
+#[cfg(target_family = "wasm")]
+mod allocator;
 mod controls;
 #[cfg(target_family = "wasm")]
 mod exports;
@@ -18,7 +20,6 @@ mod histogram;
 mod ladder;
 mod many_seeds;
 mod one_seed;
-mod registry;
 mod request;
 mod scenario;
 

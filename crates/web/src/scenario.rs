@@ -1,12 +1,12 @@
 //! Parses the scenario of a request, and words its errors and commands as the command line does.
 
-use crate::registry::registry;
 use crate::request::Request;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::shell_quoted;
 use quorate_lab::run::RunFailure;
 use quorate_lab::text::{self, Errors, Files, Origin, Override, PathBase, Source, line_column};
+use quorate_protocols::registry;
 use serde_json::{Value, json};
 
 /// Errors for the page: each has its `text`, and a `line` if it lies in the scenario.
@@ -102,7 +102,7 @@ pub(crate) fn parse(request: &Request, overrides: &[Override]) -> Result<Plan, P
             let content = request.file(&path).map(|content| content.as_bytes().to_vec());
             files.add(file, path, content.ok_or_else(|| "the playground has only the built-in data files".to_string()));
         }
-        text::parse_with(&registry(), &source, overrides, &files)
+        text::parse_with(&registry::builtin(), &source, overrides, &files)
     });
     plan.map_err(|errors| Problems::of(&errors, &source, &files))
 }
