@@ -26,7 +26,12 @@ export class Simulator {
       this.#discardWorker();
       receive({ kind: 'crash', message });
     };
-    worker.onerror = () => crash('The browser could not start the simulator. Reload the page.');
+    const failToLoad = (reason) => {
+      if (worker !== this.#worker) return;
+      this.#module = undefined;
+      crash(`The simulator could not be loaded (${reason}). Check the connection, or reload the page.`);
+    };
+    worker.onerror = () => failToLoad('worker.js did not start');
     worker.onmessage = ({ data: message }) => {
       if (message.kind === 'scenario' && message.protocol !== this.#protocol) {
         this.#load(message.protocol);
@@ -41,11 +46,7 @@ export class Simulator {
         receive(message);
       }
     };
-    this.#module.then((module) => worker.postMessage({ module, request }), (error) => {
-      if (worker !== this.#worker) return;
-      this.#module = undefined;
-      crash(`The simulator could not be loaded (${error.message}). Check the connection, or reload the page.`);
-    });
+    this.#module.then((module) => worker.postMessage({ module, request }), (error) => failToLoad(error.message));
   }
 
   cancel() {

@@ -43,6 +43,13 @@ export async function startSession(site) {
     return page;
   };
 
+  const browserSession = await browser.newBrowserCDPSession();
+  /** The processor time that the open pages have used, with their workers and compiler threads. */
+  session.processorMs = async () => {
+    const { processInfo } = await browserSession.send('SystemInfo.getProcessInfo');
+    return processInfo.filter(({ type }) => type === 'renderer').reduce((sum, { cpuTime }) => sum + cpuTime * 1e3, 0);
+  };
+
   /** Runs a test, which also fails on any console message and on any request outside the page's folder. */
   session.test = async (name, body) => {
     if (!new RegExp(process.env.ONLY ?? '').test(name)) return;

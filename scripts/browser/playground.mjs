@@ -21,6 +21,12 @@ function shell(command) {
   const env = { ...process.env, QUORATE: quorate, QUORATE_PLAYGROUND: '' };
   return spawnSync('bash', ['-c', `exec -a quorate "$QUORATE"${command.slice('quorate'.length)}`], { cwd: scratch, env, encoding: 'utf8', maxBuffer: 1 << 28 }).stdout;
 }
+
+function nativeProcessorMs(...words) {
+  const { stderr } = spawnSync('bash', ['-c', 'TIMEFORMAT="%U %S"; time "$@" &> /dev/null', 'bash', quorate, ...words], { cwd: scratch, encoding: 'utf8' });
+  const [userSeconds, systemSeconds] = stderr.split(' ').map(Number);
+  return (userSeconds + systemSeconds) * 1e3;
+}
 const commandOf = (page) => page.textContent('#current .command code');
 const nativeDigest = (command) => JSON.parse(shell(`${command} --format json`)).digest;
 const tab = (page, name) => act(page, page.getByRole('tab', { name, exact: true }).click());
@@ -252,7 +258,6 @@ await test('looks', async () => {
 });
 
 await test('loading', async () => {
-  session.bytesSent.clear();
   const prepare = async (page) => {
     const network = await page.context().newCDPSession(page);
     await network.send('Network.enable');
@@ -262,9 +267,15 @@ await test('loading', async () => {
       new MutationObserver(noteResult).observe(document, { childList: true, subtree: true });
     });
   };
-  const page = await open('', { prepare });
-  const ms = await page.evaluate(() => window.firstResultMs);
-  await page.waitForFunction(() => navigator.serviceWorker.controller);
+  // Each attempt has an empty cache. The shortest is the one that other processes disturbed least.
+  let ms = Infinity;
+  for (let attempt = 0; attempt < 3; attempt++) {
+    session.bytesSent.clear();
+    const page = await open('', { prepare });
+    ms = Math.min(ms, await page.evaluate(() => window.firstResultMs));
+    await page.waitForFunction(() => navigator.serviceWorker.controller);
+    await page.context().close();
+  }
   const sizeOf = (names) => names.reduce((sum, name) => sum + session.bytesSent.get(name), 0);
   // The page asks for the service worker once the first result is complete.
   const names = [...session.bytesSent.keys()];
@@ -282,22 +293,21 @@ await test('loading', async () => {
 
 await test('speed', async () => {
   const page = await open();
+  await page.waitForFunction(() => navigator.serviceWorker.controller);
   const ratios = [];
-  for (const [scenario, seeds] of [['raft/wan-failover', 20], ['gossip/push-pull-100', 40], ['commit/swarm', 100], ['byzantine/pbft', 10], ['crdt/cart-swarm', 40]]) {
+  for (const [scenario, seeds] of [['raft/wan-failover', 40], ['gossip/push-pull-100', 80], ['commit/swarm', 30], ['byzantine/pbft', 200], ['crdt/cart-swarm', 60]]) {
     const request = { scenario, seeds: String(seeds), text: library.scenarios.find(({ name }) => name === scenario).text, files: library.files };
-    const inPage = () => page.evaluate(async (request) => {
+    const runInPage = () => page.evaluate(async (request) => {
       window.simulator ??= new (await import('./simulator.js')).Simulator();
-      const began = performance.now();
       await new Promise((done) => window.simulator.ask(request, ({ kind }) => kind === 'done' && done()));
-      return performance.now() - began;
     }, request);
-    // The shortest of alternating attempts is the one that other processes disturbed least.
+    // Other processes disturb processor time less than wall time, and the shortest of alternating attempts least.
     let [pageMs, nativeMs] = [Infinity, Infinity];
-    for (let attempt = 0; attempt < 4; attempt++) {
-      pageMs = Math.min(pageMs, await inPage());
-      const began = performance.now();
-      shell(`quorate run ${scenario} --seeds ${seeds} --threads 1`);
-      nativeMs = Math.min(nativeMs, performance.now() - began);
+    for (let attempt = 0; attempt < 6; attempt++) {
+      const before = await session.processorMs();
+      await runInPage();
+      pageMs = Math.min(pageMs, await session.processorMs() - before);
+      nativeMs = Math.min(nativeMs, nativeProcessorMs('run', scenario, '--seeds', seeds, '--threads', 1));
     }
     ratios.push([pageMs / nativeMs, `${scenario} ${pageMs.toFixed(0)} / ${nativeMs.toFixed(0)} ms = ${(pageMs / nativeMs).toFixed(2)}`]);
   }

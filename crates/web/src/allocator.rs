@@ -1,5 +1,5 @@
-//! The allocator of the WebAssembly module. The shared engine boxes every message, and the standard allocator, dlmalloc, takes
-//! several times as long for a small block as that of the command. This one keeps a free list for each small size.
+//! The allocator of the WebAssembly module. Protocols allocate many small blocks, and the shared engine boxes every message.
+//! A free list for each small size serves them faster than the standard allocator, dlmalloc, which still gets the large blocks.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -26,7 +26,7 @@ unsafe impl Sync for FreeLists {}
 /// The index of the free list for `layout`, or `None` if the standard allocator serves it.
 #[inline(always)]
 fn size_class(layout: Layout) -> Option<usize> {
-    (layout.size() <= SMALL_BYTES_MAX && layout.align() <= STEP_BYTES).then_some((layout.size() + STEP_BYTES - 1) / STEP_BYTES)
+    (layout.size() <= SMALL_BYTES_MAX && layout.align() <= STEP_BYTES).then_some(layout.size().div_ceil(STEP_BYTES))
 }
 
 impl FreeLists {
