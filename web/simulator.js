@@ -32,7 +32,7 @@ export class Simulator {
       crash(`The simulator could not be loaded (${reason}). Check the connection, or reload the page.`);
     };
     worker.onerror = () => failToLoad('worker.js did not start');
-    worker.onmessage = ({ data: message }) => {
+    const handle = (message) => {
       if (message.kind === 'scenario' && message.protocol !== this.#protocol) {
         this.#load(message.protocol);
         this.ask(request, receive);
@@ -46,6 +46,7 @@ export class Simulator {
         receive(message);
       }
     };
+    worker.onmessage = ({ data: messages }) => messages.forEach(handle);
     this.#module.then((module) => worker.postMessage({ module, request }), (error) => failToLoad(error.message));
   }
 

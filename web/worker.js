@@ -1,11 +1,24 @@
-// Runs the simulator outside the page's thread. crates/web describes the requests and messages.
+// Runs the simulator outside the page's thread, and posts its messages in arrays. crates/web describes requests and messages.
 
+/** Posting a message takes a noticeable part of a short run, so the verdicts of many seeds are posted at most once a frame. */
+const SEED_BATCH_MS = 16;
+
+const decoder = new TextDecoder();
 let simulator;
+let batch = [];
+let postedAtMs = 0;
+
+function post(message) {
+  batch.push(message);
+  if (message.kind === 'seed' && performance.now() - postedAtMs < SEED_BATCH_MS) return;
+  postMessage(batch);
+  batch = [];
+  postedAtMs = performance.now();
+}
 
 function emit(pointer, length) {
   // WebAssembly passes addresses as signed numbers.
-  const bytes = new Uint8Array(simulator.memory.buffer, pointer >>> 0, length >>> 0);
-  postMessage(JSON.parse(new TextDecoder().decode(bytes)));
+  post(JSON.parse(decoder.decode(new Uint8Array(simulator.memory.buffer, pointer >>> 0, length >>> 0))));
 }
 
 onmessage = async ({ data: { module, request } }) => {
@@ -15,8 +28,8 @@ onmessage = async ({ data: { module, request } }) => {
     const pointer = simulator.quorate_request_buffer(bytes.length) >>> 0;
     new Uint8Array(simulator.memory.buffer, pointer, bytes.length).set(bytes);
     simulator.quorate_answer();
-    postMessage({ kind: 'done', memoryBytes: simulator.memory.buffer.byteLength });
+    post({ kind: 'done', memoryBytes: simulator.memory.buffer.byteLength });
   } catch (error) {
-    postMessage({ kind: 'trap', message: String(error) });
+    post({ kind: 'trap', message: String(error) });
   }
 };
