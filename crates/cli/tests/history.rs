@@ -130,7 +130,7 @@ fn assumptions_about_keys_find_more_violations() {
     check(
         &check_text(&text, &["--check", "serializable", "--keys", "linearizable"]),
         1,
-        &["violation", "key is linearizable on its own"],
+        &["violation", "each key is linearizable"],
     );
 }
 

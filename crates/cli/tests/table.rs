@@ -49,7 +49,7 @@ fn fewer_seeds_never_make_a_claim_differ_by_chance() {
     let document = json(&["table", &scenario("tables/all-succeed.toml"), "--seeds", "5", "--format", "json"]);
     for cell in cells(&document) {
         assert_eq!(cell["verdict"], "undecided", "{cell}");
-        assert!(cell["note"].as_str().unwrap().starts_with("too few seeds to decide: 5 of the "), "{cell}");
+        assert!(cell["note"].as_str().unwrap().starts_with("too few seeds to decide: ran 5 of the "), "{cell}");
     }
 }
 

@@ -192,7 +192,7 @@ fn append_protocol_page(text: &mut String, protocol: &'static Protocol) {
     if protocol.laws.is_some() {
         text.push_str(&format!("\nTo test its laws: {} describe {} --laws\n", program(), protocol.name));
     }
-    text.push_str(&format!("\nTo get started: {} new my-{1} --protocol {1}\n", program(), protocol.name));
+    text.push_str(&format!("\nTo start: {} new my-{1} --protocol {1}\n", program(), protocol.name));
 }
 
 fn append_section<'a>(text: &mut String, title: &str, entries: impl Iterator<Item = (&'a str, String)>) {

@@ -14,7 +14,7 @@ pub(super) const CONCURRENT_RUNS: &str = "text.concurrent_runs";
 pub(super) const INTERLEAVED_RUNS: &str = "text.interleaved";
 
 pub(super) const COMMON: &[MetricInfo] = &[
-    MetricInfo::count(ROUNDS_METRIC, "gossip rounds until the last update reached every live replica"),
+    MetricInfo::count(ROUNDS_METRIC, "rounds from the last update until it reached every live replica"),
     MetricInfo::bytes(STATE_BYTES, "mean encoded size of the live replicas' states at the end"),
     MetricInfo::count(REFUSED_REQUESTS, "requests that a replica refused because its current state did not allow them"),
     MetricInfo::count(LOST_WITH_DISKS, "acknowledged operations that were lost because their only copy was on a lost disk"),

@@ -30,6 +30,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const WIDTH: f64 = 1200.0;
 /// The left and right margin, in pixels.
 const MARGIN: f64 = 24.0;
+/// The number of characters that fit in the title.
+const TITLE_LENGTH_MAX: usize = 108;
 
 /// The maximum number of clients that get a lane each. With more clients, all share a single line.
 pub(crate) const CLIENT_LANES_MAX: usize = 4;
@@ -118,8 +120,14 @@ fn draw(trace: &Trace, mut arrows: Vec<Arrow>, run_info: &RunInfo, evidence: Opt
         lines_by_kind: Vec::new(),
     };
     diagram.shows_states = !state_labels(trace, diagram.excerpt.until).is_empty();
-    let (title, subtitle) = diagram.describe(run_info, evidence);
-    diagram.svg.text((MARGIN, 34.0), &shorten(&title, 108), TEXT_COLOUR, 18, Anchor::Start, " font-weight=\"600\"");
+    let (mut title, mut subtitle) = diagram.describe(run_info, evidence);
+    // Long evidence moves to the subtitle, which wraps.
+    if title.chars().count() > TITLE_LENGTH_MAX
+        && let Some((headline, details)) = title.split_once(": ")
+    {
+        (title, subtitle) = (headline.to_string(), format!("{}. {subtitle}", shorten(details, 3 * TITLE_LENGTH_MAX)));
+    }
+    diagram.svg.text((MARGIN, 34.0), &shorten(&title, TITLE_LENGTH_MAX), TEXT_COLOUR, 18, Anchor::Start, " font-weight=\"600\"");
     let mut baseline = 56.0;
     for subtitle_line in wrap(&subtitle, 175) {
         diagram.svg.text((MARGIN, baseline), &subtitle_line, MUTED_COLOUR, 13, Anchor::Start, "");
