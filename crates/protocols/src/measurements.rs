@@ -22,7 +22,7 @@ pub(crate) fn with_value(metrics: impl IntoIterator<Item = (&'static str, Option
     metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 
-/// Counts the messages between nodes by kind.
+/// The number of node-to-node messages sent, by kind.
 pub(crate) fn sent_counts_as_json(ledger: &Ledger) -> Map<String, Value> {
     let between_nodes = ledger.by_kind().filter(|(kind, counts)| kind.role != MessagePurpose::Client && counts.sent > 0);
     between_nodes.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()

@@ -15,7 +15,7 @@ pub struct Entry {
     pub update: Update,
 }
 
-/// `(Lamport counter, write id)`. Timestamps are unique, and the entry with the greatest timestamp is a key's newest.
+/// `(Lamport counter, write id)`. Timestamps are unique. For each key, the entry with the greatest timestamp wins.
 pub type Timestamp = (u64, Update);
 
 impl Entry {

@@ -31,7 +31,7 @@ impl Replica {
         self.last_proposal = Some(proposal);
     }
 
-    /// Validates a proposal and buffers it. `vote_on_proposals` votes once its view has begun and its parent is known.
+    /// Validates and buffers a proposal. `vote_on_proposals` votes once the block's view has begun and its parent is known.
     pub(super) fn handle_proposal(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
         let Proposal { vote, block, justify } = &proposal;
         let is_well_formed = **vote == vote_for_block(Phase::Proposal, block)
@@ -59,8 +59,8 @@ impl Replica {
             for qc in [&justify, &self.hard_state.high_qc.clone()] {
                 self.lock_and_decide(ctx, qc);
             }
-            // The paper's safeNode: the block extends the locked one, or a quorum has certified its parent after the lock. A
-            // view has at most one certified block, so one comparison covers both.
+            // The paper's safeNode: if `justify` has the locked view, the parent is the locked block, because a view has at most
+            // one certified block. If `justify` has a higher view, it overrides the lock.
             let is_safe = justify.view() >= self.hard_state.locked_view || ctx.options().has_mistake(Mistake::IgnoresLock);
             if block.view == self.hard_state.view && is_safe {
                 self.cast_vote(ctx, vote_for_block(Phase::Prepare, &block));
@@ -126,7 +126,7 @@ impl Replica {
             || ctx.verify_certificate(certificate, ctx.options().quorum())
     }
 
-    /// Adopts `qc` if it is the highest so far. Returns `false` if it would be the highest but is invalid.
+    /// Adopts `qc` if it is the highest so far. Returns `false` only if `qc` outranks the highest QC but is invalid.
     pub(super) fn handle_qc(&mut self, ctx: &mut Ctx<'_>, qc: &Qc) -> bool {
         if qc.rank() <= self.hard_state.high_qc.rank() {
             return true;
@@ -138,7 +138,7 @@ impl Replica {
         is_valid
     }
 
-    /// Applies a valid QC. A QC proves that a quorum has reached its view, and the QC of the final phase ends that view.
+    /// Applies a valid QC. A QC proves that a quorum has reached its view. A commit QC, or any chained QC, ends that view.
     pub(super) fn apply_qc(&mut self, ctx: &mut Ctx<'_>, qc: &Qc) {
         if qc.rank() > self.hard_state.high_qc.rank() {
             self.hard_state.high_qc = qc.clone();

@@ -40,8 +40,8 @@ impl Replica {
     pub(super) fn handle_state_transfer(&mut self, ctx: &mut Ctx<'_>, checkpoint: SharedContent<StableCheckpoint>) {
         let StableCheckpoint { proof, snapshot } = &*checkpoint;
         let sequence = proof.sequence;
-        // More than f byzantine replicas can certify a state that conflicts with the local state. After adopting it and
-        // restarting, this replica would contradict its own checkpoint votes.
+        // Reject a state that conflicts with the local snapshot (more than f byzantine replicas can certify one). If this replica
+        // adopted that state and restarted, it would contradict its own checkpoint votes.
         let matches_own_snapshot =
             self.slots.get(&sequence).and_then(|slot| slot.snapshot.as_ref()).is_none_or(|own| own == snapshot);
         if sequence > self.stable_sequence()

@@ -103,7 +103,7 @@ impl Node {
                 };
             }
             Stage::Precommitting => {
-                // Resend the precommit. `Predecide` covers both precommit and preabort.
+                // Resend the precommit as a `Predecide` in the coordinator's epoch (`commit: false` would be a preabort).
                 let precommitted = state.precommitted.clone();
                 for node in participants.into_iter().filter(|node| !precommitted.contains(node)) {
                     self.send_or_handle(ctx, node, Message::Predecide { tx, epoch: COORDINATOR_EPOCH, commit: true });
@@ -154,8 +154,7 @@ impl Node {
         if self.decisions.insert(tx, commit).is_none() {
             ctx.fact(Fact::Decided { tx, commit });
         }
-        // A coordinator that made the decision informs the participants. Otherwise the decision ends a termination attempt, and
-        // the members of that attempt are informed.
+        // As the coordinator, inform the participants. As the leader of a termination attempt, inform the attempt's members.
         let deciding_state = self.coordinator_states.get(&tx).filter(|state| matches!(state.stage, Stage::Deciding(_)));
         let receivers = deciding_state.map(CoordinatorState::decision_receivers);
         let is_from_termination = receivers.is_none();

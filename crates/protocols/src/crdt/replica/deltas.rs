@@ -18,7 +18,7 @@ use std::collections::VecDeque;
 /// `(node, session number)`.
 type NodeSession = (NodeId, u32);
 
-/// A replica's recent deltas, and what its neighbours have sent and acknowledged. All of this is lost in a crash.
+/// A replica's recent deltas, and how far it has synchronised with each neighbour. All of this is lost in a crash.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DeltaBuffer {
     /// The current session, in which the sequence numbers of this replica are valid.
@@ -104,7 +104,7 @@ impl Replica {
         ctx.send(to, Message::Delta { sessions, after, up_to, delta });
     }
 
-    /// Called once per round. Requests the full state from one neighbour that has not sent it since this replica restarted.
+    /// Called once per round. Requests the full state from one neighbour whose state has not arrived since the restart.
     pub(super) fn request_missing_state(&mut self, ctx: &mut Ctx<'_>) {
         let awaiting_full_state = &mut self.deltas.awaiting_full_state;
         if !awaiting_full_state.is_empty() {
@@ -136,7 +136,7 @@ impl Replica {
         let received = self.deltas.received.get(peer).filter(|(session, _)| *session == their_session);
         let received_up_to = received.map_or(0, |(_, up_to)| *up_to);
         // The sender omits deltas that came from this replica. If this replica has since restarted, it may have lost them, so a
-        // stale session also counts as a gap.
+        // delta addressed to an earlier session also counts as a gap.
         let has_gap = after > received_up_to || (after > 0 && our_assumed_session != reply_sessions.sender);
         if has_gap && ctx.options().config.mistake != Some(Mistake::DeltaGap) {
             let up_to = if our_assumed_session == reply_sessions.sender { received_up_to } else { 0 };

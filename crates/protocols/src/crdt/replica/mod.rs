@@ -11,8 +11,8 @@
 //! | DeCandia et al. 2007, §4.7: anti-entropy with Merkle trees, as in Dynamo | `merkle.rs` |
 //!
 //! A replica executes client operations one at a time, and propagates an operation only after it is durable. Data received from
-//! peers is logged without an fsync. That is safe because the fsync of the next local operation also covers everything on which
-//! the operation depends.
+//! peers is logged without an fsync. That is safe because the fsync of the next local operation also makes that operation's
+//! causal dependencies durable.
 
 mod deltas;
 mod merkle;

@@ -64,8 +64,8 @@ impl Options {
             }
         }
         if self.mistake == Some(Mistake::DuplicateIds) {
-            // Halving gives each id to two nodes. An odd node count leaves one id unshared; adding 1 first makes that the lowest
-            // id, so the highest is always duplicated.
+            // Halving gives each id to two nodes. With an odd node count, add 1 first, so that the unpaired id is the lowest
+            // and the highest id always has a duplicate.
             self.ids.iter_mut().for_each(|id| *id = (*id + job.setup.nodes % 2) / 2);
         }
         Ok(())

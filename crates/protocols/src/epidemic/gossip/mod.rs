@@ -83,7 +83,7 @@ pub enum VersionClock {
     /// A Lamport clock: one more than the highest version that the writer knows.
     Lamport,
     /// A hybrid logical clock: the wall clock, but always above the highest version that the writer knows.
-    // Kulkarni et al. 2014. Here, the logical counter is folded into the nanoseconds.
+    // Kulkarni et al. 2014. This clock has no separate logical counter: it increments the nanoseconds instead.
     Hybrid,
 }
 

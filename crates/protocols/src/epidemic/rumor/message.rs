@@ -4,8 +4,8 @@
 use crate::epidemic::newest::Entry;
 use quorate::prelude::*;
 
-/// Counts a node's unnecessary contacts for a rumor, that is, contacts with peers that already knew it. If both nodes know the
-/// rumor in push-pull, only the smaller counter is incremented, or both on a tie (Demers et al. call this "minimization").
+/// Counts a node's unnecessary contacts for a rumor, that is, contacts with peers that already knew it. In push-pull, when two
+/// nodes that know the rumor meet, only the smaller counter is incremented, or both on a tie (the paper's "minimization").
 pub type Counter = u32;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -13,8 +13,8 @@ pub type Counter = u32;
 pub enum Message {
     /// Push: a rumor, with the sender's counter.
     Rumor(Entry, Counter),
-    /// Requests the rumors that the receiver is spreading. Lists the rumors that the sender pushes in the same contact, which the
-    /// reply omits.
+    /// Requests the rumors that the receiver is spreading. Lists the rumors that the sender pushes in the same contact, so that
+    /// the receiver does not send them back.
     Pull(Vec<Update>),
     /// Answers [`Message::Pull`] with one rumor.
     PullReply(Entry, Counter),
@@ -30,8 +30,8 @@ pub enum Message {
 }
 
 impl Message {
-    /// Returns the message as a Byzantine node would send it. Feedback is inverted. A rumor's value grows by 1 to 1024, and half
-    /// of the time its timestamp grows by 1.
+    /// Returns the message as a Byzantine node would send it. Feedback is inverted. A rumor's value grows by a random amount in
+    /// `1..=1024`, and half of the time its Lamport counter grows by 1.
     fn forged(&self, random: u64) -> Option<Message> {
         let mut forged = self.clone();
         match &mut forged {

@@ -1,4 +1,4 @@
-//! Options of rumor mongering: the paper's variations (Demers et al. 1987, §1.4), and two questions that the paper leaves open.
+//! Options of rumor mongering: the paper's variations (Demers et al. 1987, §1.4), and two choices that the paper leaves open.
 
 use crate::epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
 use quorate::prelude::*;

@@ -13,7 +13,7 @@ use quorate_engine::trace::StateSummary;
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(in crate::locks) struct ReplicatedServer {
     table: LockTable,
-    /// The primary of an epoch is the server `epoch % server_count`.
+    /// The epoch and the change count of `table`. The primary of an epoch is the server `epoch % server_count`.
     version: Version,
     is_primary: bool,
 }

@@ -128,7 +128,7 @@ fn collect_timelines(run: &RunView<'_, Node>) -> BTreeMap<MessageId, MessageTime
                 timelines.entry(id).or_insert(MessageTimeline { to, sent_depth: *depth, delivery_count: 0, acked_depth: None });
             }
             Fact::Delivered { id, .. } => _ = timelines.entry(id).and_modify(|timeline| timeline.delivery_count += 1),
-            // A replayed delivery is not a duplicate. It counts only if a crash prevented the original from being reported.
+            // A delivery recovered from the log is not a duplicate. Count it only if the node crashed before reporting it.
             Fact::RecoveredDelivery { id, .. } => {
                 timelines.entry(id).and_modify(|timeline| timeline.delivery_count = timeline.delivery_count.max(1));
             }

@@ -1,4 +1,4 @@
-//! The report of a ring run: the wait for the token, messages per broadcast, sequence numbers per process, and regenerations.
+//! The report of a ring run: token wait, messages per broadcast, each process's share of the sequencing, and regenerations.
 
 use super::message::Message;
 use super::monitor::Fact;

@@ -13,7 +13,7 @@ use quorate_engine::NodeId;
 /// Maximum number of retransmission requests that a process adds per token visit. Totem also keeps this list short.
 const RETRANSMIT_REQUESTS_MAX: usize = 32;
 
-/// Report one rotation in this many, to keep the list of facts short.
+/// The number of rotations per `Fact::Rotated`. Sampling keeps the list of facts short.
 const ROTATIONS_PER_FACT: u64 = 8;
 
 /// The token while this process holds it.
@@ -169,7 +169,7 @@ impl Process {
         }
     }
 
-    /// Adds the processes that asked to join to the ring. Fails if one has promised a later epoch, and returns that epoch.
+    /// Admits the processes that have sent a join request. Fails if one has promised a later epoch, and returns that epoch.
     fn admit_members(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Result<(), Epoch> {
         for (node, (restarts, promised)) in std::mem::take(&mut self.join_requests) {
             if promised > token.position.epoch {
@@ -220,7 +220,7 @@ impl Process {
     }
 
     /// Assigns sequence numbers to the waiting messages and returns the numbers. Assigns none while this process is missing a
-    /// numbered message, because that could be one of the waiting ones.
+    /// numbered message, because the missing message could be a waiting one, which would then get two numbers.
     fn assign_numbers(&mut self, ctx: &mut Ctx<'_>, token: &mut Token) -> Vec<u64> {
         let (options, epoch) = (ctx.options(), token.position.epoch);
         // The local order must have no gap below this sequence number.
@@ -266,7 +266,7 @@ impl Process {
         self.pass_token(ctx);
     }
 
-    /// Passes the token to the next member. The only member of a ring keeps the token.
+    /// Passes the token to the next member. A process that is alone in the ring keeps the token.
     pub(super) fn pass_token(&mut self, ctx: &mut Ctx<'_>) {
         let can_pass = |held: &mut HeldToken| !held.is_waiting_for_disk && held.token.ring.len() > 1;
         let Some(HeldToken { mut token, .. }) = self.held_token.take_if(can_pass) else { return };
@@ -296,7 +296,7 @@ impl Process {
         self.passed_token = Some(PassedToken { token, to, send_attempts: 1 });
     }
 
-    /// Retransmits an unacknowledged token. After `send_attempts_max` attempts, starts the probe that leads to regeneration.
+    /// Retransmits an unacknowledged token. After `send_attempts_max` attempts, asks all processes if they have seen it.
     pub(super) fn resend_token(&mut self, ctx: &mut Ctx<'_>) {
         let Some(passed_token) = &mut self.passed_token else { return };
         if ctx.options().regenerates_token() && passed_token.send_attempts >= ctx.options().send_attempts_max {

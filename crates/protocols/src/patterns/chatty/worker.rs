@@ -1,5 +1,5 @@
 //! The worker of the chatty protocol. It receives the items of jobs from coordinators, and processes each item exactly once by
-//! deduplicating on item ids. Processing an item means logging it and adding its amount to a sum.
+//! deduplicating on item ids. Processing logs the item, which is then called a *result*, and adds its amount to a sum.
 
 use super::message::{Item, ItemId, Message, Step};
 use super::monitor::Fact;
@@ -9,7 +9,7 @@ use crate::replication::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
 use std::collections::VecDeque;
 
-/// Worker state. Only node 0 uses it.
+/// Only node 0 ([`WORKER`]) acts as the worker.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Worker {
     journal: Journal,
@@ -19,13 +19,13 @@ pub(super) struct Worker {
     logged_items: BTreeMap<ItemId, Item>,
     /// Logged results that are not durable yet, in log order.
     unsynced_results: VecDeque<Item>,
-    /// The durable results, in order.
+    /// The durable results, in log order.
     durable_results: Vec<Item>,
     /// The number of durable results of each job.
     result_count_by_job: BTreeMap<OpId, u32>,
     /// The sum of the durable results' amounts, by key.
     sums: BTreeMap<u32, u64>,
-    /// The digest of the durable results in their order.
+    /// The digest of the durable results, in log order.
     digest: u64,
     /// (receiver, reply) pairs that are deferred until the log is durable.
     deferred_replies: SyncQueue<(NodeId, Message)>,

@@ -20,10 +20,10 @@ pub enum Message {
     Version {
         /// The digest of all registers.
         digest: u64,
-        /// The highest logical timestamp of any entry.
+        /// The highest Lamport counter of any entry.
         highest_stamp: u64,
     },
-    /// Answers a `Version` that differs from the sender's own. Contains the key and timestamp of each of the sender's entries.
+    /// A node's reply to a `Version` that differs from its own. Lists the key and timestamp of each of that node's entries.
     #[kind(recovery)]
     Compare(SharedContent<Vec<(u32, Timestamp)>>),
     /// Entries that the receiver lacks.

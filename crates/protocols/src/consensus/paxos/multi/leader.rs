@@ -13,7 +13,7 @@ pub(super) struct Leader {
     pub(super) ballot: Ballot,
     /// The slot for the next proposal.
     pub(super) next_slot: Slot,
-    /// The last slot in which an earlier leader may have had a value chosen.
+    /// Values proposed by earlier leaders may have been chosen up to this slot.
     pub(super) inherited_upto: Slot,
     /// Proposals in flight: (value, acceptors that have accepted it) by slot.
     pub(super) in_flight_proposals: BTreeMap<Slot, (Value, BTreeSet<NodeId>)>,
@@ -41,7 +41,7 @@ pub(super) struct Leader {
 pub(super) struct Progress {
     /// The latest heartbeat round that the follower has answered.
     pub(super) round: u64,
-    /// The last chosen slot sent to the follower for catch-up since the last heartbeat.
+    /// Catch-up progress: the highest chosen slot sent to the follower. Each heartbeat resets it to 0.
     pub(super) sent_upto: Slot,
 }
 
