@@ -14,7 +14,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-/// The source of a scenario or table file and of the files that it references. Kept so that errors can quote them.
+/// The text of a scenario or of a `quorate table` file, and of the files that it references. Kept so that errors can quote them.
 #[derive(Clone, Debug)]
 pub(crate) struct SourceTexts {
     name: String,
@@ -68,8 +68,8 @@ pub(crate) fn overrides(sets: &[String]) -> Result<Vec<Override>, CliError> {
     sets.iter().map(parse_override).collect()
 }
 
-/// Reads the files that a scenario references, then parses the scenario. Paths in the scenario are relative to `path`. For a path
-/// given in an override, `override_folder` returns the folder to which it is relative.
+/// Reads the files that a scenario references, then parses the scenario. Paths in the scenario are relative to the folder of
+/// `path`. A path given in an override is relative to the folder that `override_folder` returns for that path.
 pub(crate) fn parse_with_files<'p>(
     registry: &Registry,
     mut texts: SourceTexts,

@@ -21,7 +21,7 @@ pub(crate) struct Arrow {
     pub(crate) loss: Option<DropCause>,
     pub(crate) is_duplicate: bool,
     /// Whether handling the message caused a violation, or changed the receiver's role or replicated state. If the protocol does
-    /// not report its replicated state, any fact (a node's statement about itself) counts as a change.
+    /// not report its replicated state, any fact (an event that a node reports) counts as a change.
     pub(crate) had_effect: bool,
 }
 

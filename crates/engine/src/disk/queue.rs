@@ -10,7 +10,7 @@ pub(crate) struct PendingSync {
     pub(crate) upto: u32,
     /// The causal depth (length of the preceding message chain) of the event that requested the write.
     pub(crate) depth: u16,
-    /// The node's sequence number for the request, which becomes part of the completion event's key.
+    /// The node's sequence number for the request, which becomes part of the completion event's ordering key.
     pub(crate) sequence: u32,
     pub(crate) requested_at: Time,
     /// The duration of the write at the disk's normal speed.

@@ -1,8 +1,8 @@
 //! The links between nodes, which decide whether and when each message arrives. A message passes three stages: the bandwidth
 //! queues, the link's own [`rules`], and the [`degradations`] that faults have added.
 //!
-//! Each message has one random number, its `draw`. Independent values are derived from the draw by index, or *lane*. A client's
-//! *home* is the replica next to which it is located.
+//! Each message has one random number, its `draw`. Further independent values are derived from the draw and an index, called
+//! a *lane*. A client's *home* is the replica next to which it is located.
 
 mod degradations;
 mod overlay;
@@ -29,7 +29,7 @@ use rules::{BurstStates, DUPLICATE_DELAY_LANE, LinkRules};
 use sites::Sites;
 use std::sync::{Arc, OnceLock};
 
-/// The lane for the leg of a client's message between its home and another replica. [`rules`] defines the other lanes.
+/// The lane used when a client's message travels between the home and another replica. [`rules`] defines the other lanes.
 const HOME_TO_REPLICA_LANE: u32 = 1 << 16;
 
 #[derive(Clone, Debug)]
@@ -89,7 +89,7 @@ struct LinkKind {
     bandwidth: Option<setup::Bandwidth>,
 }
 
-/// A shortcut for the common case: a message between replicas that is only delayed.
+/// A shortcut for the common case: a message between replicas that the link delays but does not otherwise affect.
 #[derive(Clone, Debug)]
 pub(crate) struct FastPath {
     latency: Sampler,
@@ -329,7 +329,7 @@ impl Links {
         self.degradations.stats().collect()
     }
 
-    /// Disables the fast path if `enabled` is true, so that every message takes the slow path. Restores it otherwise.
+    /// While inspection is `enabled`, every message takes the slow path. Turning inspection off restores the fast path.
     pub(crate) fn inspect_every_message(&mut self, enabled: bool) {
         if enabled != self.disabled_fast_path.is_some() {
             std::mem::swap(&mut self.fast_path, &mut self.disabled_fast_path);

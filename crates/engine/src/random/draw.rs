@@ -19,7 +19,7 @@ impl Draw {
     pub const fn below(self, bound: u64) -> u64 {
         assert!(bound != 0, "a choice needs at least one alternative");
         let product = self.0 as u128 * bound as u128;
-        // 2^64 mod `bound` is less than `bound`, so this cheap test avoids the division for nearly all draws.
+        // The rejection threshold, 2^64 mod `bound`, is less than `bound`, so this test avoids the division for nearly all draws.
         if product as u64 >= bound {
             return (product >> 64) as u64;
         }
@@ -96,7 +96,7 @@ mod tests {
         (0, 1, 0),
         (u64::MAX, 10, 9),
         (1 << 63 | 1, 10, 5),
-        // These draws are rejected, the first two of them narrowly.
+        // These draws are rejected: the low word of the product is below the rejection threshold.
         (1 << 63, 10, 8),
         (0, 10, 0),
         (0, 3 << 62, 1_017_407_230_638_210_602),

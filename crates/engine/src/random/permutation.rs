@@ -7,10 +7,10 @@
 use super::StreamKey;
 use super::mixer::mix;
 
-/// A bijection between node numbers and ranks.
+/// A bijection between node ids and ranks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Permutation {
-    /// Added first, so that no number, such as 0, is a fixed point of the multiplications.
+    /// Added before the multiplications, which would otherwise map id 0 to 0 for every seed.
     offset: u32,
     /// Invariant: odd, and therefore invertible modulo 2^32.
     factors: [u32; ROUNDS],

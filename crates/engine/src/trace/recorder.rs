@@ -23,7 +23,7 @@ use std::rc::Rc;
 /// The limit on the total encoded size of recorded messages. Beyond the limit, events are counted but not stored.
 const CONTENT_BYTES_MAX: u64 = 256 << 20;
 
-/// The maximum number of fault applications that a trace keeps.
+/// The maximum number of injected faults that a trace keeps.
 const FAULTS_MAX: usize = 10_000;
 
 /// The content of a message between replicas, of a request or of a response.
@@ -60,7 +60,7 @@ pub type OperationTexts = (String, Option<String>);
 #[derive(Clone)]
 pub(crate) struct Recorder<A: Actor>(Option<Box<Recording<A>>>);
 
-/// The events recorded so far, and the state needed to find their causes. The `add_*` methods ignore unselected events.
+/// The events recorded so far, and the state needed to find their causes. Events outside `selection` are not stored.
 #[derive(Clone)]
 pub(crate) struct Recording<A: Actor> {
     selection: TraceSelection,
@@ -146,7 +146,7 @@ impl<A: Actor> Recording<A> {
         Cause { index, operation }
     }
 
-    /// Adds an effect of the event that the node is handling.
+    /// Appends an event whose cause is the event that the node is handling.
     #[inline]
     fn push_effect(&mut self, at: Time, node: NodeId, kind: TraceEventKind) -> Cause {
         let cause = self.causes.handled_event(node, at);
@@ -290,7 +290,7 @@ impl<A: Actor> Recording<A> {
     /// Adds a node's state after a handler or a crash, if it has changed.
     #[inline(always)]
     pub(crate) fn add_state(&mut self, at: Time, node: NodeId, state: StateSummary) {
-        // For protocols without a state summary, the first test is a constant, so this check is nearly free.
+        // For protocols without a state summary, `state.is_empty()` is a constant, so this check is nearly free.
         if !(state.is_empty() && self.current_states.is_empty()) {
             self.update_state(at, node, state);
         }

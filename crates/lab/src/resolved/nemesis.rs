@@ -31,7 +31,7 @@ fn pattern_json(kind: &FaultKind) -> JsonTable {
         (TargetNodes::Nodes(set), _) => table.with("nodes", nodes_json(set)),
         (TargetNodes::LastToState(fact), _) => table.with("nodes", format!("fact:{fact}")),
     };
-    // `count` does not apply to patterns that select their own nodes, nor to a dynamic target, which is always a single node.
+    // `count` does not apply to patterns that select their own nodes, nor to a `fact:` target, which is always a single node.
     let has_no_count = matches!(
         kind.pattern,
         Pattern::FlappingLink { .. }

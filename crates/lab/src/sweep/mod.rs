@@ -38,8 +38,8 @@ pub struct Sweep {
 }
 
 impl Sweep {
-    /// Combines the plans of all points. `plans` has one entry per point of the grid, in grid order. `file` and `set` are only
-    /// for display.
+    /// Combines the plans of all points. `plans` has one entry per point of the grid, in grid order. `file` (the scenario's
+    /// path) and `set` (the `--set` flags) are only for display.
     ///
     /// # Errors
     /// Fails if the seed range overflows, there are too many rows, or a varied key has the name of another column.
@@ -63,7 +63,7 @@ impl Sweep {
                 Partitioning::ROWS_MAX
             ));
         };
-        // The first seed comes from the command line, so the seeds in the plans must not affect the hash.
+        // The first seed comes from the command line, so the seeds in the plans must not affect the plan hash.
         plans.iter_mut().for_each(|plan| plan.seed = first_seed);
         let (columns, column_indices) = columns::merge_columns(&plans);
         let is_column = |name: &str| columns::FIXED_COLUMNS.contains(&name) || columns.iter().any(|column| column.name == name);

@@ -1,5 +1,5 @@
 //! Forged content that byzantine replicas send in both PBFT and HotStuff. All byzantine replicas forge a given value in the same
-//! way, so their forgeries match. The `Forger` holds their keys; a signature for which it has no key is an invalid counterfeit.
+//! way, so their forgeries match. The `Forger` holds their keys; it can replay an honest node's signature but not create one.
 
 use super::vote::{Batch, Digest, SignedRequest, Vote};
 use crate::replication::machine::{Request, Response};
@@ -17,14 +17,14 @@ pub(super) fn is_recipient_byzantine(forger: &Forger<'_>) -> bool {
     forger.has_key_of(forger.recipient())
 }
 
-/// Returns `vote` with its digest replaced. The random `choice` makes one forgery in four name a random replica as the signer.
+/// Returns `vote` with its digest replaced. In one case out of four, decided by `choice`, the signer is a random replica.
 pub(super) fn forge_vote(vote: Vote, digest: Digest, choice: u64, forger: &Forger<'_>) -> Signed<Vote> {
     let signer = if choice.is_multiple_of(4) { NodeId((choice / 4 % u64::from(forger.nodes())) as u32) } else { forger.sender() };
     forger.sign_as(signer, Vote { digest, ..vote })
 }
 
-/// Alters the key of each request, or empties it if it is a transaction. Requests with an odd operation id are then signed by
-/// the sender; the others carry a counterfeit of the client's signature.
+/// Changes the key that each request accesses, and empties each transaction. Requests with an odd operation id are then signed
+/// by the sender; the others carry a counterfeit of the client's signature.
 pub(super) fn tamper_with_requests(requests: &[SignedRequest], forger: &Forger<'_>) -> Vec<SignedRequest> {
     let tamper = |signed: &SignedRequest| {
         let (operation, mut request) = (**signed).clone();

@@ -14,7 +14,7 @@ use quorate_engine::trace::StateSummary;
 pub(super) type Ctx<'a> = Context<'a, Replica>;
 
 /// Three blocks in consecutive views decide the first block, and a fourth block announces the decision. Each leader therefore
-/// keeps four consecutive views, so that it can decide a block even if the previous and next leaders are faulty.
+/// leads four consecutive views, so that it can decide a block even if the previous and next leaders are faulty.
 const CHAINED_VIEWS_PER_LEADER: u32 = 4;
 /// The (view, phase) that precedes every vote, because views count from 1.
 const NEVER_VOTED: (u32, Phase) = (0, Phase::Commit);
@@ -33,7 +33,7 @@ pub struct Replica {
     pub(super) decision_qc: Qc,
     /// The view of the last QC that decided a non-empty block.
     pub(super) last_deciding_view: Option<u32>,
-    /// Valid proposals that wait for their view or for their parent, by view.
+    /// Valid proposals that are waiting for their view to start or for their parent block. Keyed by view.
     pub(super) buffered_proposals: BTreeMap<u32, Proposal>,
     pub(super) votes: VoteTable,
     /// This replica's last proposal and last vote, kept for retransmission.
@@ -41,7 +41,7 @@ pub struct Replica {
     pub(super) last_vote: Option<Signed<Vote>>,
     /// The latest view that each replica is known to have entered, indexed by node.
     pub(super) entered_views: Vec<u32>,
-    /// The latest view that each replica has wished for in a `Timeout`, indexed by node.
+    /// The latest view that each replica has requested in a `Timeout`, indexed by node.
     pub(super) wished_views: Vec<u32>,
     /// The view for which the view timer was set.
     pub(super) timer_view: Option<u32>,

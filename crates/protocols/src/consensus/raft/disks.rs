@@ -7,7 +7,7 @@ use super::message::Record;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 
-/// The disks of all servers. A replaced disk stays in the map, because earlier decisions relied on its contents.
+/// The disks of all servers. A replaced disk stays in the map, because earlier elections and commits relied on its contents.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Disks {
     /// The current [`Server::generation`] of each node, which increases whenever the node's disk is replaced.

@@ -95,7 +95,7 @@ fn check_payments(payments: &[Payment<'_>], charges_by_id: &BTreeMap<OpId, Vec<C
             return Verdict::Violation(evidence);
         }
     }
-    // `payments` is sorted by id, so a binary search works.
+    // `payments` is sorted by `operation`, so a binary search works.
     let is_payment = |operation: &OpId| payments.binary_search_by_key(operation, |payment| payment.operation).is_ok();
     let unexpected_charge = charges_by_id.keys().find(|operation| !is_payment(operation));
     unexpected_charge.map_or(Verdict::Ok, |operation| Verdict::Violation(format!("charge {} matches no payment", operation.0)))

@@ -69,11 +69,11 @@ impl Tree {
         }
     }
 
-    /// Undoes all later moves, inserts `new_moves` into the log, and redoes the log from there (the paper's `apply_op`, for a
-    /// batch). `new_moves` must be sorted, and none may be in the log yet.
+    /// Undoes the log back to the earliest of `new_moves`, inserts them, and redoes the log from there (the paper's `apply_op`,
+    /// for a batch). `new_moves` must be sorted, and none may be in the log yet.
     fn add_moves(&mut self, config: &CrdtConfig, new_moves: &[(MoveTimestamp, Move)]) {
         if config.mistake == Some(Mistake::UncheckedMove) {
-            // This mistake trusts the source replica's cycle check, which cannot see concurrent moves.
+            // With this mistake, the replica trusts the source replica's cycle check, which cannot see concurrent moves.
             for (timestamp, (node, parent)) in new_moves {
                 self.moves.insert(*timestamp, (*node, *parent));
                 self.parents.insert(*node, *parent);

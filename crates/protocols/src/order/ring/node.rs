@@ -51,7 +51,7 @@ pub struct Process {
     /// Whether the token was seen within the last `Options::token_timeout`.
     pub(super) saw_token_recently: bool,
     pub(super) regeneration: Option<Regeneration>,
-    /// The token's `next_number` at its previous visit. A lower number that is still missing a rotation later is presumed lost.
+    /// The token's `next_number` at its previous visit. At the next visit, missing messages below this number are presumed lost.
     pub(super) next_number_at_last_visit: u64,
 }
 
@@ -143,7 +143,7 @@ impl Process {
         token_record
     }
 
-    /// Repeats the facts and the broadcasts that the crash may have prevented.
+    /// Reports the recovered state and rebroadcasts undelivered messages, in case the crash came before they were announced.
     fn reannounce_after_restart(&self, ctx: &mut Ctx<'_>) {
         for (operation, number) in &self.message_number_by_operation {
             let id = MessageId { origin: ctx.node(), number: *number };

@@ -12,7 +12,7 @@ use super::options::Mistake;
 use crate::order::MessageId;
 use quorate::prelude::*;
 
-/// Maximum number of recovered messages per `Sequenced` at the start of an epoch.
+/// Maximum number of recovered entries in one `Sequenced` message at the start of an epoch.
 const RECOVERED_BATCH_MAX: usize = 64;
 
 impl Process {
@@ -73,7 +73,7 @@ impl Process {
         let load = |node: NodeId| self.channels.iter().filter(|channel| channel.epoch.node == node).count() as u32;
         let mut candidates: Vec<NodeId> = options.placement.replicas(channel).iter().copied().filter(is_up).collect();
         let capacity = options.placement.options.capacity(options.placement.sequencers().filter(is_up).count() as u32);
-        candidates.sort_by_key(|node| load(*node) >= capacity); // stable
+        candidates.sort_by_key(|node| load(*node) >= capacity); // The sort is stable, so ties keep the placement order.
         candidates[attempt as usize % candidates.len()]
     }
 

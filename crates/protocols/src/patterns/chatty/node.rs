@@ -1,5 +1,5 @@
-//! A node of the chatty protocol, which sends many small messages per job. Every node runs a coordinator, and node 0 also runs
-//! the worker.
+//! A node of the chatty protocol, which sends many small messages for each item of a job. Every node runs a coordinator, and
+//! node 0 also runs the worker.
 
 use super::coordinator::Coordinator;
 use super::message::{Item, Message, Resend, Step};

@@ -1,4 +1,4 @@
-//! The primary-backup actor, which dispatches each event to a replica or to the view server, the node that picks the primary.
+//! The primary-backup actor, which dispatches each event to a replica or to the view server (the node that picks the primary).
 
 use super::message::{Message, Record, Timer};
 use super::monitor::{Fact, ViewMonitor};

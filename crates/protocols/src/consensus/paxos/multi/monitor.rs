@@ -38,7 +38,7 @@ pub enum Fact {
 /// All servers have the same state after each slot, and every snapshot matches the state at its last slot.
 pub const STATE_MACHINE_SAFETY: &str = "state-machine-safety";
 
-/// Each election of a server uses a higher ballot, even after a restart ("Paxos made simple", §2.5).
+/// Each time a server campaigns, it uses a higher ballot than before, even after a restart ("Paxos made simple", §2.5).
 pub const BALLOT_MONOTONE: &str = "ballot-monotone";
 
 /// The Multi-Paxos monitor, which adds the two properties above to those of [`ConsensusMonitor`].

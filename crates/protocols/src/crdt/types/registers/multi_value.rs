@@ -11,7 +11,7 @@ use super::super::{CrdtConfig, Dot, Mistake, PrepareResult, Request, Value};
 /// One multi-value register per key.
 pub type MvRegisters = CausalStore<MultiValueSemantics>;
 
-/// Marker type for [`MvRegisters`]. Each dot is a write that has not been superseded, and its payload is the written value.
+/// Marker type for [`MvRegisters`]. Each dot (operation id) is a write not yet superseded; its payload is the written value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct MultiValueSemantics;
 
