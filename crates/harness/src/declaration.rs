@@ -81,11 +81,8 @@ pub trait Declaration: 'static {
 
 impl Protocol {
     /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
-    /// runs. WebAssembly builds share one type-erased engine instead, to keep the download small.
+    /// runs.
     pub const fn of<D: Declaration>() -> Protocol {
-        if cfg!(target_family = "wasm") {
-            return Protocol::erased::<D>();
-        }
         Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::erased::<D>() }
     }
 

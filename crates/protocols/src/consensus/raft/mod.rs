@@ -158,6 +158,8 @@ impl Declaration for ReplicatedLog {
         "raft/regions.toml",
         "raft/removed-leader.toml",
         "raft/restart-swarm.toml",
+        "raft/lagging-swarm.toml",
+        "raft/deposed-swarm.toml",
         "raft/rolling-restart.toml",
         "raft/slow-disk.toml",
         "raft/split-votes.toml",

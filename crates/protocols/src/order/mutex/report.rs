@@ -145,8 +145,7 @@ fn check_no_starvation<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &R
     let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
     let last_fault_at = applied_faults.flat_map(|fault| fault.instants.iter().map(|(time, _)| *time).chain(fault.first)).max();
     let idle_ns_max = IDLE_TIME_MAX.max(IDLE_TIME_MAX_IN_RESENDS * run.options.resend_interval);
-    let is_deadlocked =
-        outcome.stopped == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
+    let is_deadlocked = outcome.stopped == StopReason::Quiet && timeline.sections.iter().all(|section| section.leave.is_some());
     for (node, requested_at) in &timeline.waiting_since {
         let since = last_fault_at.unwrap_or(Time::ZERO).max(*requested_at);
         let idle_ns: Nanos = timeline.idle_intervals.iter().map(|(from, to)| to.0.saturating_sub(from.max(&since).0)).sum();

@@ -46,15 +46,15 @@ pub struct Paxos {
     has_lost_disk: bool,
 }
 
-/// An action deferred until the log is durable. The `u32` is the key.
+/// A message deferred until the log is durable. The `u32` is the key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
-    /// Send `Prepare` to the other acceptors, once the local acceptor's promise is durable.
-    SendPrepare(u32, Ballot),
-    /// Send the proposer a promise, with the highest accepted proposal.
-    SendPromise(NodeId, u32, Ballot, LastAccepted),
-    /// Send the proposer an acceptance. The `u64` is the value's digest, for the monitor.
-    SendAccepted(NodeId, u32, Ballot, u64),
+    /// `Prepare` for the other acceptors, once the local acceptor's promise is durable.
+    Prepare(u32, Ballot),
+    /// A promise for the proposer, with the highest accepted proposal.
+    Promise(NodeId, u32, Ballot, LastAccepted),
+    /// An acceptance for the proposer. The `u64` is the value's digest, for the monitor.
+    Accepted(NodeId, u32, Ballot, u64),
 }
 
 /// Events that a node reports for checks, triggers and traces.
@@ -224,7 +224,7 @@ impl Paxos {
         if ballot > previous_promise {
             self.log_acceptor_state(ctx, Record::Promised(key, ballot));
         }
-        self.when_durable(ctx, AfterSync::SendPromise(from, key, ballot, accepted));
+        self.when_durable(ctx, AfterSync::Promise(from, key, ballot, accepted));
     }
 
     /// Phase 2b: accepts the proposal or refuses it.
@@ -240,7 +240,7 @@ impl Paxos {
         if is_new {
             self.log_acceptor_state(ctx, Record::Accepted(key, proposal));
         }
-        self.when_durable(ctx, AfterSync::SendAccepted(from, key, ballot, digest));
+        self.when_durable(ctx, AfterSync::Accepted(from, key, ballot, digest));
     }
 
     /// Logs a change of acceptor state, which must be durable before the acceptor replies.
@@ -266,12 +266,12 @@ impl Paxos {
 
     fn run_after_sync(&mut self, ctx: Ctx<'_, '_>, action: AfterSync) {
         match action {
-            AfterSync::SendPrepare(key, ballot) => self.send_prepare(ctx, key, ballot),
-            AfterSync::SendPromise(to, key, ballot, accepted) => {
+            AfterSync::Prepare(key, ballot) => self.send_prepare(ctx, key, ballot),
+            AfterSync::Promise(to, key, ballot, accepted) => {
                 ctx.fact(Fact::Step(Step::Promised { scope: key.into(), ballot }));
                 ctx.send(to, Message::Promise(key, ballot, accepted));
             }
-            AfterSync::SendAccepted(to, key, ballot, value) => {
+            AfterSync::Accepted(to, key, ballot, value) => {
                 let (scope, instance) = (key.into(), key.into());
                 ctx.fact(Fact::Step(Step::Accepted { scope, instance, ballot, value: Some(value) }));
                 self.send_or_handle(ctx, to, Message::Accepted(key, ballot));

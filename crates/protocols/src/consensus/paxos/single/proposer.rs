@@ -64,7 +64,7 @@ impl Paxos {
         ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.retry_min, options.retry_max);
         ctx.fact(Fact::BallotStarted(ballot));
         self.log_acceptor_state(ctx, Record::Promised(key, ballot));
-        self.when_durable(ctx, AfterSync::SendPrepare(key, ballot));
+        self.when_durable(ctx, AfterSync::Prepare(key, ballot));
     }
 
     /// Phase 1a: asks the other acceptors for promises.
