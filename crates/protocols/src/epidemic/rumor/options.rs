@@ -15,7 +15,7 @@ pub struct Options {
     /// The rule by which a node stops spreading a rumor.
     #[option(default = Removal::Counter)]
     pub removal: Removal,
-    /// Number of counted contacts after which a node stops spreading a rumor; with removal = "coin", the mean number. At most one
+    /// Number of counted contacts after which a node stops spreading a rumor; with the "coin" rule, the mean number. At most one
     /// contact per cycle counts; if several nodes pull in one cycle, it counts only if all of them already knew the rumor.
     #[option(default = 1, range = 1..=1_000_000)]
     pub k: u32,
