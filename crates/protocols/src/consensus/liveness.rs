@@ -1,4 +1,4 @@
-//! Liveness metrics. Every operation that starts after the last fault should get a response; one that does not is "unserved".
+//! Liveness metrics. Every operation that starts after the last fault should get a response; those that get none are "unserved".
 
 use crate::harness::RunView;
 use crate::registry::{MetricInfo, Report};
@@ -10,11 +10,11 @@ use quorate_engine::{Actor, Time};
 pub(crate) const UNSERVED: MetricInfo =
     MetricInfo::count("consensus.unserved", "Operations that started after the last fault and never got a response");
 
-/// The name of the metric for the longest unavailability. It exposes planted mistakes that only delay responses.
+/// The name of the metric for the longest unavailability, which exposes planted mistakes (deliberate bugs) that delay responses.
 pub(crate) const LONGEST_GAP: &str = "availability.longest_gap";
 
-/// Counts the operations that started after the last fault and never got a response, excluding admin commands. A refusal counts
-/// as a response.
+/// Returns the name and value of the metric [`UNSERVED`]. Ignores admin commands (`Request::Change`). A refusal counts as a
+/// response.
 pub(crate) fn unserved_metric<A: ServesObject>(view: &RunView<'_, A>, report: &Report) -> (&'static str, f64) {
     (UNSERVED.name, count_unserved(view, report, |request, _| !matches!(request, Request::Change(_))))
 }
@@ -26,11 +26,11 @@ pub(crate) fn count_unserved<A: Actor>(
     is_counted: fn(&A::Request, &OperationOutcome) -> bool,
 ) -> f64 {
     let outcome = &report.outcome;
-    let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied());
-    let last_fault = applied_faults.flat_map(|fault| fault.instants.iter().map(|(time, _)| *time).chain(fault.first)).max();
-    let last_fault_time = last_fault.unwrap_or(Time::ZERO);
-    let late_operations = outcome.operations.iter().zip(view.exchanges).filter(|(operation, (request, _))| {
+    let applied_faults = outcome.strikes.iter().filter(|fault| fault.was_applied()); // `strikes` has one record per fault
+    let fault_times = applied_faults.flat_map(|fault| fault.instants.iter().map(|(time, _)| *time).chain(fault.first));
+    let last_fault_time = fault_times.max().unwrap_or(Time::ZERO);
+    let counted_operations = outcome.operations.iter().zip(view.exchanges).filter(|(operation, (request, _))| {
         operation.invoked().is_some_and(|time| time >= last_fault_time) && is_counted(request, operation)
     });
-    late_operations.filter(|(operation, _)| operation.status == OperationStatus::Unknown).count() as f64
+    counted_operations.filter(|(operation, _)| operation.status == OperationStatus::Unknown).count() as f64
 }

@@ -9,7 +9,7 @@ use quorate_engine::PropertyViolation;
 
 type CheckResult = Result<(), PropertyViolation>;
 
-/// Reports a violation of `property` unless it `holds`.
+/// Returns a violation of `property` if `holds` is false. `evidence` builds the violation's message.
 fn ensure(property: &'static str, holds: bool, evidence: impl FnOnce() -> String) -> CheckResult {
     if holds { Ok(()) } else { Err(PropertyViolation { property, evidence: evidence() }) }
 }

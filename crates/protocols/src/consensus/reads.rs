@@ -1,13 +1,13 @@
-//! Linearizable reads from the leader's local state, confirmed by a round of heartbeats or by a lease (Ongaro's thesis, §6.4;
-//! Chandra, Griesemer and Redstone, "Paxos made live", 2007, §5.2). The calling protocol tracks which round each follower has
-//! acknowledged.
+//! Linearizable reads from the leader's local state (Ongaro's thesis, §6.4; Chandra, Griesemer and Redstone, "Paxos made live",
+//! 2007, §5.2). The leader confirms its leadership by a lease, or by a *round*: one numbered broadcast of heartbeats that a
+//! majority acknowledges. The calling protocol tracks which round each follower has acknowledged.
 
 use crate::replication::machine::Request;
 use quorate_engine::OpId;
 use quorate_engine::time::Nanos;
 use std::collections::VecDeque;
 
-/// The duration of a lease on the leader's clock, for voters that stay loyal for `election_min` on theirs.
+/// The duration of a lease on the leader's clock, given that voters refuse other candidates for `election_min` on their clocks.
 pub(super) fn lease_duration_ns(election_min: Nanos, drift_ppm: u64) -> Nanos {
     // In the worst case a voter's clock runs fast and the leader's runs slow, each by the maximum drift.
     (u128::from(election_min) * 1_000_000u128.saturating_sub(2 * u128::from(drift_ppm)) / 1_000_000) as Nanos
@@ -28,9 +28,9 @@ pub(super) struct PendingReads {
 struct PendingRead {
     operation: OpId,
     request: Request,
-    /// The read index: the log index that the state machine must have applied before the read is answered. `None` until the
+    /// The log index that the state machine must have applied before the read is answered. `None` until the
     /// leader knows every entry that earlier leaders committed.
-    index: Option<u64>,
+    read_index: Option<u64>,
     /// The round that a majority must acknowledge first. `None` until a round begins after the read arrived.
     round: Option<u64>,
 }
@@ -39,7 +39,7 @@ impl PendingReads {
     /// Adds a read. A retry replaces the earlier attempt.
     pub(super) fn push(&mut self, operation: OpId, request: Request) {
         self.pending.retain(|read| read.operation != operation);
-        self.pending.push_back(PendingRead { operation, request, index: None, round: None });
+        self.pending.push_back(PendingRead { operation, request, read_index: None, round: None });
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -48,21 +48,21 @@ impl PendingReads {
 
     /// Sets the read index of all reads that have none.
     pub(super) fn set_read_index(&mut self, index: u64) {
-        self.pending.iter_mut().for_each(|read| read.index = read.index.or(Some(index)));
+        self.pending.iter_mut().for_each(|read| read.read_index = read.read_index.or(Some(index)));
     }
 
-    pub(super) fn round(&self) -> u64 {
+    pub(super) fn latest_round(&self) -> u64 {
         self.latest_round
     }
 
-    /// Begins a new round. `now` is the leader's monotonic clock in ns; it is only needed for leases.
+    /// Begins a new round and returns its number. `now` is the leader's monotonic clock in ns, or `None` if leases are not used.
     pub(super) fn begin_round(&mut self, now: Option<u64>) -> u64 {
         self.latest_round += 1;
         self.round_starts.extend(now.map(|now| (self.latest_round, now)));
         self.latest_round
     }
 
-    /// Whether a new round is needed: reads are waiting, and none of them has a round in flight.
+    /// Whether a new round is needed: reads are waiting, and none of them has been assigned a round.
     pub(super) fn needs_round(&self) -> bool {
         !self.pending.is_empty() && self.pending.iter().all(|read| read.round.is_none())
     }
@@ -77,28 +77,28 @@ impl PendingReads {
         self.pending.iter_mut().for_each(|read| read.round = read.round.or(Some(self.latest_round)));
     }
 
-    /// Removes and returns the first read if it can be answered: the state machine has applied its index, and a majority has
-    /// answered its round or the leader has a lease.
+    /// Removes and returns the first read if it can be answered: the state machine has reached the read index, and either a
+    /// majority has acknowledged the read's round or the leader has a lease.
     pub(super) fn pop_ready(&mut self, applied_index: u64, confirmed_round: u64, has_lease: bool) -> Option<(OpId, Request)> {
         let read = self.pending.front()?;
         let is_confirmed = has_lease || read.round.is_some_and(|round| round <= confirmed_round);
-        if read.index.is_none_or(|index| index > applied_index) || !is_confirmed {
+        if read.read_index.is_none_or(|index| index > applied_index) || !is_confirmed {
             return None;
         }
         self.pending.pop_front().map(|read| (read.operation, read.request))
     }
 
-    /// Whether the leader holds a lease. By acknowledging a round, a server promises not to elect another leader for `lease` ns.
-    /// The lease counts from the start of the round, which precedes every acknowledgement.
-    pub(super) fn has_lease(&mut self, confirmed_round: u64, now: u64, lease: Nanos) -> bool {
+    /// Whether the leader holds a lease. By acknowledging a round, a server promises not to elect another leader for `duration`
+    /// ns. The lease counts from the start of the round, which precedes every acknowledgement. Discards superseded rounds.
+    pub(super) fn has_lease(&mut self, confirmed_round: u64, now: u64, duration: Nanos) -> bool {
         while self.round_starts.len() > 1 && self.round_starts[1].0 <= confirmed_round {
             self.round_starts.pop_front();
         }
-        self.round_starts.front().is_some_and(|(round, started_at)| *round <= confirmed_round && now < started_at + lease)
+        self.round_starts.front().is_some_and(|(round, started_at)| *round <= confirmed_round && now < started_at + duration)
     }
 
-    /// Implements a planted mistake: restarts the lease at `now` if the confirmed round is new. This is unsafe, because another
-    /// leader may have been elected while this one was paused.
+    /// Implements a deliberate bug: restarts the lease at `now` if `confirmed_round` has advanced. This is unsafe, because
+    /// another leader may have been elected while this one was paused.
     pub(super) fn restart_lease(&mut self, confirmed_round: u64, now: u64) {
         while self.round_starts.len() > 1 && self.round_starts[1].0 <= confirmed_round {
             self.round_starts.pop_front();

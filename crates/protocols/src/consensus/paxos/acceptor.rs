@@ -1,5 +1,6 @@
 //! The acceptor of Lamport's "Paxos made simple", §2.2. It stores the accepted proposals and one promise, which covers either a
-//! single instance or a whole log. The caller persists the state and sends the replies.
+//! single instance or a whole log. The caller persists the state and sends the replies. A [`Mistake`] is a deliberate bug that a
+//! scenario can enable.
 
 use super::ballot::{Ballot, Proposal};
 use super::options::{Mistake, STATE_TTL_NS};
@@ -9,7 +10,7 @@ use std::ops::RangeBounds;
 /// Acceptor state. `I` identifies an instance, and `V` is the value type.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Acceptor<I: Ord, V> {
-    /// The highest ballot promised. Invariant: no accepted ballot is above it.
+    /// The highest ballot promised. Invariant: no accepted ballot is higher.
     promised_ballot: Ballot,
     accepted_proposals: BTreeMap<I, Accepted<V>>,
 }
@@ -17,7 +18,7 @@ pub struct Acceptor<I: Ord, V> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Accepted<V> {
     proposal: Proposal<V>,
-    /// Wall-clock time of acceptance, in ns. Always 0 except with the planted mistake [`Mistake::StateTtl`].
+    /// Wall-clock time of acceptance, in ns. Always 0 except with [`Mistake::StateTtl`].
     accepted_at: i64,
 }
 
@@ -77,7 +78,7 @@ impl<I: Ord + Copy, V: Clone> Acceptor<I, V> {
         unexpired.map(|(instance, accepted)| (*instance, accepted.proposal.clone()))
     }
 
-    /// Removes all instances below `first`.
+    /// Removes the proposals of all instances below `first`.
     pub fn remove_below(&mut self, first: I) {
         self.accepted_proposals = self.accepted_proposals.split_off(&first);
     }

@@ -14,7 +14,7 @@ pub struct Ballot {
 }
 
 impl Ballot {
-    /// Returns the ballot of `proposer` in round `round + 1`, which is higher than every ballot of `round`.
+    /// Returns the ballot of `proposer` in round `round + 1`. The deliberate bug `BallotReuse` sets the proposer id to 0.
     pub(crate) fn above(round: u64, proposer: NodeId, mistake: Option<Mistake>) -> Ballot {
         let proposer = if mistake == Some(Mistake::BallotReuse) { 0 } else { proposer.0 };
         Ballot { round: round + 1, proposer }
@@ -45,7 +45,7 @@ impl std::fmt::Display for Ballot {
 }
 
 impl From<Ballot> for u128 {
-    /// Encodes the ballot as one integer with the same ordering, which serves as the leader's term number.
+    /// Encodes the ballot as an integer, preserving the order. The simulator uses this integer as the leader's term number.
     fn from(ballot: Ballot) -> u128 {
         u128::from(ballot.round) << 32 | u128::from(ballot.proposer)
     }

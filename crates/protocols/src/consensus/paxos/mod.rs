@@ -4,10 +4,10 @@
 //! | "Paxos made simple" | implementation |
 //! |---|---|
 //! | proposal number (§2.2) | [`ballot::Ballot`] |
-//! | acceptor, P1a, P2b (§2.2) | [`acceptor::Acceptor`] |
-//! | one instance (§2) | [`single`]: one per key |
-//! | a sequence of instances (§3) | [`multi`]: one per slot of a log |
-//! | requirements (§2.1) | [`monitor`] |
+//! | acceptor and its invariant P1a (§2.2) | [`acceptor::Acceptor`] |
+//! | one instance (§2) | [`single`]: one instance per key |
+//! | a sequence of instances (§3) | [`multi`]: one instance per log slot |
+//! | safety requirements (§2.1) | [`monitor`] |
 //! | stable storage (§2.5) | log records; a node replies only after its records are durable |
 //!
 //! A node that has lost any durable record stops participating permanently, because it may have forgotten a promise for any

@@ -13,13 +13,13 @@ pub type Digest = Option<u64>;
 /// A protocol step that a server reports to the monitor.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Step {
-    /// A client submits the value that has this digest.
+    /// A client submits a value, identified by its hash.
     Requested(u64),
-    /// An acceptor sends a promise that it has persisted. The promise covers all instances in `scope`: one key, or the whole log.
+    /// An acceptor sends a durable promise. `scope` identifies the instances that the promise covers: one key, or the whole log.
     Promised { scope: u64, ballot: Ballot },
     /// A proposer asks the acceptors to accept a value.
     Proposed { instance: u64, ballot: Ballot, value: Digest },
-    /// An acceptor reports an acceptance that it has persisted. It implies a promise for `scope`.
+    /// An acceptor reports a durable acceptance. Accepting a ballot also promises that ballot for `scope`.
     Accepted { scope: u64, instance: u64, ballot: Ballot, value: Digest },
     /// A learner considers the value chosen.
     Learned { instance: u64, value: Digest },
@@ -34,13 +34,13 @@ pub const PROMISE_MONOTONE: &str = "promise-monotone";
 /// "Different proposals have different numbers" (§2.2).
 pub const ONE_VALUE_PER_BALLOT: &str = "one-value-per-ballot";
 
-/// Checks the four properties above against the steps reported so far.
+/// Checks agreement, validity and the two ballot invariants against the steps reported so far.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ConsensusMonitor {
     /// Digests of the values that clients have requested.
     requested_values: BTreeSet<u64>,
     /// The latest promised ballot per (acceptor, scope).
-    promised: BTreeMap<(NodeId, u64), Ballot>,
+    promised_ballots: BTreeMap<(NodeId, u64), Ballot>,
     instances: BTreeMap<u64, Instance>,
 }
 
@@ -79,7 +79,7 @@ impl ConsensusMonitor {
 
     /// Checks that an acceptor never replies in a lower ballot than before.
     fn check_promised(&mut self, node: NodeId, scope: u64, ballot: Ballot) -> CheckResult {
-        let previous = self.promised.insert((node, scope), ballot).unwrap_or(ballot);
+        let previous = self.promised_ballots.insert((node, scope), ballot).unwrap_or(ballot);
         ensure(PROMISE_MONOTONE, ballot >= previous, || {
             format!("{node} replies in ballot {ballot} after replying in the higher ballot {previous}")
         })
@@ -118,7 +118,7 @@ mod tests {
     const LOW: Ballot = Ballot { round: 1, proposer: 0 };
     const HIGH: Ballot = Ballot { round: 1, proposer: 1 };
 
-    /// Returns the properties violated when three servers report these (node, step) pairs.
+    /// Returns the properties that these (node, step) pairs violate in a cluster of three. Clients have requested values 1 and 2.
     fn violations(steps: &[(u32, Step)]) -> Vec<&'static str> {
         let mut monitor = ConsensusMonitor::default();
         monitor.requested_values.extend([1, 2]);

@@ -1,4 +1,4 @@
-//! Planted mistakes and option validation, shared by both Paxos protocols.
+//! Planted mistakes (deliberate bugs that a check must catch) and option validation, shared by single-decree and Multi-Paxos.
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT};
 use crate::options::{OptionError, Options};
@@ -8,7 +8,7 @@ use quorate_engine::time::SECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
 pub enum Mistake {
-    /// An acceptor does not raise its promised ballot when it accepts a proposal, so it may later accept a lower ballot.
+    /// An acceptor does not raise its promised ballot when it accepts a proposal, and may later accept a lower ballot.
     #[variant(caught_by = AGREEMENT)]
     AcceptNoPromise,
     /// Promises and acceptances are kept in memory only; a restart forgets them.
@@ -17,16 +17,16 @@ pub enum Mistake {
     /// Ballots do not include the proposer's id, so two proposers may use the same ballot.
     #[variant(caught_by = ONE_VALUE_PER_BALLOT)]
     BallotReuse,
-    /// An acceptor forgets an accepted value after one second on its wall clock.
+    /// An acceptor forgets an accepted value after one second (its time to live) on the acceptor's wall clock.
     #[variant(caught_by = AGREEMENT)]
     StateTtl,
 }
 
-/// With [`Mistake::StateTtl`]: how long an acceptor remembers a proposal, in ns of its wall clock.
+/// With [`Mistake::StateTtl`]: how long an acceptor remembers a proposal, in wall-clock ns.
 pub(super) const STATE_TTL_NS: i64 = SECOND as i64;
 
-/// Checks that the duration option named `low` does not exceed the one named `high`. Both must be fields of `O`.
-pub(super) fn check_range<O: Options>(job: &Job<'_>, low: &str, high: &str) -> Result<(), OptionError> {
+/// Checks that the duration `min_option` does not exceed the duration `max_option`. Both must name fields of `O`.
+pub(super) fn check_min_max<O: Options>(job: &Job<'_>, min_option: &str, max_option: &str) -> Result<(), OptionError> {
     let field = |name: &str| O::FIELDS.iter().find(|field| field.name == name).expect("the protocol declares this option");
-    job.options.range(field(low), field(high)).map(|_| ())
+    job.options.range(field(min_option), field(max_option)).map(|_| ())
 }

@@ -13,7 +13,8 @@ use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, Time};
 use std::collections::BTreeMap;
 
-pub(super) const ADMIN_COMMANDS_DONE: CheckInfo =
+/// "Orders" in the check's name are admin commands.
+pub(super) const ADMIN_COMMANDS_EFFECTIVE: CheckInfo =
     CheckInfo::new("orders-done", "every confirmed membership change or leadership transfer really took effect");
 
 /// The committed configurations and the elected leaders, each with the time at which it took effect.
@@ -24,20 +25,21 @@ struct Timeline<'a> {
     stale_elections: Vec<(Time, NodeId)>,
 }
 
+/// Looks for an admin command that was confirmed without being in effect. Needs all the facts (events) that the servers reported.
 pub(super) fn check(run: &RunView<'_, Raft>, report: &Report) -> Check {
     let verdict = if run.facts.len() >= FACTS_KEPT_MAX {
         Verdict::NotJudged(format!("the run exceeded the limit of {FACTS_KEPT_MAX} recorded facts"))
     } else {
         let timeline = Timeline::new(run);
         let false_confirmation = report.outcome.operations.iter().zip(run.exchanges).find_map(|(operation, exchange)| {
-            let (Request::Change(change), Some(Response::Done)) = exchange else { return None };
+            let (Request::Change(command), Some(Response::Done)) = exchange else { return None };
             let (invoked, completed) = (operation.invoked()?, operation.completed()?);
-            (!timeline.was_in_effect_between(change, invoked, completed))
-                .then(|| format!("{change:?}, requested at {invoked}, is confirmed at {completed}, but had no effect"))
+            (!timeline.was_in_effect_between(command, invoked, completed))
+                .then(|| format!("{command:?}, requested at {invoked}, is confirmed at {completed}, but had no effect"))
         });
         false_confirmation.map_or(Verdict::Ok, Verdict::Violation)
     };
-    Check { name: ADMIN_COMMANDS_DONE.name, verdict }
+    Check { name: ADMIN_COMMANDS_EFFECTIVE.name, verdict }
 }
 
 impl<'a> Timeline<'a> {
@@ -46,7 +48,7 @@ impl<'a> Timeline<'a> {
         let (mut leaders, mut stale_elections, mut latest_term) = (Vec::new(), Vec::new(), 0);
         for (time, node, fact) in run.facts {
             match fact {
-                // A later leader may report the same entry as committed again; keep the first time.
+                // A later leader may report the same entry as committed again; keep the earliest report.
                 Fact::Reconfigured(index) => {
                     if let Some(configuration) = run.monitor.committed_configuration(*index) {
                         configurations.entry(*index).or_insert((*time, configuration));
@@ -63,16 +65,16 @@ impl<'a> Timeline<'a> {
         Timeline { configurations: configurations.into_values().collect(), leaders, stale_elections }
     }
 
-    /// Whether `change` was in effect at any time between `from` and `to`.
-    fn was_in_effect_between(&self, change: &AdminCommand, from: Time, to: Time) -> bool {
-        match change {
-            // A transfer is complete when its target wins an election. Neither the target nor the old leader can know whether a
-            // later term has begun elsewhere.
+    /// Whether `command` was in effect at any time between `from` and `to`.
+    fn was_in_effect_between(&self, command: &AdminCommand, from: Time, to: Time) -> bool {
+        match command {
+            // A transfer is complete when its target wins an election. Stale elections count too, because neither the target nor
+            // the old leader can know whether a later term has begun elsewhere.
             AdminCommand::TransferLeadership(target) => {
                 values_between(&self.leaders, from, to).any(|leader| leader == target)
-                    || self.stale_elections.iter().any(|(at, winner)| winner == target && (from..=to).contains(at))
+                    || self.stale_elections.iter().any(|(time, winner)| winner == target && (from..=to).contains(time))
             }
-            change => values_between(&self.configurations, from, to).any(|configuration| is_in_effect(change, configuration)),
+            command => values_between(&self.configurations, from, to).any(|configuration| is_in_effect(command, configuration)),
         }
     }
 }
@@ -83,13 +85,13 @@ fn values_between<T>(timeline: &[(Time, T)], from: Time, to: Time) -> impl Itera
     timeline[first..].iter().take_while(move |(since, _)| *since <= to).map(|(_, value)| value)
 }
 
-/// Whether `configuration` reflects the completed `change`.
-fn is_in_effect(change: &AdminCommand, configuration: &Configuration) -> bool {
+/// Whether `configuration` shows that `command` has completed. A joint configuration (with `outgoing` voters) never does.
+fn is_in_effect(command: &AdminCommand, configuration: &Configuration) -> bool {
     let Configuration { voters, outgoing, learners } = configuration;
     let has_voter = |node: NodeId| voters.iter().any(|server| server.node == node);
     let has_learner = |node: NodeId| learners.iter().any(|server| server.node == node);
     outgoing.is_empty()
-        && match change {
+        && match command {
             AdminCommand::AddMembers(nodes) => nodes.iter().all(has_voter),
             AdminCommand::AddLearners(nodes) => nodes.iter().all(|node| has_learner(node) && !has_voter(node)),
             AdminCommand::RemoveMembers(nodes) => nodes.iter().all(|node| !has_learner(node) && !has_voter(node)),
@@ -114,7 +116,7 @@ mod tests {
             stale_elections: vec![(Time(17), NodeId(2))],
         };
         let only = |node| NodeSet::one(NodeId(node));
-        for (change, in_effect) in [
+        for (command, effective_period) in [
             (AdminCommand::AddMembers(only(3)), 10..20),
             (AdminCommand::AddLearners(only(3)), 0..10),
             (AdminCommand::RemoveMembers(only(3)), 20..30),
@@ -123,9 +125,9 @@ mod tests {
             (AdminCommand::TransferLeadership(NodeId(2)), 17..18),
         ] {
             for (from, to) in (0..30).flat_map(|from| (from..30).map(move |to| (from, to))) {
-                let overlaps = from < in_effect.end && in_effect.start <= to;
-                let was_in_effect = timeline.was_in_effect_between(&change, Time(from), Time(to));
-                assert_eq!(was_in_effect, overlaps, "{change:?} from {from} to {to}");
+                let overlaps = from < effective_period.end && effective_period.start <= to;
+                let was_in_effect = timeline.was_in_effect_between(&command, Time(from), Time(to));
+                assert_eq!(was_in_effect, overlaps, "{command:?} from {from} to {to}");
             }
         }
     }

@@ -1,89 +1,89 @@
-//! A map keyed by log index. Indices are mostly consecutive, so a vector stores the values.
+//! A map keyed by log index. Indices are mostly consecutive, so the map is a vector with one optional slot per index.
 
 use super::log::Index;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct ByIndex<T> {
-    /// The log index of `values[0]`.
-    first: Index,
-    // Invariant: the first and last slots are filled, and `first` is 0 if the map is empty. The derived `Eq` and `Hash` rely on
-    // this canonical form.
-    values: Vec<Option<T>>,
+    /// The log index of `slots[0]`.
+    first_index: Index,
+    // Invariant: the first and last slots are filled, and `first_index` is 0 if the map is empty. The derived `Eq` and `Hash`
+    // rely on this canonical form.
+    slots: Vec<Option<T>>,
 }
 
 impl<T> Default for ByIndex<T> {
     fn default() -> ByIndex<T> {
-        ByIndex { first: 0, values: Vec::new() }
+        ByIndex { first_index: 0, slots: Vec::new() }
     }
 }
 
 impl<T> ByIndex<T> {
     pub(super) fn get(&self, index: Index) -> Option<&T> {
-        let offset = index.checked_sub(self.first)?;
-        self.values.get(offset as usize)?.as_ref()
+        let offset = index.checked_sub(self.first_index)?;
+        self.slots.get(offset as usize)?.as_ref()
     }
 
     /// Returns the value at `index`, inserting `value` first if there is none.
     pub(super) fn get_or_insert(&mut self, index: Index, value: T) -> &T {
-        self.slot(index).get_or_insert(value)
+        self.slot_mut(index).get_or_insert(value)
     }
 
     pub(super) fn insert(&mut self, index: Index, value: T) {
-        *self.slot(index) = Some(value);
+        *self.slot_mut(index) = Some(value);
     }
 
     /// Removes and returns the values at `from` and above.
     pub(super) fn split_off(&mut self, from: Index) -> ByIndex<T> {
         let offset = self.clamped_offset(from);
-        if offset == self.values.len() {
+        if offset == self.slots.len() {
             return ByIndex::default();
         }
-        let mut removed = ByIndex { first: self.first + offset as u64, values: self.values.split_off(offset) };
-        self.trim_gaps();
-        removed.trim_gaps();
+        let mut removed = ByIndex { first_index: self.first_index + offset as u64, slots: self.slots.split_off(offset) };
+        self.trim_empty_slots();
+        removed.trim_empty_slots();
         removed
     }
 
     /// Removes the values up to and including `upto`.
     pub(super) fn remove_upto(&mut self, upto: Index) {
         let offset = self.clamped_offset(upto + 1);
-        self.values.drain(..offset);
-        self.first += offset as u64;
-        self.trim_gaps();
+        self.slots.drain(..offset);
+        self.first_index += offset as u64;
+        self.trim_empty_slots();
     }
 
     pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (Index, &T)> {
-        let slots = self.values.iter().enumerate();
-        slots.filter_map(|(offset, value)| value.as_ref().map(|value| (self.first + offset as u64, value)))
+        let numbered_slots = self.slots.iter().enumerate();
+        numbered_slots.filter_map(|(offset, value)| value.as_ref().map(|value| (self.first_index + offset as u64, value)))
     }
 
-    /// The position of an index in `values`, clamped to its bounds.
+    /// The offset of `index` in `slots`, clamped to `0..=slots.len()`.
     fn clamped_offset(&self, index: Index) -> usize {
-        index.saturating_sub(self.first).min(self.values.len() as u64) as usize
+        index.saturating_sub(self.first_index).min(self.slots.len() as u64) as usize
     }
 
     /// Returns the slot for `index`, growing the vector as needed. The caller must fill the slot to keep the invariant.
-    fn slot(&mut self, index: Index) -> &mut Option<T> {
-        if self.values.is_empty() {
-            self.first = index;
+    fn slot_mut(&mut self, index: Index) -> &mut Option<T> {
+        if self.slots.is_empty() {
+            self.first_index = index;
         }
-        if index < self.first {
-            self.values.splice(..0, (index..self.first).map(|_| None));
-            self.first = index;
+        if index < self.first_index {
+            self.slots.splice(..0, (index..self.first_index).map(|_| None));
+            self.first_index = index;
         }
-        let offset = (index - self.first) as usize;
-        while offset >= self.values.len() {
-            self.values.push(None);
+        let offset = (index - self.first_index) as usize;
+        while offset >= self.slots.len() {
+            self.slots.push(None);
         }
-        &mut self.values[offset]
+        &mut self.slots[offset]
     }
 
-    /// Restores the invariant: removes gaps at both ends.
-    fn trim_gaps(&mut self) {
-        while self.values.pop_if(|value| value.is_none()).is_some() {}
-        let gap = self.values.iter().take_while(|value| value.is_none()).count();
-        self.values.drain(..gap);
-        self.first = if self.values.is_empty() { 0 } else { self.first + gap as u64 };
+    /// Restores the invariant: removes the empty slots at both ends.
+    fn trim_empty_slots(&mut self) {
+        while self.slots.pop_if(|value| value.is_none()).is_some() {}
+        let leading_empty_count = self.slots.iter().take_while(|value| value.is_none()).count();
+        self.slots.drain(..leading_empty_count);
+        self.first_index = if self.slots.is_empty() { 0 } else { self.first_index + leading_empty_count as u64 };
     }
 }
 

@@ -1,5 +1,5 @@
 //! Runs test cases from other Raft implementations against this one. Cases are JSON, modelled on etcd's `raft_paper_test.go` and
-//! its interaction tests. An unknown field or statement fails its case. To run a file of your own:
+//! etcd's interaction tests. A case fails if it contains an unknown field or script step. To run a file of your own:
 //!
 //!     QUORATE_RAFT_CASES=cases.json cargo test -p quorate-protocols raft_cases
 
@@ -24,6 +24,7 @@ fn bundled_cases_pass() {
     run_cases("cases/paper.json", BUNDLED_CASES);
 }
 
+/// Runs the cases in the file that `QUORATE_RAFT_CASES` names.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the user selects the case file through the environment")]
 fn raft_cases() {
@@ -37,17 +38,18 @@ fn raft_cases() {
 /// Runs all cases and returns a summary of the passed cases by kind. Panics if a case fails.
 fn run_cases(path: &str, text: &str) -> String {
     let cases: Vec<Value> = serde_json::from_str(text).unwrap_or_else(|error| panic!("{path}: {error}"));
-    let (mut passed, mut failed) = (BTreeMap::<&str, u32>::new(), Vec::new());
+    let (mut pass_counts, mut failures) = (BTreeMap::<&str, u32>::new(), Vec::new());
     for case in &cases {
         let (name, kind) = (case["name"].as_str().unwrap_or("(unnamed)"), case["kind"].as_str().unwrap_or("(no kind)"));
         match run_case_catching_panics(case) {
-            Ok(()) => *passed.entry(kind).or_default() += 1,
-            Err(error) => failed.push(format!("{name} ({kind}): {error}")),
+            Ok(()) => *pass_counts.entry(kind).or_default() += 1,
+            Err(error) => failures.push(format!("{name} ({kind}): {error}")),
         }
     }
-    let kinds: Vec<String> = passed.iter().map(|(kind, count)| format!("{kind} {count}")).collect();
-    let summary = format!("raft cases: {} of {} cases passed: {}", passed.values().sum::<u32>(), cases.len(), kinds.join(", "));
-    assert!(failed.is_empty(), "{summary}\n{path}: {} failed:\n{}", failed.len(), failed.join("\n"));
+    let kinds: Vec<String> = pass_counts.iter().map(|(kind, count)| format!("{kind} {count}")).collect();
+    let summary =
+        format!("raft cases: {} of {} cases passed: {}", pass_counts.values().sum::<u32>(), cases.len(), kinds.join(", "));
+    assert!(failures.is_empty(), "{summary}\n{path}: {} failed:\n{}", failures.len(), failures.join("\n"));
     assert!(!cases.is_empty(), "{path} contains no cases");
     summary
 }
@@ -60,16 +62,17 @@ fn run_case_catching_panics(case: &Value) -> CaseResult<()> {
     })
 }
 
-/// Changes each expected value in turn, which must make its case fail. This shows that every expectation is evaluated.
+/// Changes each expected value in turn, and requires the changed case to fail.
 #[test]
 fn every_expectation_is_evaluated() {
     let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
     let mut changed_count = 0;
     for case in &cases {
-        let steps = case["steps"].as_array().map_or(0, Vec::len);
-        let paths = (0..steps).map(|step| format!("/steps/{step}/expect")).chain(["/expect".to_string()]);
+        let step_count = case["steps"].as_array().map_or(0, Vec::len);
+        let paths = (0..step_count).map(|step| format!("/steps/{step}/expect")).chain(["/expect".to_string()]);
         for path in paths {
             let Some(expectations) = case.pointer(&path).and_then(Value::as_object) else { continue };
+            // "node" only selects the server that the other keys describe.
             for key in expectations.keys().filter(|key| *key != "node") {
                 let mut changed_case = case.clone();
                 let value = changed_case.pointer_mut(&format!("{path}/{key}")).expect("the copy has the same keys");
@@ -83,7 +86,7 @@ fn every_expectation_is_evaluated() {
     assert!(changed_count > cases.len(), "only {changed_count} expectations were changed");
 }
 
-/// A different value of the same type.
+/// Returns a value of the same type that a correct run does not produce in place of `value`.
 fn different_value(value: &Value) -> Value {
     match value {
         Value::Bool(flag) => Value::from(!flag),
@@ -95,6 +98,7 @@ fn different_value(value: &Value) -> Value {
     }
 }
 
+/// Each of these deliberate bugs in Raft must make at least one bundled case fail.
 #[test]
 fn planted_mistakes_fail_a_case() {
     let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
@@ -109,8 +113,8 @@ fn planted_mistakes_fail_a_case() {
 #[test]
 fn unknown_fields_are_errors() {
     let cases: Vec<Value> = serde_json::from_str(BUNDLED_CASES).expect("the file is a JSON array");
-    let unknown_keys = ["/setup/colour", "/expect/colour", "/stimulus/colour"].map(|path| (path, "red"));
-    for (path, value) in unknown_keys.into_iter().chain([("/kind", "dance"), ("/steps/0/do", "dance")]) {
+    let unknown_fields = ["/setup/colour", "/expect/colour", "/stimulus/colour"].map(|path| (path, "red"));
+    for (path, value) in unknown_fields.into_iter().chain([("/kind", "dance"), ("/steps/0/do", "dance")]) {
         let (parent, key) = path.rsplit_once('/').expect("a JSON pointer contains a slash");
         for case in &cases {
             let mut changed_case = case.clone();
@@ -123,13 +127,14 @@ fn unknown_fields_are_errors() {
 
 /// Prints directly to stderr, because the test harness hides the output of `print!` when a test passes.
 fn print_always(text: &str) {
-    // The reader may have closed the pipe.
+    // Ignore write errors, such as a closed pipe.
     let _ = std::io::stderr().lock().write_all(format!("{text}\n").as_bytes());
 }
 
 /// Dispatches a case by its kind, and checks that no field was ignored.
 fn run_case(case: &Value) -> CaseResult<()> {
     let case = Fields::from_value("case", case)?;
+    // Mark the descriptive fields as read, so that `check_all_read` accepts them.
     for key in ["name", "source", "note"] {
         case.text(key)?;
     }

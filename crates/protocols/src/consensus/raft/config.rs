@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 /// A member's identity: a node and the generation of its disk. A node that loses its disk has forgotten its votes and its log, so
-/// it becomes a different server.
+/// the node rejoins as a different server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Server {
     pub node: NodeId,
@@ -51,17 +51,17 @@ impl Configuration {
 
     /// Whether the servers for which `has_agreed` is true include a majority of every set of voters.
     pub fn is_quorum(&self, has_agreed: impl Fn(Server) -> bool) -> bool {
-        let majority = |set: &BTreeSet<Server>| set.iter().filter(|server| has_agreed(**server)).count() > set.len() / 2;
-        majority(&self.voters) && (!self.is_joint() || majority(&self.outgoing))
+        let has_majority = |set: &BTreeSet<Server>| set.iter().filter(|server| has_agreed(**server)).count() > set.len() / 2;
+        has_majority(&self.voters) && (!self.is_joint() || has_majority(&self.outgoing))
     }
 
-    /// Whether every quorum of `self` is sure to intersect every quorum of `other`. It suffices that the majorities of one voter
-    /// set from each configuration always intersect.
+    /// Whether every quorum of `self` is guaranteed to intersect every quorum of `other`. The test is sufficient but not
+    /// necessary: it looks for one voter set in each configuration such that majorities of the two sets always intersect.
     pub fn overlaps(&self, other: &Configuration) -> bool {
-        let majority = |set: &BTreeSet<Server>| set.len() / 2 + 1;
+        let majority_size = |set: &BTreeSet<Server>| set.len() / 2 + 1;
         let always_intersect =
-            |set: &BTreeSet<Server>, next: &BTreeSet<Server>| majority(set) + majority(next) > set.union(next).count();
-        self.voter_sets().any(|set| other.voter_sets().any(|next| always_intersect(set, next)))
+            |a: &BTreeSet<Server>, b: &BTreeSet<Server>| majority_size(a) + majority_size(b) > a.union(b).count();
+        self.voter_sets().any(|set| other.voter_sets().any(|other_set| always_intersect(set, other_set)))
     }
 
     /// The voter sets that each need a majority: two during joint consensus, otherwise one.
@@ -76,15 +76,15 @@ impl Configuration {
     }
 }
 
-/// Returns the highest value that a majority of `set` has reached. This runs on every response, so for up to five servers it
-/// neither allocates nor sorts.
+/// Returns the highest value that a majority of `set` has reached. This function runs on every append response, so it avoids
+/// allocating and sorting for up to five servers.
 fn reached_by_majority(set: &BTreeSet<Server>, value_of: impl Fn(Server) -> u64) -> u64 {
-    let majority = set.len() / 2 + 1;
-    // The highest values so far, in descending order.
+    let majority_size = set.len() / 2 + 1;
+    // The three highest values so far, in descending order. The loop below inserts each value at its place.
     let mut highest = [0; 3];
-    if majority > highest.len() {
+    if majority_size > highest.len() {
         let mut values: Vec<u64> = set.iter().map(|server| value_of(*server)).collect();
-        return *values.select_nth_unstable(set.len() - majority).1;
+        return *values.select_nth_unstable(set.len() - majority_size).1;
     }
     for server in set {
         let mut value = value_of(*server);
@@ -92,7 +92,7 @@ fn reached_by_majority(set: &BTreeSet<Server>, value_of: impl Fn(Server) -> u64)
             (*kept, value) = (value.max(*kept), value.min(*kept));
         }
     }
-    highest[majority - 1]
+    highest[majority_size - 1]
 }
 
 impl fmt::Display for Server {
@@ -112,7 +112,7 @@ pub(super) struct MemberNodes {
 }
 
 impl MemberNodes {
-    pub(super) fn of(configuration: &Configuration) -> MemberNodes {
+    pub(super) fn from_configuration(configuration: &Configuration) -> MemberNodes {
         let nodes = |servers: &BTreeSet<Server>| servers.iter().map(|server| server.node).collect();
         MemberNodes { voters: nodes(&configuration.voters), learners: nodes(&configuration.learners) }
     }
@@ -151,13 +151,13 @@ mod tests {
     fn quorums_of_overlapping_configurations_have_a_server_in_common() {
         let has_quorum =
             |configuration: &Configuration, members: u32| configuration.is_quorum(|server| members >> server.node.0 & 1 == 1);
-        let all: Vec<(u32, u32)> = (1..16).flat_map(|voters| [0, 7, 12].map(|outgoing| (voters, outgoing))).collect();
-        for (first, second) in all.iter().flat_map(|first| all.iter().map(move |second| (*first, *second))) {
+        let bit_set_pairs: Vec<(u32, u32)> = (1..16).flat_map(|voters| [0, 7, 12].map(|outgoing| (voters, outgoing))).collect();
+        for (first, second) in bit_set_pairs.iter().flat_map(|first| bit_set_pairs.iter().map(move |second| (*first, *second))) {
             let (first, second) = (configuration(first), configuration(second));
-            let can_split = (0..16).any(|members| has_quorum(&first, members) && has_quorum(&second, !members));
+            let has_disjoint_quorums = (0..16).any(|members| has_quorum(&first, members) && has_quorum(&second, !members));
             let is_joint = first.is_joint() || second.is_joint();
-            assert!(!(first.overlaps(&second) && can_split), "{first:?} {second:?}");
-            assert!(first.overlaps(&second) || can_split || is_joint, "{first:?} {second:?}");
+            assert!(!(first.overlaps(&second) && has_disjoint_quorums), "{first:?} {second:?}");
+            assert!(first.overlaps(&second) || has_disjoint_quorums || is_joint, "{first:?} {second:?}");
         }
     }
 
@@ -165,12 +165,12 @@ mod tests {
     fn reached_by_quorum_returns_the_highest_value_that_a_quorum_has() {
         for configuration in (1..32).flat_map(|voters| (0..32).map(move |outgoing| configuration((voters, outgoing)))) {
             // Each base-3 digit of `code` is the value of one of the five servers.
-            for code in 0..243u32 {
-                let value_of = |server: Server| u64::from(code / 3u32.pow(server.node.0) % 3);
+            for assignment in 0..243u32 {
+                let value_of = |server: Server| u64::from(assignment / 3u32.pow(server.node.0) % 3);
                 let is_reached = |value: u64| configuration.is_quorum(|server| value_of(server) >= value);
-                let agreed = configuration.reached_by_quorum(value_of);
-                assert!(agreed == 0 || is_reached(agreed), "{configuration:?} {code}");
-                assert!(!is_reached(agreed + 1), "{configuration:?} {code}");
+                let reached = configuration.reached_by_quorum(value_of);
+                assert!(reached == 0 || is_reached(reached), "{configuration:?} {assignment}");
+                assert!(!is_reached(reached + 1), "{configuration:?} {assignment}");
             }
         }
     }

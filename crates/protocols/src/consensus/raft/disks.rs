@@ -1,4 +1,4 @@
-//! Tracks the entries and votes on each Raft server's disk, so that the monitor can check the durability invariants.
+//! Tracks the entries and votes on each Raft server's disk, so that the safety monitor can check that a majority has stored them.
 
 use super::by_index::ByIndex;
 use super::config::Server;
@@ -7,10 +7,10 @@ use super::message::Record;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 
-/// The disks of all servers. A replaced disk stays in the map, because earlier elections and commits relied on its contents.
+/// The disks of all servers. A replaced disk stays in the map, as evidence for the elections and commits that relied on it.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Disks {
-    /// The current [`Server::generation`] of each node, which increases whenever the node's disk is replaced.
+    /// The current [`Server::generation`] of each node: a number that increases whenever the node's disk is replaced.
     generations: BTreeMap<NodeId, u64>,
     disks: BTreeMap<Server, Disk>,
 }
@@ -20,10 +20,9 @@ pub(super) struct Disks {
 struct Disk {
     term: Term,
     voted_for: Option<NodeId>,
-    /// The terms of the entries after the snapshot.
+    /// The term of each entry after the snapshot.
     log: ByIndex<Term>,
-    /// The last entry that the snapshot includes.
-    base: Position,
+    snapshot_last: Position,
 }
 
 impl Disks {
@@ -34,29 +33,29 @@ impl Disks {
             if let Record::NewGeneration(new_generation) = record {
                 *generation = *new_generation;
             }
-            self.disks.entry(Server { node, generation: *generation }).or_default().add_record(record);
+            self.disks.entry(Server { node, generation: *generation }).or_default().apply_record(record);
         }
     }
 
-    /// Whether the server's vote is on disk. A later term on disk counts too, since it has replaced the vote.
+    /// Whether the server's vote is on disk. Also true if the disk holds a later term, whose record has replaced the vote.
     pub(super) fn has_vote(&self, server: Server, term: Term, candidate: NodeId) -> bool {
         let disk = self.disks.get(&server);
         disk.is_some_and(|disk| disk.term > term || (disk.term == term && disk.voted_for == Some(candidate)))
     }
 
-    /// Whether the server has an entry on disk, or a snapshot that includes it.
+    /// Whether the server has the entry on disk, either in its log or in its snapshot.
     pub(super) fn has_entry(&self, server: Server, index: Index, term: Term) -> bool {
-        self.disks.get(&server).is_some_and(|disk| index <= disk.base.index || disk.log.get(index) == Some(&term))
+        self.disks.get(&server).is_some_and(|disk| index <= disk.snapshot_last.index || disk.log.get(index) == Some(&term))
     }
 }
 
 impl Disk {
     /// Applies a record, as a server does when it recovers.
-    fn add_record(&mut self, record: &Record) {
+    fn apply_record(&mut self, record: &Record) {
         match record {
             Record::Term(term, voted_for) => (self.term, self.voted_for) = (*term, *voted_for),
             Record::Entry(index, entry) => {
-                self.log.split_off(*index);
+                self.log.split_off(*index); // an entry overwrites the log from its index on
                 self.log.insert(*index, entry.term);
             }
             Record::Snapshot(snapshot) => {
@@ -66,7 +65,7 @@ impl Disk {
                 } else {
                     self.log = ByIndex::default();
                 }
-                self.base = last;
+                self.snapshot_last = last;
             }
             Record::NewGeneration(_) => *self = Disk::default(),
         }

@@ -23,22 +23,22 @@ impl Raft {
     /// convert to candidate" (figure 2). With pre-vote, the server first asks whether it could win.
     pub(super) fn handle_election_timeout(&mut self, ctx: Ctx<'_, '_>) {
         self.restart_election_timer(ctx);
-        // Forget the leader even on learners and removed servers, so that they stop redirecting clients to it.
+        // Forget the leader even on learners and removed servers, so that they stop redirecting clients there.
         self.leader = None;
         if !self.may_start_election(ctx) || self.is_own_vote_pending() {
             return;
         }
         let (term, last) = (self.term + 1, self.log.last_position());
         let pre_vote_request = Message::RequestVote { term, last, is_pre_vote: true, is_transfer: false };
-        // Also ask the voters named in `Removed` messages, because they may know a newer configuration.
+        // Also ask the voters that `Removed` messages have named. Their responses may reveal a newer configuration.
         ctx.multicast(std::mem::take(&mut self.known_voters), pre_vote_request.clone());
-        // A server that is not a member always uses pre-vote, so that it does not disrupt a working leader.
+        // A server that is not a member always uses pre-vote, to avoid disrupting a working leader.
         if !ctx.options().pre_vote && self.is_member {
             return self.start_election(ctx, ElectionCause::Timeout);
         }
         self.role = Role::PreCandidate(BTreeSet::from([self.me]));
         self.send_to_voters(ctx, pre_vote_request);
-        self.count_votes(ctx);
+        self.advance_if_quorum_voted(ctx);
     }
 
     /// "On conversion to candidate, start election: increment currentTerm, vote for self, reset election timer, send RequestVote
@@ -61,7 +61,7 @@ impl Raft {
             ctx.fact(Fact::Voted { term, candidate: self.me.node });
             let last = self.log.last_position();
             self.send_to_voters(ctx, Message::RequestVote { term, last, is_pre_vote: false, is_transfer });
-            self.count_votes(ctx);
+            self.advance_if_quorum_voted(ctx);
         }
     }
 
@@ -73,10 +73,10 @@ impl Raft {
     /// Handles a pre-vote request: replies whether this server would grant its vote, without changing its term or vote.
     pub(super) fn handle_pre_vote_request(&mut self, ctx: Ctx<'_, '_>, from: NodeId, term: Term, last: Position) {
         self.notify_if_removed(ctx, from);
-        if ctx.options().has_mistake(Mistake::PreVoteIsContact) && self.leader == Some(from) {
+        if ctx.options().has_mistake(Mistake::PreVoteCountsAsHeartbeat) && self.leader == Some(from) {
             self.handle_leader_contact(ctx, from);
         }
-        let is_granted = term > self.term && self.is_up_to_date(ctx, last) && !self.has_recent_leader_contact;
+        let is_granted = term > self.term && self.is_candidate_up_to_date(ctx, last) && !self.has_recent_leader_contact;
         let term = if is_granted { term } else { self.term };
         let leader = self.leader.filter(|_| !is_granted && self.has_recent_leader_contact);
         ctx.send(from, Message::Vote(Vote { term, generation: self.me.generation, is_granted, is_pre_vote: true, leader }));
@@ -94,7 +94,7 @@ impl Raft {
         // "Reply false if term < currentTerm." "If votedFor is null or candidateId, and candidate's log is at least as up-to-date
         // as receiver's log, grant vote."
         let can_vote = self.voted_for.is_none_or(|candidate| candidate == from);
-        if term == self.term && can_vote && matches!(self.role, Role::Follower) && self.is_up_to_date(ctx, last) {
+        if term == self.term && can_vote && matches!(self.role, Role::Follower) && self.is_candidate_up_to_date(ctx, last) {
             if self.voted_for.is_none() {
                 self.set_term_and_vote(ctx, term, Some(from));
             }
@@ -110,7 +110,7 @@ impl Raft {
         Vote { term: self.term, generation: self.me.generation, is_granted: false, is_pre_vote: false, leader: None }
     }
 
-    /// Called once a granted vote is durable. Sends it, unless the term has changed in the meantime.
+    /// Called once a granted vote is durable. Sends the vote, unless the term has changed in the meantime.
     pub(super) fn send_vote(&mut self, ctx: Ctx<'_, '_>, term: Term, candidate: NodeId) {
         if term == self.term {
             ctx.fact(Fact::Voted { term, candidate });
@@ -118,8 +118,8 @@ impl Raft {
         }
     }
 
-    /// Handles a rejected vote. If the response names a leader and this server knows none, waiting clients are redirected there.
-    /// The election continues, because other voters may have lost contact with that leader too.
+    /// Handles a refused vote. If the response names a leader and this server knows none, redirects waiting clients there.
+    /// The election continues, because a majority may have lost contact with that leader, as this server has.
     pub(super) fn handle_vote_refused(&mut self, ctx: Ctx<'_, '_>, vote: &Vote) {
         self.observe_term(ctx, vote.term);
         if let Some(leader) = vote.leader.filter(|leader| self.leader.is_none() && *leader != self.me.node) {
@@ -135,11 +135,11 @@ impl Raft {
             Role::Candidate(votes) if !vote.is_pre_vote && vote.term == self.term => votes.insert(voter),
             _ => return,
         };
-        self.count_votes(ctx);
+        self.advance_if_quorum_voted(ctx);
     }
 
-    /// "If votes received from majority of servers: become leader" (figure 2).
-    fn count_votes(&mut self, ctx: Ctx<'_, '_>) {
+    /// "If votes received from majority of servers: become leader" (figure 2). A majority of pre-votes starts the election.
+    fn advance_if_quorum_voted(&mut self, ctx: Ctx<'_, '_>) {
         let (Role::PreCandidate(votes) | Role::Candidate(votes)) = &self.role else { return };
         if self.configuration.is_quorum(|server| votes.contains(&server)) {
             match self.role {
@@ -149,11 +149,11 @@ impl Raft {
         }
     }
 
-    /// Takes over as leader. Appends a no-op entry if the option `noop` is set or a joint configuration must be completed.
+    /// Takes over as leader. Appends a no-op entry if the option `leader_noop` is set or a joint configuration must be completed.
     fn become_leader(&mut self, ctx: Ctx<'_, '_>) {
         let unapplied_entries = self.log.iter().filter(|(index, _)| *index > self.last_applied);
         let unapplied_operations = unapplied_entries.filter_map(|(_, entry)| entry.operation()).collect();
-        // `durable_index` begins at 0, because entries of the log may not be on disk yet.
+        // `Leader::durable_index` starts at 0, because the log may not be on disk yet. `LogDurable` below raises the index.
         self.role = Role::Leader(Box::new(Leader { term: self.term, unapplied_operations, ..Leader::default() }));
         self.leader = Some(self.me.node);
         self.update_followers(ctx);
@@ -170,16 +170,16 @@ impl Raft {
         self.serve_waiting_requests(ctx);
     }
 
-    /// Whether this candidate's vote for itself is not yet durable. The server must not start another term then: the new vote
-    /// would reach the disk no sooner, and terms that pile up behind a hung disk would depose the leader once the disk recovers.
+    /// Whether this candidate's vote for itself is not yet durable. If so, the server must not start another term: a hung disk
+    /// would let the term grow without bound, and that high term would depose the leader once the disk recovers.
     fn is_own_vote_pending(&self) -> bool {
         matches!(&self.role, Role::Candidate(votes) if !votes.contains(&self.me))
     }
 
     /// "If the logs have last entries with different terms, then the log with the later term is more up-to-date. If the logs end
     /// with the same term, then whichever log is longer is more up-to-date" (§5.4.1).
-    fn is_up_to_date(&self, ctx: Ctx<'_, '_>, last: Position) -> bool {
+    fn is_candidate_up_to_date(&self, ctx: Ctx<'_, '_>, last_entry: Position) -> bool {
         let compares_length_only = ctx.options().has_mistake(Mistake::VoteByLength);
-        if compares_length_only { last.index >= self.log.last_index() } else { last >= self.log.last_position() }
+        if compares_length_only { last_entry.index >= self.log.last_index() } else { last_entry >= self.log.last_position() }
     }
 }

@@ -16,27 +16,27 @@ use std::collections::{BTreeSet, VecDeque};
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Leader {
     pub(super) term: Term,
-    /// The progress of every replication target: other members, joining nodes, and removed members until their removal commits.
+    /// The progress of every follower: other members, joining nodes, and removed members until their removal commits.
     pub(super) followers: Sorted<NodeId, Progress>,
     /// The leader's own log is durable up to this index. The commit index can be higher if a majority of followers writes faster.
     pub(super) durable_index: Index,
     /// Detects that the leader's own disk has stopped completing writes.
-    pub(super) disk: DiskWatch,
+    pub(super) stall_detector: DiskWatch,
     /// Servers heard from since the last quorum check, which runs once per election timeout.
     pub(super) heard_from: BTreeSet<Server>,
-    /// Set by the first quorum check of this term.
+    /// Whether a quorum check has run in this term.
     pub(super) has_checked_quorum: bool,
     pub(super) reads: PendingReads,
     /// Commands that wait for the end of a leadership transfer.
     pub(super) queued_commands: VecDeque<(OpId, Request)>,
     /// Operations that are queued or in the log, and not applied yet.
     pub(super) unapplied_operations: BTreeSet<OpId>,
-    /// Set when no membership work remains, so that `advance_membership` can return early.
+    /// True if no membership change is pending or in progress. Lets `advance_membership` return early.
     pub(super) has_settled_membership: bool,
     /// Membership changes that operators have requested, in order. Only the first is in progress.
     pub(super) pending_changes: VecDeque<PendingChange>,
     pub(super) transfer: Option<Transfer>,
-    /// Set once TimeoutNow has been sent. The target may win its election before the lease expires, so the lease is unsafe.
+    /// True once a transfer has sent TimeoutNow. The target may be elected before the lease expires, so lease reads are unsafe.
     pub(super) is_lease_void: bool,
 }
 
@@ -47,7 +47,7 @@ pub(super) struct PendingChange {
     pub(super) change: AdminCommand,
     /// The last index of the log when the request arrived.
     pub(super) last_index_at_request: Index,
-    /// Number of consecutive quorum checks at which some future voter had not responded.
+    /// Number of consecutive quorum checks at which a voter of the requested configuration had not responded.
     pub(super) unanswered_quorum_checks: u8,
 }
 
@@ -60,29 +60,28 @@ pub(super) struct Progress {
     /// `matchIndex`: the highest index up to which the follower's log is known to match the leader's.
     pub(super) match_index: Index,
     pub(super) send_state: SendState,
-    /// The latest heartbeat round that the follower has acknowledged.
-    pub(super) round: u64,
+    /// The latest heartbeat round (one broadcast of heartbeats) that the follower has acknowledged.
+    pub(super) acked_round: u64,
 }
 
 /// How the leader sends entries to a follower.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) enum SendState {
-    /// The follower's log position is unknown. The leader keeps at most one append in flight until it finds the match.
+    /// The follower's log position is unknown. The leader keeps at most one append in flight until the logs are found to match.
     Probe { is_in_flight: bool },
     /// The logs match, and the leader pipelines appends.
     Replicate {
         /// The last index of each unacknowledged append.
         in_flight: VecDeque<Index>,
-        /// Set at a heartbeat if appends are in flight, and cleared by an acknowledgement. If it is still set at the next
+        /// Set at a heartbeat if appends are in flight, and cleared by an acknowledgement. If the flag is still set at the next
         /// heartbeat, the leader retransmits.
         is_stalled: bool,
     },
     /// The leader sends its snapshot, one chunk at a time.
     Snapshot {
         /// The index of the snapshot's last entry.
-        last: Index,
-        /// Bytes that the follower has received.
-        bytes: u64,
+        last_index: Index,
+        acked_bytes: u64,
         /// Whether a chunk sent since the last heartbeat is still unacknowledged.
         is_in_flight: bool,
     },
@@ -98,12 +97,12 @@ impl Leader {
     /// The progress of each follower, for the report.
     pub(super) fn describe(&self) -> Value {
         let describe_follower = |(follower, progress): (NodeId, &Progress)| {
-            let sending = match progress.send_state {
+            let send_state = match progress.send_state {
                 SendState::Probe { .. } => "probing",
                 SendState::Replicate { .. } => "streaming",
                 SendState::Snapshot { .. } => "snapshot",
             };
-            let description = json!({ "next": progress.next_index, "matched": progress.match_index, "sending": sending });
+            let description = json!({ "next": progress.next_index, "matched": progress.match_index, "sending": send_state });
             (follower.to_string(), description)
         };
         self.followers.iter().map(describe_follower).collect::<Map<_, _>>().into()
@@ -114,17 +113,17 @@ impl Leader {
         self.followers.get(server.node).filter(|progress| progress.generation == Some(server.generation))
     }
 
-    /// `matchIndex` of any server, including the leader itself.
+    /// The `matchIndex` of `server`. For the leader itself (`me`), this is its durable index.
     pub(super) fn match_index_of(&self, me: Server, server: Server) -> Index {
         if server == me { self.durable_index } else { self.progress_of(server).map_or(0, |progress| progress.match_index) }
     }
 }
 
 impl Progress {
-    /// Starts probing a follower whose log is unknown, beginning after the leader's last index `last`.
-    pub(super) fn new(generation: Option<u64>, last: Index) -> Progress {
+    /// Starts probing a follower whose log is unknown. The first probe follows the end of the leader's log.
+    pub(super) fn new(generation: Option<u64>, leader_last_index: Index) -> Progress {
         let send_state = SendState::Probe { is_in_flight: false };
-        Progress { generation, next_index: last + 1, match_index: 0, send_state, round: 0 }
+        Progress { generation, next_index: leader_last_index + 1, match_index: 0, send_state, acked_round: 0 }
     }
 
     /// Whether the leader is still searching for the point where the logs match.
@@ -141,11 +140,11 @@ impl Progress {
         }
     }
 
-    pub(super) fn record_sent(&mut self, count: u64) {
+    pub(super) fn record_sent(&mut self, entry_count: u64) {
         match &mut self.send_state {
             SendState::Probe { is_in_flight } => *is_in_flight = true,
             SendState::Replicate { in_flight, .. } => {
-                self.next_index += count;
+                self.next_index += entry_count;
                 in_flight.push_back(self.next_index - 1);
             }
             SendState::Snapshot { .. } => {}
@@ -162,14 +161,14 @@ impl Progress {
                 in_flight.retain(|last| *last > index);
                 *is_stalled &= in_flight.len() == previous_count;
             }
-            // A successful probe ends probing. Index 0 does not count: followers use it to acknowledge a heartbeat without
-            // reporting on their log.
+            // A successful probe ends probing. Index 0 is no success: a follower sends 0 to acknowledge a heartbeat without
+            // reporting on its log.
             SendState::Probe { .. } if index > 0 => {
                 self.next_index = self.match_index + 1;
                 self.start_pipeline();
             }
             // The follower already has every entry that the snapshot covers.
-            SendState::Snapshot { last, .. } if self.match_index >= *last => self.start_pipeline(),
+            SendState::Snapshot { last_index, .. } if self.match_index >= *last_index => self.start_pipeline(),
             SendState::Probe { .. } | SendState::Snapshot { .. } => {}
         }
     }
@@ -179,10 +178,10 @@ impl Progress {
         self.send_state = SendState::Replicate { in_flight: VecDeque::new(), is_stalled: false };
     }
 
-    /// Records that the follower lacks the entry at `missing`. Returns `false` if the response is outdated.
-    pub(super) fn record_conflict(&mut self, missing: Index) -> bool {
-        let is_expected = missing > self.match_index && missing < self.next_index;
-        let is_current = is_expected && !matches!(self.send_state, SendState::Snapshot { .. });
+    /// Returns to probing, because the follower lacks the entry at `missing_index`. Returns `false` for an outdated response.
+    pub(super) fn record_conflict(&mut self, missing_index: Index) -> bool {
+        let is_unacked_index = missing_index > self.match_index && missing_index < self.next_index;
+        let is_current = is_unacked_index && !matches!(self.send_state, SendState::Snapshot { .. });
         if is_current {
             self.send_state = SendState::Probe { is_in_flight: false };
         }
@@ -190,8 +189,8 @@ impl Progress {
     }
 
     /// Called at each heartbeat. Returns whether to retransmit, and resets the send state if so. A probe is always retransmitted;
-    /// appends and chunks only after a full heartbeat interval without a response.
-    pub(super) fn take_retransmission_due(&mut self) -> bool {
+    /// appends and snapshot chunks are retransmitted only after a full heartbeat interval without a response.
+    pub(super) fn prepare_retransmission(&mut self) -> bool {
         match &mut self.send_state {
             SendState::Probe { is_in_flight } => {
                 *is_in_flight = false;

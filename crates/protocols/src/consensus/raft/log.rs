@@ -8,7 +8,7 @@ use quorate_engine::{OpId, SharedContent, Sink, Wire};
 /// The 1-based index of an entry. 0 means "before the first entry".
 pub type Index = u64;
 
-/// A term number. The first election starts term 1.
+/// The first election starts term 1.
 pub type Term = u64;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -20,7 +20,7 @@ pub struct Entry {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Payload {
-    /// A new leader's first entry, which lets it commit the entries of earlier terms (§8).
+    /// A new leader's first entry, through which the entries of earlier terms commit (§8).
     Noop,
     Command(Command),
     /// A new cluster membership, which applies from this entry on (§6).
@@ -37,7 +37,7 @@ impl Entry {
     }
 }
 
-/// Consecutive entries. Logs, messages and disks share entries in memory, but their simulated sizes count each entry in full.
+/// Consecutive entries. Logs, messages and disks share entries in memory, but simulated byte counts include each entry in full.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Entries(pub Vec<SharedContent<Entry>>);
 
@@ -51,18 +51,19 @@ pub struct Position {
 /// The log of one server, without the entries that its snapshot includes.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Log {
-    /// The last entry that the snapshot includes.
+    /// The last compacted entry. `entries[0]` directly follows it.
     base: Position,
     // Invariant: terms never decrease along the log, and none is below `base.term`.
     entries: Vec<SharedContent<Entry>>,
 }
 
 impl Log {
+    /// Returns an empty log that continues after the snapshot's last entry, `base`.
     pub fn after_snapshot(base: Position) -> Log {
         Log { base, entries: Vec::new() }
     }
 
-    /// The last entry that the snapshot includes.
+    /// The last compacted entry, which is the last entry that the snapshot includes.
     pub fn base(&self) -> Position {
         self.base
     }
@@ -71,7 +72,7 @@ impl Log {
         self.base.index + self.entries.len() as u64
     }
 
-    /// The last entry of the log or, if it is empty, of the snapshot.
+    /// The position of the last entry. For an empty log, this is the snapshot's last entry.
     pub fn last_position(&self) -> Position {
         Position { term: self.entries.last().map_or(self.base.term, |entry| entry.term), index: self.last_index() }
     }
@@ -84,13 +85,13 @@ impl Log {
         }
     }
 
-    /// The entry at an index, unless the snapshot has replaced it.
+    /// The entry at `index`, or `None` if `index` is compacted or past the end of the log.
     pub fn get(&self, index: Index) -> Option<&SharedContent<Entry>> {
         let offset = index.checked_sub(self.base.index + 1)?;
         self.entries.get(offset as usize)
     }
 
-    /// Up to `count_max` entries from `index` on, which must be after the snapshot and at most one past the end of the log.
+    /// Up to `count_max` entries from `index` on. `index` must be after the snapshot and at most one past the end of the log.
     pub fn entries_from(&self, index: Index, count_max: usize) -> Entries {
         let offset = (index - self.base.index - 1) as usize;
         Entries(self.entries[offset..(offset + count_max).min(self.entries.len())].to_vec())
@@ -118,7 +119,7 @@ impl Log {
         self.base = Position { term, index: upto };
     }
 
-    /// The last index at or below `index` whose term is at most `term`.
+    /// The last index at or below `index` whose term is at most `term`. The search stops at the snapshot's last entry.
     pub fn last_with_term_at_most(&self, term: Term, index: Index) -> Index {
         let mut last = index.min(self.last_index());
         while last > self.base.index && self.term(last).is_some_and(|entry_term| entry_term > term) {
@@ -129,7 +130,7 @@ impl Log {
 }
 
 impl Wire for Entries {
-    /// Encodes the entries in full. Encoding a [`SharedContent`] would use its cached digest instead.
+    /// Encodes each entry's content. Encoding the [`SharedContent`] wrappers would write only their cached digests.
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.0.len() as u32);
         for entry in &self.0 {

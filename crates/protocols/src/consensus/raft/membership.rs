@@ -14,7 +14,7 @@ use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId, SharedContent};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A change is refused if a future voter stays silent for this many election timeouts.
+/// A change is refused if one of its voters stays silent for this many quorum checks, which run once per election timeout.
 const UNANSWERED_QUORUM_CHECKS_MAX: u8 = 3;
 
 impl Raft {
@@ -40,8 +40,8 @@ impl Raft {
     pub(super) fn advance_membership(&mut self, ctx: Ctx<'_, '_>) {
         loop {
             let Role::Leader(leader) = &self.role else { return };
-            // At most one configuration may be uncommitted. During a leadership transfer, leave the change to the next leader,
-            // because new entries would put the target behind.
+            // Wait while a configuration is uncommitted, because at most one may be. During a leadership transfer, leave the
+            // change to the next leader, because the transfer's target would have to catch up with the new entries.
             if leader.has_settled_membership || self.configuration_index > self.commit_index || leader.transfer.is_some() {
                 return;
             }
@@ -54,7 +54,7 @@ impl Raft {
             }
             let members = self.target_members();
             let target = self.target_configuration(&members);
-            // Refuse a change that leaves fewer voters than `voters-min`, unless it leaves at least as many as there are now.
+            // Refuse a change that reduces the number of voters to below `voters_min`.
             let has_too_few_voters = members.voters.len() < ctx.options().voters_min.min(self.configuration.voters.len());
             if target.as_ref() == Some(&self.configuration) || has_too_few_voters {
                 if !self.finish_change(ctx, !has_too_few_voters) {
@@ -86,13 +86,13 @@ impl Raft {
         }
     }
 
-    /// Confirms the first pending change to its operator if `is_successful`, and refuses it otherwise. Returns whether a change
+    /// Confirms the first pending change if `is_successful`, and otherwise refuses the change. Returns whether a change
     /// was removed from the queue. If the queue is empty, a leader that no longer votes transfers leadership (thesis §4.2.2).
     fn finish_change(&mut self, ctx: Ctx<'_, '_>, is_successful: bool) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         if let Some(&PendingChange { operation, last_index_at_request, .. }) = leader.pending_changes.front() {
-            // A no-op change has committed nothing, so this leader may already be deposed without knowing. Commit a new entry
-            // before confirming.
+            // If nothing has committed since the request (the change had no effect), this leader may be deposed without knowing.
+            // Commit a new entry before confirming.
             if is_successful && self.commit_index <= last_index_at_request {
                 if self.log.last_index() <= last_index_at_request {
                     self.append_noop(ctx);
@@ -108,7 +108,7 @@ impl Raft {
         }
         leader.has_settled_membership = true;
         if !self.configuration.is_voter(self.me)
-            && let Some(successor) = self.successor()
+            && let Some(successor) = self.choose_successor()
         {
             self.start_transfer(ctx, successor, None);
         }
@@ -124,7 +124,7 @@ impl Raft {
 
     /// The current members with the first pending change, if any, applied.
     fn target_members(&self) -> MemberNodes {
-        let mut members = MemberNodes::of(&self.configuration);
+        let mut members = MemberNodes::from_configuration(&self.configuration);
         if let Role::Leader(leader) = &self.role
             && let Some(pending) = leader.pending_changes.front()
         {
@@ -144,7 +144,7 @@ impl Raft {
         Some(Configuration { voters, outgoing: BTreeSet::new(), learners })
     }
 
-    /// Recomputes the replication targets: members, joining nodes, and removed members until their removal commits. Returns the
+    /// Recomputes the set of followers: members, joining nodes, and removed members until their removal commits. Returns the
     /// nodes that were added.
     pub(super) fn update_followers(&mut self, ctx: Ctx<'_, '_>) -> Vec<NodeId> {
         let MemberNodes { voters, learners } = self.target_members();
@@ -155,21 +155,21 @@ impl Raft {
             *generation = (*generation).max(Some(server.generation));
         }
         generations.remove(&self.me.node);
-        let last = self.log.last_index();
+        let last_index = self.log.last_index();
         let Role::Leader(leader) = &mut self.role else { return Vec::new() };
-        let is_committed = self.configuration_index <= self.commit_index;
+        let is_configuration_committed = self.configuration_index <= self.commit_index;
         let removed: Vec<NodeId> =
-            leader.followers.keys().filter(|node| is_committed && !generations.contains_key(node)).collect();
+            leader.followers.keys().filter(|node| is_configuration_committed && !generations.contains_key(node)).collect();
         let added: Vec<NodeId> = generations.keys().copied().filter(|node| leader.followers.get(*node).is_none()).collect();
         for node in &added {
-            leader.followers.insert(*node, Progress::new(generations[node], last));
+            leader.followers.insert(*node, Progress::new(generations[node], last_index));
         }
         for node in removed {
             // Send a last heartbeat, so that the node learns that its removal is committed.
             self.send_heartbeat(ctx, node, &SharedContent::new(Entries::default()));
             let Role::Leader(leader) = &mut self.role else { return Vec::new() };
-            // A lagging node that was never sent the new configuration would otherwise consider itself a member until its
-            // election timeout.
+            // If the node lags and was never sent the new configuration, send `Removed`. Otherwise the node would consider itself
+            // a member until its election timeout.
             if leader.followers.remove(node).is_some_and(|progress| progress.next_index <= self.configuration_index) {
                 self.notify_if_removed(ctx, node);
             }
@@ -178,7 +178,7 @@ impl Raft {
     }
 
     /// Called at each quorum check with the servers that responded since the previous check. Refuses the first pending change if
-    /// a future voter has been silent for too long.
+    /// a voter of the requested configuration has been silent for too long.
     pub(super) fn refuse_stalled_change(&mut self, ctx: Ctx<'_, '_>, responders: &BTreeSet<Server>) {
         let is_silent = |node: &NodeId| *node != self.me.node && responders.iter().all(|server| server.node != *node);
         let has_silent_voter = self.target_members().voters.iter().any(is_silent);
@@ -225,6 +225,7 @@ impl Raft {
         };
         ctx.fact(Fact::Configured(self.configuration.clone()));
         let is_member = includes_this_server(&self.configuration);
+        // Only members take part in the simulator's convergence check: enter or leave that check.
         match is_member {
             true if !self.is_member => {
                 ctx.report_digest(self.machine.digest());
@@ -237,7 +238,7 @@ impl Raft {
     }
 
     /// Whether this server may campaign. A non-voter may still be needed as leader in two cases: its removal is not yet committed
-    /// (thesis §4.2.2), or it holds uncommitted entries and would deny its vote to candidates that lack them.
+    /// (thesis §4.2.2), or its log has uncommitted entries, so that it would refuse its vote to every candidate that lacks them.
     pub(super) fn may_start_election(&self, ctx: Ctx<'_, '_>) -> bool {
         let previous_configuration = || self.configuration_at(ctx.options(), self.configuration_index - 1).1;
         self.configuration.is_voter(self.me)
@@ -258,10 +259,10 @@ impl Raft {
         }
     }
 
-    /// Sends `Removed` if `node` is not a member. The node may be unaware of its removal, because the leader no longer replicates
-    /// to it.
+    /// Sends `Removed` if `node` is not a member. The node may be unaware of its removal, because leaders do not replicate to
+    /// removed nodes.
     pub(super) fn notify_if_removed(&self, ctx: Ctx<'_, '_>, node: NodeId) {
-        // If this server has itself been removed, its configuration is empty.
+        // Send nothing from the initial configuration, or from the empty one of a server that has itself been removed.
         let knows_members = self.configuration_index > 0 && !self.configuration.voters.is_empty();
         if knows_members && self.configuration.members().all(|server| server.node != node) {
             let voters = self.configuration.voters.iter().map(|server| server.node).collect();
@@ -269,8 +270,7 @@ impl Raft {
         }
     }
 
-    /// Redirects a client from a non-member to a voter. The voter is chosen at random, because some of the known voters may be
-    /// gone.
+    /// Redirects a client from this non-member to a voter. Chooses at random, because some known voters may be gone.
     pub(super) fn redirect_to_voter(&self, ctx: Ctx<'_, '_>, operation: OpId) {
         let voters = self.configuration.voters.iter().map(|server| server.node);
         let known_voters: Vec<NodeId> = match self.known_voters.is_empty() {
@@ -285,7 +285,7 @@ impl Raft {
     }
 
     /// Handles `Removed`: the sender's configuration excludes this server. The message is ignored if this server has a newer
-    /// configuration. If the removal is not known to be committed, the server only remembers `voters`, in order to include them
+    /// configuration. If the removal is not known to be committed, this server only remembers `voters`, to ask them too
     /// in its next pre-vote.
     pub(super) fn handle_removed(&mut self, ctx: Ctx<'_, '_>, config_index: Index, commit: Index, voters: BTreeSet<NodeId>) {
         let has_newer_configuration = self.configuration_index > config_index && self.configuration_index > commit;
@@ -303,8 +303,8 @@ impl Raft {
     }
 }
 
-/// Returns the next configuration towards `target`, changing at most one voter (thesis §4.1). A server that lost its disk is
-/// removed before its replacement is added, because it can no longer vote anyway. Otherwise, additions come before removals.
+/// Returns the next configuration towards `target`, changing at most one voter (thesis §4.1). A server that lost its disk can no
+/// longer vote, so it is removed before its replacement is added. Otherwise, additions come before removals.
 fn next_single_step(current: &Configuration, target: Configuration) -> Configuration {
     let mut next = current.clone();
     let mut additions = target.voters.difference(&current.voters);

@@ -8,6 +8,7 @@ use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::{NodeId, SharedContent, Sink, Wire};
 use std::collections::BTreeSet;
 
+/// A message between servers. `#[kind]` sets the name and the category under which reports count the message.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// A candidate asks for a vote.
@@ -20,7 +21,7 @@ pub enum Message {
         last: Position,
         #[wire(skip)]
         is_pre_vote: bool,
-        /// Set during a leadership transfer. Voters may then grant their vote even though they still hear from the leader.
+        /// Set during a leadership transfer. Voters may then grant their vote even while they still hear from the leader.
         is_transfer: bool,
     },
     /// The response to `RequestVote`.
@@ -55,7 +56,7 @@ pub enum Message {
         configuration_index: Index,
         /// The sender's commit index.
         commit: Index,
-        /// The voters of that configuration, which may know a newer configuration.
+        /// The voters of the sender's configuration. The receiver asks them too, in case they know a newer configuration.
         voters: BTreeSet<NodeId>,
     },
 }
@@ -67,10 +68,9 @@ pub struct Vote {
     pub term: Term,
     /// The voter's generation.
     pub generation: u64,
-    /// `voteGranted`.
     pub is_granted: bool,
     pub is_pre_vote: bool,
-    /// The current leader, if the voter refuses because it still hears from that leader.
+    /// The current leader, if the voter refuses because it still hears from a leader.
     pub leader: Option<NodeId>,
 }
 
@@ -84,16 +84,15 @@ pub struct Append {
     pub entries: SharedContent<Entries>,
     /// `leaderCommit`.
     pub commit: Index,
-    /// The leader's latest heartbeat round. A response proves that the follower still recognised the leader after this round
-    /// began (thesis §6.4).
+    /// The number of the leader's latest heartbeat broadcast. A response proves that the follower still recognised the leader
+    /// after that broadcast began (thesis §6.4).
     pub round: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum AppendReason {
-    /// New entries.
     New,
-    /// A retransmission after a suspected loss, or a probe of an unknown log.
+    /// A retransmission after a suspected loss, or a probe for the index at which a follower's log matches.
     Retry,
     /// An append without entries, which shows that the leader is alive.
     Heartbeat,
@@ -116,7 +115,7 @@ pub enum AppendResult {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Chunk {
     pub term: Term,
-    /// The whole snapshot, shared in memory. Only `length` bytes of it count as sent.
+    /// The whole snapshot, shared in memory. The simulated message size includes only `length` bytes.
     pub snapshot: SharedContent<Snapshot>,
     /// The offset of this chunk, in bytes.
     pub offset: u64,
@@ -163,15 +162,15 @@ pub enum Record {
     Entry(Index, SharedContent<Entry>),
     /// Replaces the log up to the snapshot's last entry, or the whole log if the log does not contain that entry.
     Snapshot(SharedContent<Snapshot>),
-    /// The disk was replaced or is corrupt: the node is now a new server with this generation. Invalidates earlier records.
+    /// Invalidates all earlier records: the disk was replaced or is corrupt, so the node is a new server with this generation.
     NewGeneration(u64),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// Fires when no leader has been heard for a randomized election timeout.
+    /// Fires when the server has not heard from a leader for a randomized election timeout.
     Election,
-    /// Fires when no leader has been heard for the minimum election timeout. The server may then vote for other candidates.
+    /// Fires after the minimum election timeout without leader contact. The server may then vote for other candidates.
     LeaderSilence,
     /// Makes the leader send heartbeats.
     Heartbeat,
@@ -182,7 +181,7 @@ pub enum Timer {
 }
 
 impl Wire for Vote {
-    /// Packs the three flags into one byte.
+    /// Packs `is_granted`, `is_pre_vote` and the presence of `leader` into one byte.
     fn encode(&self, sink: &mut impl Sink) {
         let Vote { term, generation, is_granted, is_pre_vote, leader } = self;
         sink.u64(*term);
@@ -205,7 +204,7 @@ impl Wire for Chunk {
 }
 
 impl Wire for Record {
-    /// Encodes an entry in full. Encoding its [`SharedContent`] would use the cached digest instead.
+    /// Encodes an entry's content. Encoding the [`SharedContent`] wrapper would write only its cached digest.
     fn encode(&self, sink: &mut impl Sink) {
         match self {
             Record::Term(term, voted_for) => (0u8, (term, voted_for)).encode(sink),

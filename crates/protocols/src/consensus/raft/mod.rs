@@ -4,16 +4,16 @@
 //! | paper | implementation (lowercase names are modules) |
 //! |---|---|
 //! | `currentTerm`, `votedFor`, `log[]`, `commitIndex`, `lastApplied` (figure 2) | fields of [`server::Raft`] |
-//! | `nextIndex[]`, `matchIndex[]` (figure 2) | `Progress` of each follower in `leader` |
+//! | `nextIndex[]`, `matchIndex[]` (figure 2) | `leader::Progress`, one per follower |
 //! | AppendEntries (figure 2, §5.3) | [`message::Message::Append`], [`message::Message::AppendResponse`]; `replication` |
 //! | RequestVote (figure 2, §5.2, §5.4.1) | [`message::Message::RequestVote`], [`message::Message::Vote`]; `election` |
 //! | InstallSnapshot (figure 13, §7) | [`message::Message::InstallSnapshot`], [`message::Message::InstallSnapshotResponse`]; `snapshots` |
 //! | `readIndex`, leases (thesis §6.4) | `reads` |
 //! | PreVote (thesis §9.6), CheckQuorum (thesis §6.2), leader stickiness (thesis §4.2.3) | [`options`], `election` |
-//! | the properties of figure 3 | [`monitor`] |
+//! | the safety properties (figure 3) | [`monitor`] |
 //!
-//! Figure 2 requires some state to be on stable storage before a server responds. The server appends that state to its journal
-//! and defers the response until the write is durable (`AfterSync`).
+//! Figure 2 requires some state to be on stable storage before a server responds. The server appends that state to its on-disk
+//! journal, and defers the response until the write is durable (see `server::AfterSync`).
 
 mod admin_check;
 mod by_index;
@@ -56,10 +56,10 @@ pub const PROTOCOL: Protocol = Protocol {
     ..UNVALIDATED_PROTOCOL
 };
 
-const UNVALIDATED_PROTOCOL: Protocol = Protocol::of::<ReplicatedLog>();
+const UNVALIDATED_PROTOCOL: Protocol = Protocol::of::<RaftDeclaration>();
 
 const ELECTIONS: &str = "raft.elections";
-const UNANSWERED_ADMIN_COMMANDS: &str = "raft.unanswered_orders";
+const UNANSWERED_ADMIN_COMMANDS: &str = "raft.unanswered_orders"; // "orders" are admin commands
 const ABSENT_VOTERS: &str = "raft.absent_voters";
 const TERMS: &str = "raft.terms";
 const COMMITTED_ENTRIES: &str = "raft.committed";
@@ -72,11 +72,12 @@ const ELECTION_TIME: &str = "raft.election_time";
 const FIRST_ELECTION_TERMS: &str = "raft.first_election_terms";
 const SPLIT_VOTES: &str = "raft.split_votes";
 
-struct ReplicatedLog;
+/// Carries Raft's declaration: its name, checks, metrics and scenarios.
+struct RaftDeclaration;
 
-impl Declaration for ReplicatedLog {
+impl Declaration for RaftDeclaration {
     type Actor = Raft;
-    /// Only a default: `request` and `history` below use the replicated object that the option `object` selects.
+    /// The default replicated data type. `request` and `history` below use the data type that the option `object` selects.
     type Object = KeyValue;
 
     const NAME: &'static str = "raft";
@@ -84,7 +85,7 @@ impl Declaration for ReplicatedLog {
     const SUMMARY: &'static str = "an elected leader replicates a log of commands to a majority";
     const SOURCE: &'static str = "Ongaro and Ousterhout, USENIX ATC 2014; Ongaro's thesis, 2014";
     const CONVERGES: bool = true;
-    /// Empty, because the applicable history checks depend on the option `object`. [`report`] runs them instead.
+    /// Empty, because the option `object` determines which consistency checks apply. [`report`] runs those checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CHECKS: &'static [CheckInfo] = &[
         monitor::ELECTION_SAFETY,
@@ -96,14 +97,14 @@ impl Declaration for ReplicatedLog {
         monitor::COMMITTED_KEPT,
         monitor::MAJORITY_ON_DISK,
         monitor::MAJORITIES_OVERLAP,
-        admin_check::ADMIN_COMMANDS_DONE,
+        admin_check::ADMIN_COMMANDS_EFFECTIVE,
         // Checks of the client history.
         LINEARIZABLE,
-        SESSIONS,
-        STRICT,
+        SESSIONS, // session guarantees
+        STRICT,   // strict serializability
         EXCLUSION,
         FENCING,
-        WRITTEN,
+        WRITTEN, // every value read was written
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "elections won"),
@@ -190,11 +191,11 @@ impl Declaration for ReplicatedLog {
         "course/booking.toml",
     ];
 
-    /// Raft handles membership changes and leadership transfers itself, and delegates all other requests to the object.
-    fn request(options: &Options, number: u64, operation: &ClientOperation) -> Result<Request, String> {
+    /// Converts a client operation into a request: an admin command for Raft itself, or an operation on the replicated data type.
+    fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match operation {
             ClientOperation::Administer(change) => Ok(Request::Change(change.clone())),
-            operation => options.object.request(number, operation),
+            operation => options.object.request(operation_number, operation),
         }
     }
 

@@ -1,4 +1,4 @@
-//! A monitor that checks Raft's safety properties (Raft paper, figure 3) against the facts that servers report.
+//! A monitor that checks Raft's safety properties (Raft paper, figure 3) against the facts (events) that servers report.
 
 use super::by_index::ByIndex;
 use super::config::Configuration;
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 /// monitor sees `unkept` facts.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
-    /// The server starts with this term and snapshot. [`Fact::Stored`] follows for each entry of the rest of its log.
+    /// The server starts with this term and snapshot. [`Fact::Stored`] follows for each log entry after the snapshot.
     #[fact(unnamed, unkept)]
     Started {
         /// Identifies the server's disk. A changed [`generation`](super::config::Server::generation) means a new server.
@@ -29,7 +29,7 @@ pub enum Fact {
     /// A server started an election in a new term.
     Candidate(Term),
     /// A server became the leader of a term.
-    #[fact(leads = 0)]
+    #[fact(leads = 0)] // field 0 is the term
     Elected(Term),
     /// A leader stepped down: it learned of a later term, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
@@ -37,13 +37,13 @@ pub enum Fact {
     /// A server voted in a term.
     #[fact(unkept)]
     Voted { term: Term, candidate: NodeId },
-    /// The server appended this entry to its log, or recovered it from disk.
+    /// The server appended this entry to its log, or recovered the entry from disk. `digest` hashes the entry.
     #[fact(unnamed, unkept)]
     Stored { index: Index, term: Term, digest: u64, previous_term: Term },
-    /// The server removed the entries from index `from` on, while it was in `term`.
+    /// The server removed the entries from index `from` on, from its log. `term` is the server's current term.
     #[fact(unnamed, unkept)]
     Truncated { from: Index, term: Term },
-    /// The server learned in `commit_term` that an entry is committed, and applied it. `digest` hashes the resulting state.
+    /// The server learned in `commit_term` that an entry is committed, and applied it. `digest` hashes the new state.
     #[fact(unnamed, unkept)]
     Applied { index: Index, term: Term, commit_term: Term, digest: u64 },
     /// A server compacted its log into a snapshot.
@@ -87,7 +87,7 @@ pub const STATE_MACHINE_SAFETY: CheckInfo = CheckInfo::new(
     "all servers apply the same entry at each index with the same result, and every snapshot matches the state at its index",
 );
 
-// The requirements on persistent state (figure 2).
+// The requirements on persistent state (figure 2). The check named "promises" covers a server's term and vote.
 pub const TERM_AND_VOTE: CheckInfo =
     CheckInfo::new("promises", "a server votes at most once per term, and its term never decreases, not even after a restart");
 pub const COMMITTED_KEPT: CheckInfo =
@@ -113,7 +113,7 @@ pub struct Invariants {
     /// For each term and index: the digest of the entry, and the term of the entry before it.
     entries: BTreeMap<Term, ByIndex<(u64, Term)>>,
     /// For each index, the first entry that any server applied there.
-    applied: ByIndex<AppliedEntry>,
+    applied_entries: ByIndex<AppliedEntry>,
     /// Every configuration that has reached some server's disk, keyed by the index and term of its entry.
     configurations: BTreeMap<(Index, Term), Configuration>,
     disks: Disks,
@@ -132,18 +132,17 @@ struct AppliedEntry {
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 struct ServerState {
     generation: u64,
-    /// The latest term in which the server voted.
-    term: Term,
-    /// Its vote in that term.
+    last_voted_term: Term,
+    /// The server's vote in `last_voted_term`.
     voted_for: Option<NodeId>,
     /// The term in which the server is leader, if any.
     leading_term: Option<Term>,
-    /// The terms of the entries in its log.
+    /// The term of each log entry.
     log: ByIndex<Term>,
-    /// The last entry that its snapshot includes.
+    /// The last entry that the server's snapshot includes.
     base: Position,
-    /// The index of the last entry that it has applied or that its snapshot includes.
-    applied: Index,
+    /// The index of the last entry that the server has applied, directly or through a snapshot.
+    last_applied: Index,
     configuration: Configuration,
 }
 
@@ -191,9 +190,9 @@ impl Invariants {
                 self.check_applied(node, index, AppliedEntry { term, commit_term, digest })?;
             }
             Fact::Snapshot { last, digest } => {
-                let applied = self.server(node).applied;
-                ensure(STATE_MACHINE_SAFETY.name, last == applied, || {
-                    format!("{node} has applied entry {applied}, but takes a snapshot up to entry {last}")
+                let last_applied = self.server(node).last_applied;
+                ensure(STATE_MACHINE_SAFETY.name, last == last_applied, || {
+                    format!("{node} has applied entry {last_applied}, but takes a snapshot up to entry {last}")
                 })?;
                 self.check_state_digest(node, last, digest)?;
             }
@@ -211,7 +210,7 @@ impl Invariants {
 
     /// The configuration in the committed entry at `index`, if there is one.
     pub(super) fn committed_configuration(&self, index: Index) -> Option<&Configuration> {
-        self.configurations.get(&(index, self.applied.get(index)?.term))
+        self.configurations.get(&(index, self.applied_entries.get(index)?.term))
     }
 
     /// Checks that a leader's old and new quorums intersect, and that no learner is also a voter.
@@ -229,9 +228,9 @@ impl Invariants {
             *server = ServerState { generation, ..ServerState::default() };
         }
         server.leading_term = None;
-        server.applied = last_included;
+        server.last_applied = last_included;
         server.log.split_off(last_included + 1);
-        let last_voted_term = server.term;
+        let last_voted_term = server.last_voted_term;
         ensure(TERM_AND_VOTE.name, term >= last_voted_term, || {
             format!("{node} restarts in term {term}, although it voted or led in term {last_voted_term}")
         })
@@ -244,11 +243,11 @@ impl Invariants {
             return Err(PropertyViolation { property: ELECTION_SAFETY.name, evidence });
         }
         // Ignore entries committed in this or later terms: delayed votes can elect a leader whose term is already obsolete.
-        let last_committed = self.applied.iter().rev().find(|(_, entry)| entry.commit_term < term);
-        let last = last_committed.map(|(index, entry)| (index, entry.term));
+        let last_committed = self.applied_entries.iter().rev().find(|(_, entry)| entry.commit_term < term);
+        let required_entry = last_committed.map(|(index, entry)| (index, entry.term));
         let server = self.server(node);
         server.leading_term = Some(term);
-        if let Some((index, committed_term)) = last.filter(|(index, _)| *index > server.base.index) {
+        if let Some((index, committed_term)) = required_entry.filter(|(index, _)| *index > server.base.index) {
             let stored_term = server.log.get(index).copied();
             ensure(LEADER_COMPLETENESS.name, stored_term == Some(committed_term), || {
                 let actual_entry = match stored_term {
@@ -269,12 +268,12 @@ impl Invariants {
     /// Checks that a server votes at most once per term, and never goes back to an earlier term.
     fn check_voted(&mut self, node: NodeId, term: Term, candidate: NodeId) -> CheckResult {
         let server = self.server(node);
-        let last_voted_term = server.term;
+        let last_voted_term = server.last_voted_term;
         ensure(TERM_AND_VOTE.name, term >= last_voted_term, || {
             format!("{node} votes in term {term}, although it already voted in term {last_voted_term}")
         })?;
-        if term > server.term {
-            (server.term, server.voted_for) = (term, None);
+        if term > server.last_voted_term {
+            (server.last_voted_term, server.voted_for) = (term, None);
         }
         let first_candidate = server.voted_for.replace(candidate).unwrap_or(candidate);
         ensure(TERM_AND_VOTE.name, candidate == first_candidate, || {
@@ -293,7 +292,7 @@ impl Invariants {
         })
     }
 
-    /// Checks that no leader removes entries, and that a follower in `current_term` removes no entry that was committed by then.
+    /// Checks that no leader removes entries, and that a follower removes no entry committed in `current_term` or earlier.
     fn check_truncated(&mut self, node: NodeId, from: Index, current_term: Term) -> CheckResult {
         let server = self.server(node);
         let removed = server.log.split_off(from);
@@ -304,15 +303,15 @@ impl Invariants {
         self.check_removed_entries(node, &removed, current_term)
     }
 
-    /// Checks that `removed` holds no entry that `node` has applied, or that was committed in `last_term` or earlier.
+    /// Checks that `removed` holds no entry that `node` has applied, or that was committed in `commit_term_max` or earlier.
     ///
-    /// Leader Completeness (figure 3) says nothing about leaders of terms before the commit. A delayed append from such a leader
-    /// may overwrite the entry on a lagging follower, which cannot be part of the majority that committed the entry.
-    fn check_removed_entries(&self, node: NodeId, removed: &ByIndex<Term>, last_term: Term) -> CheckResult {
-        let last_applied = self.servers[node.index()].applied;
+    /// An entry that was committed in a later term may be removed. Leader Completeness (figure 3) does not bind leaders of terms
+    /// before the commit, so their delayed appends may overwrite the entry on a lagging follower outside the committing majority.
+    fn check_removed_entries(&self, node: NodeId, removed: &ByIndex<Term>, commit_term_max: Term) -> CheckResult {
+        let last_applied = self.servers[node.index()].last_applied;
         let is_committed = |index: Index, term: Term| {
-            let committed = self.applied.get(index);
-            committed.is_some_and(|entry| entry.term == term && (entry.commit_term <= last_term || index <= last_applied))
+            let committed = self.applied_entries.get(index);
+            committed.is_some_and(|entry| entry.term == term && (entry.commit_term <= commit_term_max || index <= last_applied))
         };
         removed.iter().try_for_each(|(index, term)| {
             ensure(COMMITTED_KEPT.name, !is_committed(index, *term), || {
@@ -321,15 +320,15 @@ impl Invariants {
         })
     }
 
-    /// Checks that installing a snapshot loses no applied or committed entry, and that its state matches the other servers'.
+    /// Checks that installing a snapshot loses no applied or committed entry, and yields the same state as on other servers.
     fn check_installed(&mut self, node: NodeId, last: Position, digest: u64, keeps_suffix: bool) -> CheckResult {
         let server = self.server(node);
         let later_entries = server.log.split_off(last.index + 1);
         let (log, removed) = if keeps_suffix { (later_entries, ByIndex::default()) } else { (ByIndex::default(), later_entries) };
         (server.log, server.base) = (log, last);
-        let applied = std::mem::replace(&mut server.applied, last.index);
-        ensure(COMMITTED_KEPT.name, last.index >= applied, || {
-            format!("{node} has applied entry {applied}, but rolls back to a snapshot that ends at entry {}", last.index)
+        let last_applied = std::mem::replace(&mut server.last_applied, last.index);
+        ensure(COMMITTED_KEPT.name, last.index >= last_applied, || {
+            format!("{node} has applied entry {last_applied}, but rolls back to a snapshot that ends at entry {}", last.index)
         })?;
         self.check_removed_entries(node, &removed, Term::MAX)?;
         self.check_state_digest(node, last.index, digest)
@@ -337,16 +336,16 @@ impl Invariants {
 
     /// Checks that entries are applied in order, are stored by a majority, and are the same on all servers.
     fn check_applied(&mut self, node: NodeId, index: Index, entry: AppliedEntry) -> CheckResult {
-        let previously_applied = std::mem::replace(&mut self.server(node).applied, index);
+        let previously_applied = std::mem::replace(&mut self.server(node).last_applied, index);
         ensure(STATE_MACHINE_SAFETY.name, index == previously_applied + 1, || {
             format!("{node} applies entry {index} after entry {previously_applied}")
         })?;
-        let is_first = self.applied.get(index).is_none();
-        let (term, first_term) = (entry.term, self.applied.get_or_insert(index, entry).term);
-        // The first server to apply an entry is the leader, which has just found that a majority stores it.
+        let is_first = self.applied_entries.get(index).is_none();
+        let (term, first_term) = (entry.term, self.applied_entries.get_or_insert(index, entry).term);
+        // The first server to apply an entry is the leader, and has just committed the entry, so a majority must have it on disk.
         let configuration = &self.servers[node.index()].configuration;
-        let is_stored = !is_first || configuration.is_quorum(|voter| self.disks.has_entry(voter, index, term));
-        ensure(MAJORITY_ON_DISK.name, is_stored, || {
+        let is_on_majority = !is_first || configuration.is_quorum(|voter| self.disks.has_entry(voter, index, term));
+        ensure(MAJORITY_ON_DISK.name, is_on_majority, || {
             format!("{node} applies entry {index} of term {term}, but no majority has it on disk")
         })?;
         ensure(STATE_MACHINE_SAFETY.name, term == first_term, || {
@@ -359,9 +358,9 @@ impl Invariants {
 
     /// Checks that all servers reach the same state after applying entry `last`.
     fn check_state_digest(&mut self, node: NodeId, last: Index, digest: u64) -> CheckResult {
-        let is_same = self.applied.get(last).is_none_or(|first| first.digest == digest);
+        let is_same = self.applied_entries.get(last).is_none_or(|first| first.digest == digest);
         ensure(STATE_MACHINE_SAFETY.name, is_same, || {
-            format!("after entry {last}, the state of {node} differs from that of the first server to apply it")
+            format!("after entry {last}, the state of {node} differs from that of the first server to apply that entry")
         })
     }
 }
@@ -387,9 +386,9 @@ mod tests {
         Fact::Installed { last: Position { term: TERM, index }, digest: DIGEST, keeps_suffix }
     }
 
-    /// Asserts which property is violated when server 0 of three reports `fact`. Server 0 has four entries: three are durable and
-    /// two are applied. Server 1 has two durable entries, and server 2 has none.
-    fn check(fact: &Fact, expected: Option<CheckInfo>) {
+    /// Asserts which property, if any, is violated when server 0 of three reports `fact`. Server 0 has four entries: three
+    /// are durable, and two are applied. Server 1 has two durable entries, and server 2 has none.
+    fn assert_violation(fact: &Fact, expected: Option<CheckInfo>) {
         let mut monitor = Invariants::default();
         let members = Configuration::new((0..3).map(NodeId), []);
         for node in [0, 1, 2].map(NodeId) {
@@ -410,24 +409,24 @@ mod tests {
         }
         let violation = monitor.check_fact(NodeId(0), fact).err();
         let property = violation.as_ref().map(|violation| violation.property);
-        assert_eq!(property, expected.map(|check| check.name), "{fact:?}: {violation:?}");
+        assert_eq!(property, expected.map(|property| property.name), "{fact:?}: {violation:?}");
     }
 
     #[test]
     fn committed_entries_are_kept_by_a_majority() {
-        check(&applied(3), Some(MAJORITY_ON_DISK));
-        check(&applied(4), Some(STATE_MACHINE_SAFETY));
-        check(&Fact::Elected(TERM), None);
-        check(&Fact::Elected(TERM + 1), Some(MAJORITY_ON_DISK));
+        assert_violation(&applied(3), Some(MAJORITY_ON_DISK));
+        assert_violation(&applied(4), Some(STATE_MACHINE_SAFETY));
+        assert_violation(&Fact::Elected(TERM), None);
+        assert_violation(&Fact::Elected(TERM + 1), Some(MAJORITY_ON_DISK));
         for keeps_suffix in [true, false] {
-            check(&installed(3, keeps_suffix), None);
-            check(&installed(1, keeps_suffix), Some(COMMITTED_KEPT));
+            assert_violation(&installed(3, keeps_suffix), None);
+            assert_violation(&installed(1, keeps_suffix), Some(COMMITTED_KEPT));
         }
-        check(&Fact::Snapshot { last: 2, digest: DIGEST }, None);
-        check(&Fact::Snapshot { last: 3, digest: DIGEST }, Some(STATE_MACHINE_SAFETY));
-        check(&applied(2), Some(STATE_MACHINE_SAFETY));
-        check(&Fact::Truncated { from: 3, term: TERM }, None);
-        check(&Fact::Truncated { from: 2, term: TERM }, Some(COMMITTED_KEPT));
+        assert_violation(&Fact::Snapshot { last: 2, digest: DIGEST }, None);
+        assert_violation(&Fact::Snapshot { last: 3, digest: DIGEST }, Some(STATE_MACHINE_SAFETY));
+        assert_violation(&applied(2), Some(STATE_MACHINE_SAFETY));
+        assert_violation(&Fact::Truncated { from: 3, term: TERM }, None);
+        assert_violation(&Fact::Truncated { from: 2, term: TERM }, Some(COMMITTED_KEPT));
     }
 
     /// Server 0 commits an entry of term 1 in term 3. Server 1 stores the entry too, but has not applied it.

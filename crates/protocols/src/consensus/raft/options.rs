@@ -1,4 +1,5 @@
-//! Raft's options and planted mistakes. Section numbers refer to the Raft paper.
+//! Raft's options and planted mistakes (deliberate bugs that a check must catch). Section numbers refer to the Raft paper, and
+//! "thesis" is Ongaro's. Users see the doc comments on fields and variants as help texts.
 
 use super::config::Configuration;
 use super::monitor::{ELECTION_SAFETY, LEADER_COMPLETENESS, LOG_MATCHING, STATE_MACHINE_SAFETY, TERM_AND_VOTE};
@@ -12,7 +13,6 @@ use quorate_derive::{Choice, Options, Variant};
 use quorate_engine::NodeId;
 use quorate_engine::time::Nanos;
 
-/// The doc comments on the fields are shown to users as help texts.
 #[derive(Clone, Debug, Options)]
 #[options(complete = Options::complete)]
 pub struct Options {
@@ -25,15 +25,15 @@ pub struct Options {
     /// Interval between a leader's heartbeats. Each heartbeat also retransmits entries that may have been lost.
     #[option(name = "heartbeat", default = "50ms")]
     pub heartbeat_interval: Nanos,
-    /// A server asks whether it could win an election before it starts a new term.
+    /// If true, a server asks whether it could win an election before it starts a new term.
     #[option(default = true)]
     pub pre_vote: bool, // thesis §9.6
-    /// A leader that hears from no majority for election-max steps down, and voters ignore candidates while they hear from a
-    /// leader.
+    /// If true, a leader that hears from no majority for election-max steps down, and voters ignore candidates while they hear
+    /// from a leader.
     #[option(default = true)]
     pub check_quorum: bool, // thesis §6.2, §4.2.3
-    /// A new leader appends a no-op entry, which commits the entries of earlier terms. If false, the leader appends a no-op only
-    /// when a request needs one, or after twice election-max without any entry.
+    /// If true, a new leader appends a no-op entry, which commits the entries of earlier terms. If false, the leader appends a
+    /// no-op only when a request needs one, or after twice election-max without any entry.
     #[option(name = "noop", default = true)]
     pub leader_noop: bool, // §8
     /// How a leader answers reads.
@@ -48,25 +48,25 @@ pub struct Options {
     /// Maximum number of unacknowledged append messages that a leader has in flight to one follower.
     #[option(name = "pipeline", default = 8, range = 1..=10_000)]
     pub pipeline_max: usize,
-    /// Combine all commands that arrive during one forced write (fsync) into the next forced write. If false, each command gets
-    /// its own. Entries are sent to followers immediately in both cases.
+    /// If true, all commands that arrive during one forced write (fsync) share the next forced write. If false, each command gets
+    /// its own forced write. Entries are sent to followers immediately in both cases.
     #[option(default = true)]
     pub group_commit: bool,
-    /// Whether servers compact their logs into snapshots.
-    #[option(default = true)]
-    pub snapshots: bool,
+    /// If true, servers compact their logs into snapshots.
+    #[option(name = "snapshots", default = true)]
+    pub takes_snapshots: bool,
     /// Number of applied entries after which a server compacts its log into a snapshot.
     #[option(default = 1_000, range = 1..=1_000_000_000)]
     pub snapshot_every: u64,
     /// Maximum number of snapshot bytes in one message.
     #[option(name = "snapshot-chunk", default = 65_536, range = 16..=1_073_741_824)]
     pub chunk_bytes: u64,
-    /// Number of initial voters, counted from node 0. Spare nodes wait to be added. 0 means all nodes except the learners.
-    #[option(default = 0, range = 0..=u32::MAX)]
-    pub members: u64,
+    /// Number of initial voters, counted from node 0. 0 means all nodes except the learners. Other nodes can be added later.
+    #[option(name = "members", default = 0, range = 0..=u32::MAX)]
+    pub voter_count: u64,
     /// Number of initial learners, which receive the log but do not vote. Their node numbers follow those of the voters.
-    #[option(default = 0, range = 0..=u32::MAX)]
-    pub learners: u64,
+    #[option(name = "learners", default = 0, range = 0..=u32::MAX)]
+    pub learner_count: u64,
     /// How the cluster changes its membership.
     #[option(default = Membership::Joint)]
     pub membership: Membership,
@@ -76,7 +76,7 @@ pub struct Options {
     /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub object: Object,
-    /// The configuration that `members` and `learners` determine.
+    /// The configuration that `voter_count` and `learner_count` determine.
     #[option(computed)]
     pub initial_members: Configuration,
     #[option(mistake)]
@@ -111,51 +111,51 @@ pub enum Mistake {
     /// A server does not persist its vote, so it may vote again in the same term after a restart.
     #[variant(caught_by = ELECTION_SAFETY.name)]
     VoteAmnesia,
-    /// A server acknowledges an entry while it is still only in memory.
+    /// A server acknowledges an entry before writing the entry to disk.
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     AckBeforeSync,
     /// A follower truncates its log after every append, not only at conflicts.
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     TruncateAlways,
-    /// A follower adopts the leader's commit index beyond the entries that it knows to match.
+    /// A follower adopts the leader's commit index beyond the entries that are known to match the leader's log.
     #[variant(caught_by = STATE_MACHINE_SAFETY.name)]
     CommitPastMatch,
     /// A server compares logs only by length when it votes, and ignores the terms of their entries.
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     VoteByLength,
-    /// A leader treats any append response as an acknowledgement of everything that it has sent so far.
+    /// A leader treats any append response as an acknowledgement of all entries sent so far.
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
     MatchFromNext,
     /// A leader answers reads from its own state without checking that it still leads.
     #[variant(caught_by = LINEARIZABLE.name)]
     LocalRead,
     /// A lease lasts a full election timeout on the leader's clock, with no margin for clock drift.
-    #[variant(caught_by = LINEARIZABLE.name)]
-    LeaseWithoutBound,
+    #[variant("lease-without-bound", caught_by = LINEARIZABLE.name)]
+    LeaseIgnoresDrift,
     /// A new leader serves reads before it has committed an entry of its own term.
     #[variant(caught_by = LINEARIZABLE.name)]
     ReadBeforeOwnTerm,
     /// A deposed leader appends the commands in its queue under the new term.
-    #[variant(caught_by = LOG_MATCHING.name)]
-    RelabelQueue,
+    #[variant("relabel-queue", caught_by = LOG_MATCHING.name)]
+    AppendAfterStepDown,
     /// A new leader changes the membership before it has committed an entry of its own term.
     #[variant(caught_by = STATE_MACHINE_SAFETY.name)]
     ChangeBeforeOwnTerm,
-    /// A server applies a new configuration only when it is committed, not when it is appended.
+    /// A server applies a new configuration only when its entry is committed, not when the entry is appended.
     #[variant(caught_by = STATE_MACHINE_SAFETY.name)]
     ConfigOnCommit,
     /// A server that lost its disk rejoins under its old identity.
-    #[variant(caught_by = TERM_AND_VOTE.name)]
-    WipedReturns,
-    /// A lease starts when the leader sees the responses of a majority, instead of when it sent the heartbeats.
-    #[variant(caught_by = LINEARIZABLE.name)]
-    LeaseFromAnswer,
+    #[variant("wiped-returns", caught_by = TERM_AND_VOTE.name)]
+    RejoinAfterDiskLoss,
+    /// A lease starts when the leader sees the responses of a majority, instead of when the heartbeats were sent.
+    #[variant("lease-from-answer", caught_by = LINEARIZABLE.name)]
+    LeaseStartsAtResponse,
     /// A leader sends entries to followers only after writing them to its own disk, and stays leader if that disk hangs.
     #[variant(caught_by = LONGEST_GAP)]
     StoreBeforeSend,
     /// A server treats a pre-vote request from its former leader as a heartbeat, and therefore rejects the request.
-    #[variant(caught_by = LONGEST_GAP)]
-    PreVoteIsContact,
+    #[variant("pre-vote-is-contact", caught_by = LONGEST_GAP)]
+    PreVoteCountsAsHeartbeat,
     /// A leadership transfer never times out, and the leader appends no commands until it ends.
     #[variant(caught_by = LONGEST_GAP)]
     EndlessTransfer,
@@ -166,27 +166,27 @@ impl Options {
         self.mistake == Some(mistake)
     }
 
-    /// The duration of a lease in ns on the leader's clock, counted from the start of a round that a majority has acknowledged.
+    /// The duration of a lease on the leader's clock, counted from when the acknowledged heartbeats were sent.
     pub fn lease_duration(&self) -> Nanos {
-        let drift_ppm = if self.has_mistake(Mistake::LeaseWithoutBound) { 0 } else { self.drift_ppm };
+        let drift_ppm = if self.has_mistake(Mistake::LeaseIgnoresDrift) { 0 } else { self.drift_ppm };
         lease_duration_ns(self.election_min, drift_ppm)
     }
 
     /// Computes the initial configuration, and rejects options that contradict each other.
     fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let option_error = |field, message| Err(OptionError { field, message });
-        let (nodes, learners) = (u64::from(job.setup.nodes), self.learners);
-        let members = if self.members == 0 { nodes.saturating_sub(learners) } else { self.members };
-        if members > nodes {
-            let message = format!("{members} voters exceed the node count of {nodes}; reduce members, or increase nodes");
+        let (nodes, learners) = (u64::from(job.setup.nodes), self.learner_count);
+        let voters = if self.voter_count == 0 { nodes.saturating_sub(learners) } else { self.voter_count };
+        if voters > nodes {
+            let message = format!("{voters} voters exceed the node count of {nodes}; reduce members, or increase nodes");
             return option_error("members", message);
         }
-        if members == 0 || learners > nodes - members {
-            let message = format!("{members} voters and {learners} learners need more than {nodes} nodes; reduce learners");
+        if voters == 0 || learners > nodes - voters {
+            let message = format!("{voters} voters and {learners} learners need more than {nodes} nodes; reduce learners");
             return option_error("learners", message);
         }
         let node_range = |low: u64, high: u64| (low..high).map(|node| NodeId(node as u32));
-        self.initial_members = Configuration::new(node_range(0, members), node_range(members, members + learners));
+        self.initial_members = Configuration::new(node_range(0, voters), node_range(voters, voters + learners));
         job.options.range(&ELECTION_MIN, &ELECTION_MAX)?;
         if self.heartbeat_interval >= self.election_min {
             let message = "must be shorter than election-min, or followers start elections while the leader is healthy";
@@ -200,12 +200,13 @@ impl Options {
     }
 }
 
-// Protocols with an embedded Raft cluster have these options, too.
+// Exported for protocols that embed a Raft cluster. The indices follow the order of the fields of `Options`.
 pub(crate) const FIELDS: &[Field] = Options::FIELDS;
 pub(crate) const ELECTION_MIN: Field = FIELDS[0];
 pub(crate) const ELECTION_MAX: Field = FIELDS[1];
 pub(crate) const HEARTBEAT: Field = FIELDS[2];
 
+/// Parses and validates the options that `job` sets.
 pub(crate) fn options(job: &Job<'_>) -> Result<Options, OptionError> {
     Options::from_job(job)
 }

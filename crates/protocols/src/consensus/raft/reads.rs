@@ -1,5 +1,5 @@
 //! Linearizable reads (Raft paper, §8; Ongaro's thesis, §6.4), and the leader's periodic quorum check. A read goes through the
-//! log, waits for a round of heartbeats that confirms the leader, or relies on a lease.
+//! log, relies on a lease, or waits until a quorum has acknowledged a *round*: one numbered broadcast of heartbeats.
 
 use super::log::Entries;
 use super::message::Timer;
@@ -9,7 +9,7 @@ use crate::replication::machine::Request;
 use quorate_engine::{OpId, SharedContent};
 
 impl Raft {
-    /// Handles a client's request as the leader.
+    /// Handles a client's request as the leader. A retry of an applied operation gets the cached response.
     pub(super) fn handle_client_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         if let Some(answer) = self.machine.answer(operation) {
             return ctx.reply(operation, answer.clone());
@@ -59,8 +59,8 @@ impl Raft {
         }
     }
 
-    /// Answers reads in arrival order. Stops at the first read that neither a round nor a lease confirms, or whose read index has
-    /// not been applied.
+    /// Answers reads in arrival order. A read is ready once its read index is applied and a round or the lease has confirmed the
+    /// leadership. Stops at the first read that is not ready.
     fn answer_ready_reads(&mut self, ctx: Ctx<'_, '_>, has_lease: bool) {
         let Role::Leader(leader) = &self.role else { return };
         if !has_lease && !leader.reads.awaits_responses() {
@@ -73,7 +73,7 @@ impl Raft {
         }
     }
 
-    /// Begins a new heartbeat round. A response to it proves that the follower still recognised this leader after this moment.
+    /// Begins a new heartbeat round. An acknowledgement of this round proves that the follower had not yet left this leader.
     pub(super) fn begin_round(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let now = (ctx.options().read_mode == ReadMode::Lease).then(|| ctx.elapsed_clock());
@@ -83,21 +83,22 @@ impl Raft {
     /// The latest round that a quorum has acknowledged.
     fn confirmed_round(&self) -> u64 {
         let Role::Leader(leader) = &self.role else { return 0 };
-        let round = |server| {
-            if server == self.me { leader.reads.round() } else { leader.progress_of(server).map_or(0, |progress| progress.round) }
+        let acked_round = |server| match server == self.me {
+            true => leader.reads.latest_round(),
+            false => leader.progress_of(server).map_or(0, |progress| progress.acked_round),
         };
-        self.configuration.reached_by_quorum(round)
+        self.configuration.reached_by_quorum(acked_round)
     }
 
     /// Whether the leader holds a lease. By acknowledging a round, a server promises not to vote for another candidate for the
     /// minimum election timeout. The lease counts from the start of the latest round that a quorum has acknowledged.
     fn has_lease(&mut self, ctx: Ctx<'_, '_>) -> bool {
-        let (confirmed_round, now, lease) = (self.confirmed_round(), ctx.elapsed_clock(), ctx.options().lease_duration());
+        let (confirmed_round, now, duration) = (self.confirmed_round(), ctx.elapsed_clock(), ctx.options().lease_duration());
         let Role::Leader(leader) = &mut self.role else { return false };
-        !leader.is_lease_void && leader.reads.has_lease(confirmed_round, now, lease)
+        !leader.is_lease_void && leader.reads.has_lease(confirmed_round, now, duration)
     }
 
-    /// Implements [`Mistake::LeaseFromAnswer`]: the lease starts at the response, not when the round began.
+    /// Implements the deliberate bug [`Mistake::LeaseStartsAtResponse`]: the lease starts now, not when the round began.
     pub(super) fn restart_lease(&mut self, ctx: Ctx<'_, '_>) {
         let confirmed_round = self.confirmed_round();
         if let Role::Leader(leader) = &mut self.role
@@ -107,10 +108,10 @@ impl Raft {
         }
     }
 
-    /// The periodic quorum check. The leader steps down if no majority has responded for an election timeout (thesis §6.2). It
-    /// also steps down if its disk hangs while the followers commit without it, which shows that they can elect a leader on their
-    /// own.
-    pub(super) fn check_leadership(&mut self, ctx: Ctx<'_, '_>) {
+    /// The periodic quorum check. The leader steps down if no majority has responded for an election timeout (thesis §6.2). The
+    /// leader also steps down if its disk hangs while the followers commit entries on their own, because those followers can also
+    /// elect a new leader.
+    pub(super) fn handle_quorum_check(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Leader(leader) = &mut self.role else { return };
         ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
         let responders = std::mem::take(&mut leader.heard_from);
@@ -118,13 +119,14 @@ impl Raft {
         {
             return self.become_follower(ctx, None);
         }
-        leader.disk.check(&self.journal);
-        if leader.disk.is_hung(1) && self.commit_index > leader.durable_index {
+        leader.stall_detector.check(&self.journal);
+        let checks_per_timeout = 1;
+        if leader.stall_detector.is_hung(checks_per_timeout) && self.commit_index > leader.durable_index {
             return self.step_down_on_hung_disk(ctx);
         }
-        // Entries of earlier terms commit only through an entry of this term (§8). With the option `noop` off, an idle cluster
-        // would otherwise never apply an acknowledged write, or answer the clients of a deposed leader. Wait for the second
-        // check, because a leader that was cut off right after its election passes the first one, but cannot commit the entry.
+        // Append a no-op if this term has no entry yet, because entries of earlier terms commit only through one (§8). Otherwise
+        // an idle cluster without `leader_noop` would never apply those entries or answer their clients. Skip the first check: a
+        // leader that was cut off right after its election still passes that check, but could not commit the no-op.
         let has_checked_before = std::mem::replace(&mut leader.has_checked_quorum, true);
         if has_checked_before && leader.transfer.is_none() {
             self.ensure_entry_of_own_term(ctx);

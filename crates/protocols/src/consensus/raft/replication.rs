@@ -12,7 +12,7 @@ use super::server::{AfterSync, Ctx, Raft, Role};
 use crate::replication::machine::{Command, Request};
 use quorate_engine::{NodeId, OpId, SharedContent};
 
-/// The most recently sent batch and its first index, cached because the next follower probably needs the same entries.
+/// The most recently sent batch, as (first index, entries). Cached because the next follower probably needs the same entries.
 type CachedBatch = Option<(Index, SharedContent<Entries>)>;
 
 impl Raft {
@@ -42,7 +42,7 @@ impl Raft {
         self.merge_entries(ctx, previous.index, &entries.0);
         // 5. "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)."
         let match_index = previous.index + entries.0.len() as u64;
-        self.advance_commit(ctx, commit_for_follower(ctx.options(), commit, match_index));
+        self.commit_and_apply(ctx, commit_for_follower(ctx.options(), commit, match_index));
         if entries.0.is_empty() && !self.journal.is_durable() {
             // Acknowledge the heartbeat without waiting for the disk. `Matches(0)` claims nothing about the log, which is not
             // durable yet.
@@ -52,16 +52,16 @@ impl Raft {
         }
     }
 
-    /// Figure 2, step 3, "if an existing entry conflicts with a new one (same index but different terms), delete the existing
-    /// entry and all that follow it", and step 4, "append any new entries not already in the log".
-    fn merge_entries(&mut self, ctx: Ctx<'_, '_>, previous: Index, entries: &[SharedContent<Entry>]) {
-        let base = self.log.base().index;
-        if ctx.options().has_mistake(Mistake::TruncateAlways) && previous >= base && previous < self.log.last_index() {
-            self.truncate_log(ctx, previous + 1);
+    /// AppendEntries, steps 3 and 4 (figure 2): "If an existing entry conflicts with a new one (same index but different terms),
+    /// delete the existing entry and all that follow it. Append any new entries not already in the log."
+    fn merge_entries(&mut self, ctx: Ctx<'_, '_>, previous_index: Index, entries: &[SharedContent<Entry>]) {
+        let compacted = self.log.base().index;
+        if ctx.options().has_mistake(Mistake::TruncateAlways) && (compacted..self.log.last_index()).contains(&previous_index) {
+            self.truncate_log(ctx, previous_index + 1);
         }
-        for (entry, index) in entries.iter().zip(previous + 1..) {
+        for (entry, index) in entries.iter().zip(previous_index + 1..) {
             match self.log.term(index) {
-                _ if index <= base => continue,
+                _ if index <= compacted => continue,
                 Some(term) if term == entry.term => continue,
                 Some(_) => self.truncate_log(ctx, index),
                 None => {}
@@ -96,8 +96,8 @@ impl Raft {
         self.answer_reads(ctx);
     }
 
-    /// Records a follower's response. Returns `false` if the caller should ignore it: this server no longer leads, the sender is
-    /// unknown, or the response is from an older term or disk generation.
+    /// Records a follower's response to heartbeat round `round`. Returns `false` if the caller should ignore the response: this
+    /// server no longer leads, the sender is unknown, or the response is from an older term or from a replaced disk.
     pub(super) fn record_response(&mut self, ctx: Ctx<'_, '_>, from: Server, term: Term, round: u64) -> bool {
         self.observe_term(ctx, term);
         let Role::Leader(leader) = &mut self.role else { return false };
@@ -111,8 +111,8 @@ impl Raft {
             leader.has_settled_membership = false;
         }
         leader.heard_from.insert(from);
-        follower.round = follower.round.max(round);
-        if ctx.options().has_mistake(Mistake::LeaseFromAnswer) {
+        follower.acked_round = follower.acked_round.max(round);
+        if ctx.options().has_mistake(Mistake::LeaseStartsAtResponse) {
             self.restart_lease(ctx);
         }
         true
@@ -143,7 +143,7 @@ impl Raft {
         let is_own_term =
             self.log.term(majority_index) == Some(self.term) || ctx.options().has_mistake(Mistake::CommitEarlierTerm);
         if majority_index > self.commit_index && is_own_term {
-            self.advance_commit(ctx, majority_index);
+            self.commit_and_apply(ctx, majority_index);
             self.advance_membership(ctx);
             self.answer_reads(ctx);
         }
@@ -156,32 +156,33 @@ impl Raft {
         let no_entries = SharedContent::new(Entries::default());
         for follower in self.follower_nodes() {
             let Role::Leader(leader) = &mut self.role else { return };
-            let must_resend = leader.followers.get_mut(follower).is_some_and(Progress::take_retransmission_due);
+            let must_resend = leader.followers.get_mut(follower).is_some_and(Progress::prepare_retransmission);
             if !(must_resend && self.send_entries(ctx, follower, AppendReason::Retry)) {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
         }
     }
 
-    /// Sends a heartbeat: an append without entries, after the last entry that is known to match.
+    /// Sends a heartbeat: an empty append whose `prevLogIndex` is the follower's match index.
     pub(super) fn send_heartbeat(&self, ctx: Ctx<'_, '_>, to: NodeId, no_entries: &SharedContent<Entries>) {
         let Role::Leader(leader) = &self.role else { return };
         let Some(follower) = leader.followers.get(to) else { return };
         let index = follower.match_index;
         let previous = self.log.term(index).map_or_else(Position::default, |term| Position { term, index });
         let commit = commit_for_follower(ctx.options(), self.commit_index, index);
-        let append = Append { term: self.term, previous, entries: no_entries.clone(), commit, round: leader.reads.round() };
+        let append =
+            Append { term: self.term, previous, entries: no_entries.clone(), commit, round: leader.reads.latest_round() };
         ctx.send(to, Message::Append(AppendReason::Heartbeat, append));
     }
 
     /// "If last log index >= nextIndex for a follower: send AppendEntries RPC with log entries starting at nextIndex" (figure 2).
     /// Returns whether anything was sent.
     pub(super) fn send_entries(&mut self, ctx: Ctx<'_, '_>, to: NodeId, reason: AppendReason) -> bool {
-        self.send_shared_entries(ctx, to, reason, &mut None)
+        self.send_entries_cached(ctx, to, reason, &mut None)
     }
 
-    /// Implements [`Raft::send_entries`]. `batch` lets followers that need the same entries share one allocation.
-    fn send_shared_entries(&mut self, ctx: Ctx<'_, '_>, to: NodeId, reason: AppendReason, batch: &mut CachedBatch) -> bool {
+    /// Implements [`Raft::send_entries`]. `cache` lets followers that need the same entries share one allocation.
+    fn send_entries_cached(&mut self, ctx: Ctx<'_, '_>, to: NodeId, reason: AppendReason, cache: &mut CachedBatch) -> bool {
         let options = ctx.options();
         let mut has_sent = false;
         loop {
@@ -199,23 +200,25 @@ impl Raft {
             }
             let index = follower.next_index - 1;
             let previous = Position { term: self.log.term(index).unwrap_or(0), index };
-            let entries = match batch {
+            let entries = match cache {
                 Some((first, entries)) if *first == follower.next_index => entries.clone(),
                 _ => {
                     let count = (last_index + 1).saturating_sub(follower.next_index).min(options.batch_max as u64);
                     let entries = SharedContent::new(self.log.entries_from(follower.next_index, count as usize));
-                    *batch = Some((follower.next_index, entries.clone()));
+                    *cache = Some((follower.next_index, entries.clone()));
                     entries
                 }
             };
             let reason = if follower.is_probing() { AppendReason::Retry } else { reason };
             follower.record_sent(entries.0.len() as u64);
-            let append = Append { term: self.term, previous, entries, commit: self.commit_index, round: leader.reads.round() };
+            let append =
+                Append { term: self.term, previous, entries, commit: self.commit_index, round: leader.reads.latest_round() };
             ctx.send(to, Message::Append(reason, append));
             has_sent = true;
         }
     }
 
+    /// Queues a client's command, and appends the queue to the log unless a leadership transfer is in progress.
     pub(super) fn handle_command(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
         let Role::Leader(leader) = &mut self.role else { return };
         self.unanswered_operations.insert(operation, self.term);
@@ -238,14 +241,13 @@ impl Raft {
         while let Role::Leader(leader) = &mut self.role
             && let Some((operation, request)) = leader.queued_commands.pop_front()
         {
-            ctx.add_cause(operation);
+            ctx.add_cause(operation); // attributes the following messages to this operation
             self.append_entry(ctx, Payload::Command(Command { operation, request }));
         }
         self.replicate_to_all(ctx);
     }
 
-    /// Appends a no-op unless the log has an entry of the current term. Entries of earlier terms commit only through such an
-    /// entry.
+    /// Appends a no-op unless the log has an entry of the current term, without which entries of earlier terms cannot commit.
     pub(super) fn ensure_entry_of_own_term(&mut self, ctx: Ctx<'_, '_>) {
         if self.log.last_position().term != self.term {
             self.append_noop(ctx);
@@ -261,17 +263,17 @@ impl Raft {
         self.replicate_to_all(ctx);
     }
 
-    /// Sends new entries to all followers while writing them to the leader's disk. An entry commits once a majority has stored
-    /// it, even if that majority excludes the leader (thesis §10.2.1).
+    /// Sends new entries to all followers while writing the entries to the leader's disk. An entry commits once a majority has
+    /// stored it, even if that majority excludes the leader (thesis §10.2.1).
     pub(super) fn replicate_to_all(&mut self, ctx: Ctx<'_, '_>) {
         self.send_to_followers(ctx);
         self.when_durable(ctx, AfterSync::LogDurable(self.term, self.log.last_index()));
     }
 
     fn send_to_followers(&mut self, ctx: Ctx<'_, '_>) {
-        let mut batch = None;
+        let mut cache = None;
         for follower in self.follower_nodes() {
-            self.send_shared_entries(ctx, follower, AppendReason::New, &mut batch);
+            self.send_entries_cached(ctx, follower, AppendReason::New, &mut cache);
         }
     }
 
@@ -285,7 +287,7 @@ impl Raft {
         self.append_shared_entry(ctx, SharedContent::new(Entry { term: self.term, payload }));
     }
 
-    /// Appends an entry to the log and the journal without copying it. A configuration entry takes effect immediately.
+    /// Appends an entry to the in-memory log and the on-disk journal. A configuration entry takes effect immediately.
     pub(super) fn append_shared_entry(&mut self, ctx: Ctx<'_, '_>, entry: SharedContent<Entry>) {
         let previous = self.log.last_position();
         let index = self.log.push(entry.clone());
@@ -297,7 +299,7 @@ impl Raft {
         }
     }
 
-    /// Removes the entries at `from` and above, and falls back to the previous configuration if the current one was among them.
+    /// Removes the entries at `from` and above. If they held the current configuration, reverts to the previous one.
     pub(super) fn truncate_log(&mut self, ctx: Ctx<'_, '_>, from: Index) {
         self.log.truncate_from(from);
         ctx.fact(Fact::Truncated { from, term: self.term });
@@ -307,7 +309,7 @@ impl Raft {
     }
 
     /// "If commitIndex > lastApplied: increment lastApplied, apply log[lastApplied] to state machine" (figure 2).
-    pub(super) fn advance_commit(&mut self, ctx: Ctx<'_, '_>, commit: Index) {
+    pub(super) fn commit_and_apply(&mut self, ctx: Ctx<'_, '_>, commit: Index) {
         self.commit_index = self.commit_index.max(commit);
         let previously_applied = self.last_applied;
         while self.last_applied < self.commit_index {
@@ -325,7 +327,7 @@ impl Raft {
             if self.is_member {
                 ctx.report_digest(self.machine.digest());
             }
-            // Compare the terms before a snapshot can compact the log.
+            // Applying an entry of a new term can make waiting commands obsolete. Check before the snapshot compacts the log.
             if self.log.term(self.last_applied) != self.log.term(previously_applied) {
                 self.redirect_lost_commands(ctx);
             }
@@ -336,7 +338,7 @@ impl Raft {
     /// Applies a command unless it duplicates an earlier entry (thesis §6.3), and answers its client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
         if self.machine.answer(command.operation).is_none() {
-            // The log applies each operation once, whichever leader appended it, so all updates can be attributed to node 0.
+            // The log applies each operation once, whichever leader appended it, so every update can have the origin node 0.
             self.machine.apply(ctx, command, NodeId(0));
         }
         if let Role::Leader(leader) = &mut self.role {
@@ -345,7 +347,7 @@ impl Raft {
         self.answer_if_applied(ctx, command.operation);
     }
 
-    /// Answers the client that waits for a command, if the command was applied.
+    /// Answers the client that waits for a command, if the state machine has a cached response.
     pub(super) fn answer_if_applied(&mut self, ctx: Ctx<'_, '_>, operation: OpId) {
         if let Some(answer) = self.machine.answer(operation)
             && self.unanswered_operations.remove(&operation).is_some()
@@ -354,8 +356,8 @@ impl Raft {
         }
     }
 
-    /// Redirects the clients whose commands this server accepted as leader, but which can no longer commit. Terms never decrease
-    /// along a log, so once an entry is applied, no entry of an earlier term can follow it.
+    /// Redirects the clients of commands that this server appended as leader and that can no longer commit. Terms never decrease
+    /// along a log, so an unapplied command is lost once an entry of a later term has been applied.
     pub(super) fn redirect_lost_commands(&mut self, ctx: Ctx<'_, '_>) {
         let (Some(leader), Some(applied_term)) = (self.leader, self.log.term(self.last_applied)) else { return };
         self.unanswered_operations.retain(|operation, accepted_term| {

@@ -29,7 +29,8 @@ struct Election {
 pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let object = run.options.object;
     let history = judge::history(object, run, report);
-    let lock_holds = judge::lock_holds(run, report, Time::NEVER);
+    let lock_holds = judge::lock_holds(run, report, Time::NEVER); // the intervals in which clients held locks
+    // Consistency checks such as linearizability, and a check that every value read was written.
     report.checks.extend(judge::order_and_written_checks(object, &history, &lock_holds));
     report.checks.push(admin_check::check(run, report));
     let to_election = |&(time, leader, ref fact): &(Time, NodeId, Fact)| match *fact {
@@ -37,18 +38,19 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
         _ => None,
     };
     let elections: Vec<Election> = run.facts.iter().filter_map(to_election).collect();
-    let committed = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
-    let longest_log = run.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
-    let largest_snapshot = run.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
+    let committed_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
+    let longest_log_length = run.live().map(|(_, server)| server.log.last_index() - server.log.base().index).max();
+    let largest_snapshot_bytes = run.live().filter_map(|(_, server)| server.snapshot.as_ref()).map(Wire::wire_len).max();
     report.metrics.extend([
         (ELECTIONS, elections.len() as f64),
-        (TERMS, run.facts.iter().filter_map(|(_, _, fact)| started_term(fact)).max().unwrap_or(0) as f64),
-        (COMMITTED_ENTRIES, committed as f64),
-        (RETAINED_LOG_LENGTH, longest_log.unwrap_or(0) as f64),
-        (SNAPSHOT_BYTES, largest_snapshot.unwrap_or(0) as f64),
+        (TERMS, run.facts.iter().filter_map(|(_, _, fact)| campaign_term(fact)).max().unwrap_or(0) as f64),
+        (COMMITTED_ENTRIES, committed_count as f64),
+        (RETAINED_LOG_LENGTH, longest_log_length.unwrap_or(0) as f64),
+        (SNAPSHOT_BYTES, largest_snapshot_bytes.unwrap_or(0) as f64),
     ]);
-    if committed > 0 {
-        let per_commit = |amount: u64| amount as f64 / committed as f64;
+    if committed_count > 0 {
+        let per_commit = |amount: u64| amount as f64 / committed_count as f64;
+        // The message kinds of new appends, retransmissions and append responses.
         let append_traffic = ["append", "append-again", "appended"].map(|kind| messages_and_bytes(report, kind));
         report.metrics.extend([
             (MESSAGES_PER_COMMIT, per_commit(append_traffic.iter().map(|(sent, _)| sent).sum())),
@@ -56,82 +58,82 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
             (FSYNCS_PER_COMMIT, per_commit(report.outcome.ledger.forced_writes)),
         ]);
     }
-    // A refusal counts as an answer, even if an earlier attempt of the same command timed out.
+    // A refused admin command counts as answered, even if an earlier attempt of the same command timed out.
     let is_unrefused_admin_command =
         |request: &Request, operation: &OperationOutcome| matches!(request, Request::Change(_)) && !operation.ended_by_refusal();
     report.metrics.extend([
         liveness::unserved_metric(run, report),
         (UNANSWERED_ADMIN_COMMANDS, liveness::count_unserved(run, report, is_unrefused_admin_command)),
-        (ABSENT_VOTERS, absent_voters(run) as f64),
+        (ABSENT_VOTERS, count_absent_voters(run) as f64),
     ]);
     report.metrics.extend(first_election_metrics(run, &elections));
-    report.evidence = run.with_evidence(|| evidence(run, report, &elections, committed));
+    report.evidence = run.with_evidence(|| evidence(run, report, &elections, committed_count));
 }
 
-fn started_term(fact: &Fact) -> Option<u64> {
+fn campaign_term(fact: &Fact) -> Option<u64> {
     if let Fact::Candidate(term) = fact { Some(*term) } else { None }
 }
 
-/// The number of sent messages of a kind, and their bytes.
+/// Returns (message count, total bytes) for the sent messages of one kind.
 fn messages_and_bytes(report: &Report, kind_name: &str) -> (u64, u64) {
     let counts = report.outcome.ledger.by_kind().find(|(kind, _)| kind.name == kind_name);
     counts.map_or((0, 0), |(_, counts)| (counts.sent, counts.bytes))
 }
 
 /// Counts the voters in the last leader's configuration that are down or have lost their disks.
-fn absent_voters(run: &RunView<'_, Raft>) -> usize {
+fn count_absent_voters(run: &RunView<'_, Raft>) -> usize {
     let leaders = run.live().filter_map(|(_, server)| Some((server.leading_term()?, server)));
     let Some((_, leader)) = leaders.max_by_key(|(term, _)| *term) else { return 0 };
     leader.configuration.voters.iter().filter(|voter| run.live().all(|(_, server)| server.me != **voter)).count()
 }
 
-/// Returns the metrics of the first election, omitting those whose event never happened. A long run stops recording facts at
-/// some point ([`quorate_engine::outcome`]), but the facts of the first election are always kept.
+/// Returns the metrics of the first election. Omits the time and the term count if no leader was elected. A long run stops
+/// recording facts (events) at some point ([`quorate_engine::outcome`]), but the facts of the first election are always kept.
 fn first_election_metrics(run: &RunView<'_, Raft>, elections: &[Election]) -> Vec<(&'static str, f64)> {
     let until_elected = run.facts.iter().map(|(_, _, fact)| fact).take_while(|fact| !matches!(fact, Fact::Elected(_)));
-    let started_terms: BTreeSet<u64> = until_elected.filter_map(started_term).collect();
+    let started_terms: BTreeSet<u64> = until_elected.filter_map(campaign_term).collect();
     let mut metrics = Vec::new();
     if let Some(Election { time, .. }) = elections.first() {
         metrics.extend([(ELECTION_TIME, time.seconds()), (FIRST_ELECTION_TERMS, started_terms.len() as f64)]);
     }
-    if let Some(earliest) = started_terms.first() {
-        let is_split = elections.iter().all(|election| election.term != *earliest);
+    if let Some(first_term) = started_terms.first() {
+        let is_split = elections.iter().all(|election| election.term != *first_term);
         metrics.push((SPLIT_VOTES, f64::from(u8::from(is_split))));
     }
     metrics
 }
 
 /// Builds the JSON summary, which is Raft's own section of the report.
-fn evidence(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], committed: u64) -> Value {
-    let count = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
+fn evidence(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], committed_count: u64) -> Value {
+    let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let follower_count = run.job.setup.nodes - 1;
-    let sent = |kind_name| messages_and_bytes(report, kind_name).0;
+    let sent_count = |kind_name| messages_and_bytes(report, kind_name).0;
     let describe_election =
         |won: &Election| json!({ "term": won.term, "leader": won.leader.to_string(), "elected_at": won.time.seconds() });
     json!({
         "servers": run.job.setup.nodes,
         "terms": elections.iter().take(TERMS_LISTED_MAX).map(describe_election).collect::<Vec<Value>>(),
         "elections": elections.len(),
-        "candidacies": count(|fact| matches!(fact, Fact::Candidate(_))),
-        "depositions": count(|fact| matches!(fact, Fact::Deposed(_))),
-        "reconfigurations": count(|fact| matches!(fact, Fact::Reconfigured(_))),
-        "transfers": count(|fact| matches!(fact, Fact::TimeoutNowSent(_))),
-        "replaced_disks": count(|fact| matches!(fact, Fact::NewGeneration)),
-        "snapshots": count(|fact| matches!(fact, Fact::Snapshot { .. })),
-        "snapshots_installed": count(|fact| matches!(fact, Fact::Installed { .. })),
-        "committed_entries": committed,
-        "servers_at_end": run.live().map(|(number, server)| (format!("n{number}"), server.describe())).collect::<Map<_, _>>(),
-        // The theoretical cost of one command without concurrency or failures, excluding client messages.
+        "candidacies": count_facts(|fact| matches!(fact, Fact::Candidate(_))), // elections started
+        "depositions": count_facts(|fact| matches!(fact, Fact::Deposed(_))), // leaders that stepped down
+        "reconfigurations": count_facts(|fact| matches!(fact, Fact::Reconfigured(_))),
+        "transfers": count_facts(|fact| matches!(fact, Fact::TimeoutNowSent(_))),
+        "replaced_disks": count_facts(|fact| matches!(fact, Fact::NewGeneration)),
+        "snapshots": count_facts(|fact| matches!(fact, Fact::Snapshot { .. })),
+        "snapshots_installed": count_facts(|fact| matches!(fact, Fact::Installed { .. })),
+        "committed_entries": committed_count,
+        "servers_at_end": run.live().map(|(node, server)| (format!("n{node}"), server.describe())).collect::<Map<_, _>>(),
+        // The theoretical cost of one command without concurrency or failures, in server messages and message delays.
         "closed_form": { "messages_per_commit": 2 * follower_count, "delays_before_answer": if follower_count > 0 { 2 } else { 0 } },
         "measured": {
-            "append": sent("append"),
-            "appended": sent("appended"),
-            "append_again": sent("append-again"),
-            "heartbeat": sent("heartbeat"),
-            "heartbeat_answer": sent("heartbeat-answer"),
-            "request_vote": sent("request-vote"),
-            "install_snapshot": sent("install-snapshot"),
-            "forced_writes": report.outcome.ledger.forced_writes,
+            "append": sent_count("append"),
+            "appended": sent_count("appended"), // append responses
+            "append_again": sent_count("append-again"), // retransmissions and probes
+            "heartbeat": sent_count("heartbeat"),
+            "heartbeat_answer": sent_count("heartbeat-answer"),
+            "request_vote": sent_count("request-vote"),
+            "install_snapshot": sent_count("install-snapshot"),
+            "forced_writes": report.outcome.ledger.forced_writes, // fsyncs
         },
     })
 }

@@ -1,5 +1,5 @@
-//! Validates scheduled membership changes and leadership transfers before a run. Validation is skipped if clients also make
-//! random changes, because the membership is then unknown in advance.
+//! Validates the membership changes and leadership transfers that a Raft scenario schedules, before the run. Validation is
+//! skipped if clients also add or remove members at random, because the membership is then unknown in advance.
 
 use super::config::MemberNodes;
 use super::options;
@@ -7,13 +7,14 @@ use crate::registry::{ClientOperation, Job, JobError};
 use quorate_engine::NodeId;
 use quorate_engine::workload::AdminCommand;
 
-/// Applies the membership changes of a job in order, starting with the initial members. Fails at the first impossible change.
+/// Replays the scheduled admin commands on the initial membership. Fails at the first impossible command.
 pub(super) fn validate(job: &Job<'_>) -> Result<(), JobError> {
     let options = options::options(job).map_err(JobError::Options)?;
+    // A population is a group of clients; `mix` holds the weights of its random operations.
     if job.setup.populations.iter().any(|population| population.mix.joins + population.mix.leaves > 0) {
         return Ok(());
     }
-    let mut members = MemberNodes::of(&options.initial_members);
+    let mut members = MemberNodes::from_configuration(&options.initial_members);
     for (index, scheduled) in job.workload.iter().enumerate() {
         if let ClientOperation::Administer(change) = &scheduled.ask {
             apply_change(&mut members, change, options.voters_min).map_err(|reason| JobError::Workload(index, reason))?;
@@ -28,24 +29,24 @@ fn apply_change(members: &mut MemberNodes, change: &AdminCommand, voters_min: us
     match change {
         AdminCommand::RemoveMembers(nodes) => {
             if let Some(node) = nodes.iter().find(|node| !voters.contains(node) && !learners.contains(node)) {
-                let members = voters.iter().chain(learners).map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-                return Err(format!("cannot remove {node}, which is not a member at that time; the members are {members}"));
+                let member_list = voters.iter().chain(learners).map(NodeId::to_string).collect::<Vec<_>>().join(", ");
+                return Err(format!("cannot remove {node}, which is not a member at that time; the members are {member_list}"));
             }
         }
         AdminCommand::TransferLeadership(target) if !voters.contains(target) => {
-            let voters = voters.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
+            let voter_list = voters.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
             return Err(format!(
-                "cannot transfer leadership to {target}, which is not a voter at that time; the voters are {voters}"
+                "cannot transfer leadership to {target}, which is not a voter at that time; the voters are {voter_list}"
             ));
         }
         _ => {}
     }
-    let voters_before = voters.len();
+    let old_voter_count = voters.len();
     members.apply(change);
-    let voters_after = members.voters.len();
-    if voters_after < voters_min.min(voters_before) {
+    let new_voter_count = members.voters.len();
+    if new_voter_count < voters_min.min(old_voter_count) {
         return Err(format!(
-            "this change would reduce the voters to {voters_after}, but voters-min is {voters_min}; remove fewer servers"
+            "this change would reduce the voters to {new_voter_count}, but voters-min is {voters_min}; remove fewer servers"
         ));
     }
     Ok(())

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Raft>;
 
-/// The state of a server. Names in code font are those of figure 2.
+/// The state of a server. Names in camelCase are those of figure 2.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Raft {
     pub(super) me: Server,
@@ -27,6 +27,7 @@ pub struct Raft {
     pub(super) log: Log,
     /// The latest snapshot, which replaces the log up to `log.base()`.
     pub(super) snapshot: Option<SharedContent<Snapshot>>,
+    /// The on-disk log of [`Record`]s, which persists the four fields above.
     pub(super) journal: Journal,
     /// Actions that are deferred until the records they depend on are durable.
     after_sync: SyncQueue<AfterSync>,
@@ -37,24 +38,24 @@ pub struct Raft {
     pub(super) machine: Machine,
     /// The latest configuration in the log, whether it is committed or not (§6).
     pub(super) configuration: Configuration,
-    /// The index of the entry that holds `configuration`; 0 for the initial one.
+    /// The index of the entry that holds `configuration`; 0 for the initial configuration.
     pub(super) configuration_index: Index,
-    /// Set once a `Removed` message reports that this server's removal is committed. Holds the sender's commit index.
+    /// A commit index at which this server's removal is known to be committed. Learned from a `Removed` message.
     pub(super) removed_as_of: Option<Index>,
-    /// The voters named in `Removed` messages. They may know a newer configuration.
+    /// The voters that `Removed` messages have named. The next pre-vote also asks them, in case they know a newer configuration.
     pub(super) known_voters: BTreeSet<NodeId>,
     /// Whether `configuration` includes this server, as a voter or a learner.
     pub(super) is_member: bool,
     pub(super) role: Role,
-    /// The presumed leader, known from its own messages or from a hint in a rejected vote.
+    /// The presumed leader, known from that leader's messages or from a hint in a refused vote.
     pub(super) leader: Option<NodeId>,
     /// Whether this server has heard from the leader within the minimum election timeout.
     pub(super) has_recent_leader_contact: bool,
-    /// The snapshot that is being received: the index of its last entry, and the bytes so far.
+    /// The snapshot that is being received: the index of its last entry, and the number of bytes received.
     pub(super) incoming_snapshot: Option<(Index, u64)>,
     /// Requests that wait until a leader is known.
     waiting_requests: VecDeque<(OpId, Request)>,
-    /// Operations to answer when their commands are applied, each with the term in which this server accepted it as leader.
+    /// Operations to answer when their commands are applied. The value is this server's term when the request arrived.
     pub(super) unanswered_operations: BTreeMap<OpId, Term>,
     /// The (operation, target) of a leadership transfer whose outcome was still unknown when this server stepped down.
     pub(super) unconfirmed_transfer: Option<(OpId, NodeId)>,
@@ -133,8 +134,9 @@ impl Actor for Raft {
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
-        let is_damaged = ctx.damage().is_some_and(|damage| damage.readable_after > 0);
-        if is_damaged || (ctx.disk_is_new() && !ctx.options().has_mistake(Mistake::WipedReturns)) {
+        // A damaged last record may be a torn write. Damage before a readable record means that durable data was lost.
+        let is_corrupt = ctx.damage().is_some_and(|damage| damage.readable_after > 0);
+        if is_corrupt || (ctx.disk_is_new() && !ctx.options().has_mistake(Mistake::RejoinAfterDiskLoss)) {
             return self.start_as_new_server(ctx);
         }
         for record in records {
@@ -152,8 +154,7 @@ impl Actor for Raft {
                 }
             }
         }
-        // The crash may have lost entries and restored the ones that they had overwritten, so report the whole log to the
-        // monitor.
+        // Report the whole log to the safety monitor, because the crash may have undone appends and truncations.
         let Position { index: last_included, term: mut previous_term } = self.log.base();
         ctx.fact(Fact::Started { generation: self.me.generation, term: self.term, last_included });
         for (index, entry) in self.log.iter() {
@@ -166,6 +167,7 @@ impl Actor for Raft {
         }
         self.adopt_configuration(ctx);
         if self.is_member {
+            // Tell the simulator's convergence check which updates this replica has.
             self.machine.report_held(ctx);
             ctx.report_digest(self.machine.digest());
         }
@@ -189,7 +191,7 @@ impl Actor for Raft {
                 self.handle_append_result(ctx, Server { node: from, generation }, term, result, round);
             }
             Message::InstallSnapshot(chunk) => self.handle_install_snapshot(ctx, from, chunk),
-            Message::InstallSnapshotResponse(response) => self.handle_install_response(ctx, from, response),
+            Message::InstallSnapshotResponse(response) => self.handle_chunk_response(ctx, from, response),
             Message::TimeoutNow { term } => self.handle_timeout_now(ctx, from, term),
             Message::Removed { configuration_index, commit, voters } => {
                 self.handle_removed(ctx, configuration_index, commit, voters)
@@ -202,7 +204,7 @@ impl Actor for Raft {
             Timer::Election => self.handle_election_timeout(ctx),
             Timer::LeaderSilence => self.has_recent_leader_contact = false,
             Timer::Heartbeat => self.send_heartbeats(ctx),
-            Timer::QuorumCheck => self.check_leadership(ctx),
+            Timer::QuorumCheck => self.handle_quorum_check(ctx),
             Timer::Transfer => self.abort_transfer(ctx),
         }
     }
@@ -243,7 +245,7 @@ impl Actor for Raft {
 
 impl Raft {
     /// Starts as a new server that belongs to no configuration. Called when the disk was replaced or is corrupt, since earlier
-    /// votes and entries are then lost. The generation comes from the monotonic elapsed clock, so it always increases.
+    /// votes and entries are then lost. The monotonic clock supplies a new, higher generation (the id of the disk).
     fn start_as_new_server(&mut self, ctx: Ctx<'_, '_>) {
         self.me.generation = ctx.elapsed_clock().max(1);
         self.journal.append(ctx, Record::NewGeneration(self.me.generation));
@@ -282,8 +284,9 @@ impl Raft {
     /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower" (figure 2).
     pub(super) fn observe_term(&mut self, ctx: Ctx<'_, '_>, term: Term) {
         if term > self.term {
+            // `queued` is empty, except with the deliberate bug `AppendAfterStepDown`.
             let queued = match &mut self.role {
-                Role::Leader(leader) if ctx.options().has_mistake(Mistake::RelabelQueue) => {
+                Role::Leader(leader) if ctx.options().has_mistake(Mistake::AppendAfterStepDown) => {
                     std::mem::take(&mut leader.queued_commands)
                 }
                 _ => VecDeque::new(),
@@ -308,7 +311,7 @@ impl Raft {
             ctx.cancel_timer(Timer::Transfer);
             self.has_recent_leader_contact = false;
             self.unconfirmed_transfer = leader.transfer.as_ref().and_then(|transfer| Some((transfer.operation?, transfer.to)));
-            // Queued commands go back to `waiting_requests`, and their clients must not be redirected twice.
+            // Queued commands move to `waiting_requests`. Remove them here, so that their clients are not redirected twice.
             for (operation, _) in &leader.queued_commands {
                 self.unanswered_operations.remove(operation);
             }
@@ -328,7 +331,7 @@ impl Raft {
         }
         let mut operations: Vec<OpId> = self.waiting_requests.drain(..).map(|(operation, _)| operation).collect();
         if !self.is_member {
-            // A non-member will never learn the outcome of its transfer, so redirect the operator too. Clients whose commands are
+            // A non-member never learns how its leadership transfer ended, so redirect the operator. Clients whose commands are
             // in the log are not redirected, because those commands may still commit.
             operations.extend(self.unconfirmed_transfer.take().map(|(operation, _)| operation));
         }

@@ -10,9 +10,9 @@ use super::server::{AfterSync, Ctx, Raft, Role};
 use quorate_engine::{NodeId, SharedContent, Wire};
 
 impl Raft {
-    /// Takes a snapshot if enough entries were applied since the last one.
+    /// Takes a snapshot if `snapshot_every` entries were applied since the previous snapshot.
     pub(super) fn take_snapshot_if_due(&mut self, ctx: Ctx<'_, '_>) {
-        if !ctx.options().snapshots || self.last_applied - self.log.base().index < ctx.options().snapshot_every {
+        if !ctx.options().takes_snapshots || self.last_applied - self.log.base().index < ctx.options().snapshot_every {
             return;
         }
         let Some(term) = self.log.term(self.last_applied) else { return };
@@ -39,15 +39,17 @@ impl Raft {
         let (Role::Leader(leader), Some(snapshot)) = (&mut self.role, &self.snapshot) else { return false };
         let Some(follower) = leader.followers.get_mut(to) else { return false };
         let offset = match &follower.send_state {
-            SendState::Snapshot { is_in_flight: true, last, .. } if *last == snapshot.last.index => return false,
-            SendState::Snapshot { bytes, last, .. } if *last == snapshot.last.index => *bytes,
+            SendState::Snapshot { is_in_flight: true, last_index, .. } if *last_index == snapshot.last.index => {
+                return false;
+            }
+            SendState::Snapshot { acked_bytes, last_index, .. } if *last_index == snapshot.last.index => *acked_bytes,
             _ => 0,
         };
         let total_bytes = snapshot.wire_len();
         let length = ctx.options().chunk_bytes.min(total_bytes - offset);
         let is_last = offset + length == total_bytes;
-        follower.send_state = SendState::Snapshot { last: snapshot.last.index, bytes: offset, is_in_flight: true };
-        let (term, round) = (self.term, leader.reads.round());
+        follower.send_state = SendState::Snapshot { last_index: snapshot.last.index, acked_bytes: offset, is_in_flight: true };
+        let (term, round) = (self.term, leader.reads.latest_round());
         ctx.send(to, Message::InstallSnapshot(Chunk { term, snapshot: snapshot.clone(), offset, length, is_last, round }));
         true
     }
@@ -69,14 +71,15 @@ impl Raft {
         }
         self.handle_leader_contact(ctx, from);
         let total_bytes = snapshot.wire_len();
-        let received = match self.incoming_snapshot {
+        let previously_received = match self.incoming_snapshot {
+            // This server already has every entry of the snapshot, so report the transfer as complete.
             _ if last <= self.commit_index => total_bytes,
-            Some((incoming, bytes)) if incoming == last => bytes,
+            Some((incoming_last, bytes)) if incoming_last == last => bytes,
             _ => 0,
         };
-        // Steps 2 to 4. Chunks are accepted only in order, and the response tells the leader how many bytes have arrived.
-        let mut bytes = received;
-        if offset == received && received < total_bytes {
+        // Steps 2 to 4 of figure 13. Accept chunks only in order, and tell the leader how many bytes have arrived.
+        let mut bytes = previously_received;
+        if offset == previously_received && previously_received < total_bytes {
             bytes += length;
             self.incoming_snapshot = Some((last, bytes));
             if is_last {
@@ -87,7 +90,7 @@ impl Raft {
         self.when_durable(ctx, AfterSync::Send(from, response(term, bytes, round)));
     }
 
-    /// Steps 5 to 8 of InstallSnapshot: "Reset state machine using snapshot contents."
+    /// Steps 5 to 8 of InstallSnapshot: "Reset state machine using snapshot contents." Also answers waiting clients.
     fn restore_snapshot(&mut self, ctx: Ctx<'_, '_>, snapshot: SharedContent<Snapshot>) {
         let last = snapshot.last.index;
         let keeps_suffix = self.log.term(last) == Some(snapshot.last.term);
@@ -96,6 +99,7 @@ impl Raft {
         self.replace_log_prefix(snapshot);
         (self.commit_index, self.last_applied) = (last, last);
         ctx.fact(Fact::Installed { last: self.log.base(), digest: self.machine.digest(), keeps_suffix });
+        // The `report_*` calls tell the simulator's convergence check which updates this replica now has.
         self.machine.report_replaced(ctx, &old_machine);
         self.adopt_configuration(ctx);
         if self.is_member {
@@ -108,20 +112,21 @@ impl Raft {
         self.redirect_lost_commands(ctx);
     }
 
-    pub(super) fn handle_install_response(&mut self, ctx: Ctx<'_, '_>, node: NodeId, response: ChunkResponse) {
+    /// Records a follower's progress in receiving the snapshot, and sends the next chunk or the entries after the snapshot.
+    pub(super) fn handle_chunk_response(&mut self, ctx: Ctx<'_, '_>, node: NodeId, response: ChunkResponse) {
         let ChunkResponse { term, last, bytes, round, generation } = response;
         if !self.record_response(ctx, Server { node, generation }, term, round) {
             return;
         }
         let (Role::Leader(leader), Some(snapshot)) = (&mut self.role, &self.snapshot) else { return };
         let Some(follower) = leader.followers.get_mut(node) else { return };
-        if let SendState::Snapshot { last: sent_last, bytes: received, is_in_flight } = &mut follower.send_state
-            && *sent_last == last
+        if let SendState::Snapshot { last_index, acked_bytes, is_in_flight } = &mut follower.send_state
+            && *last_index == last
         {
             *is_in_flight = false;
-            *received = bytes;
+            *acked_bytes = bytes;
             if last != snapshot.last.index {
-                follower.send_state = SendState::Probe { is_in_flight: false }; // there is a newer snapshot by now
+                follower.send_state = SendState::Probe { is_in_flight: false }; // start over with the newer snapshot
             } else if bytes == snapshot.wire_len() {
                 follower.start_pipeline();
                 follower.record_match(last);

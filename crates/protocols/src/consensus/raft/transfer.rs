@@ -1,4 +1,4 @@
-//! Leadership transfer to a server with an up-to-date log (Ongaro's thesis on Raft, §3.10).
+//! Leadership transfer to a server with an up-to-date log (Ongaro's thesis on Raft, §3.10, the source of the quotations).
 
 use super::config::Server;
 use super::election::ElectionCause;
@@ -10,22 +10,23 @@ use super::server::{Ctx, Raft, Role};
 use crate::replication::machine::Response;
 use quorate_engine::{NodeId, OpId};
 
-/// A leadership transfer. The leader appends no commands while it is under way.
+/// A leadership transfer. The leader appends no commands during the transfer.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Transfer {
     pub(super) to: NodeId,
-    /// The admin command to answer. `None` if the leader hands over because it is no longer a voter (thesis §4.2.2).
+    /// The operator's request, which awaits a response. `None` if the leader hands over because it no longer votes (§4.2.2).
     pub(super) operation: Option<OpId>,
     has_sent_timeout_now: bool,
 }
 
 impl Raft {
+    /// Starts a transfer to `to` if `to` is a voter and no other transfer is in progress. Ignores a retry of the current request.
     pub(super) fn handle_transfer_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, to: NodeId) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let can_lead = self.configuration.voters.iter().any(|server| server.node == to && leader.progress_of(*server).is_some());
+        let is_voter = self.configuration.voters.iter().any(|server| server.node == to && leader.progress_of(*server).is_some());
         match &leader.transfer {
             Some(transfer) if transfer.operation == Some(operation) => {}
-            None if can_lead => self.start_transfer(ctx, to, Some(operation)),
+            None if is_voter => self.start_transfer(ctx, to, Some(operation)),
             _ => ctx.refuse(operation),
         }
     }
@@ -44,8 +45,8 @@ impl Raft {
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(transfer) = &mut leader.transfer else { return };
         let Some(target) = leader.followers.get(transfer.to) else { return };
-        // A removed leader will not hear from its successor, so it first commits and answers the client commands of its term. It
-        // does not wait for entries of earlier terms, which it may be unable to commit.
+        // A removed leader will not hear from its successor, so wait until the client commands of this term are committed and
+        // answered. Do not wait for entries of earlier terms, which this leader may be unable to commit.
         let is_own_command = |entry: &Entry| entry.term == self.term && entry.operation().is_some();
         if !self.is_member && self.log.iter().any(|(index, entry)| index > self.commit_index && is_own_command(entry)) {
             return;
@@ -57,7 +58,7 @@ impl Raft {
             ctx.fact(Fact::TimeoutNowSent(to));
             ctx.send(to, Message::TimeoutNow { term: self.term });
             if !is_operator_request {
-                // The next leader will not contact a non-member, so a removed leader records the target as the leader now.
+                // Step down. A removed leader presumes that the target will lead, because no leader contacts a non-member.
                 self.become_follower(ctx, Some(to).filter(|_| !self.is_member));
             }
         }
@@ -83,8 +84,8 @@ impl Raft {
         }
     }
 
-    /// Called once the next leader is known. Confirms the transfer if that leader is the target, and otherwise redirects the
-    /// operator to it.
+    /// Called once the next leader is known. Confirms the transfer if `leader` is the target, and otherwise redirects the
+    /// operator to `leader`.
     pub(super) fn answer_transfer_request(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
         match self.unconfirmed_transfer.take() {
             Some((operation, to)) if to == leader => ctx.reply(operation, Response::Done),
@@ -94,7 +95,7 @@ impl Raft {
     }
 
     /// Picks the voter, other than this leader, whose log is most up to date.
-    pub(super) fn successor(&self) -> Option<NodeId> {
+    pub(super) fn choose_successor(&self) -> Option<NodeId> {
         let Role::Leader(leader) = &self.role else { return None };
         let match_index = |server: &&Server| leader.match_index_of(self.me, **server);
         let others = self.configuration.voters.iter().filter(|server| **server != self.me);
@@ -103,9 +104,9 @@ impl Raft {
 
     /// Steps down immediately because the leader's disk hangs, and tells the most up-to-date voter to start an election.
     pub(super) fn step_down_on_hung_disk(&mut self, ctx: Ctx<'_, '_>) {
-        if let Some(successor) = self.successor() {
-            ctx.fact(Fact::TimeoutNowSent(successor));
-            ctx.send(successor, Message::TimeoutNow { term: self.term });
+        if let Some(target) = self.choose_successor() {
+            ctx.fact(Fact::TimeoutNowSent(target));
+            ctx.send(target, Message::TimeoutNow { term: self.term });
         }
         self.become_follower(ctx, None);
     }

@@ -1,10 +1,10 @@
-//! Leader election: phase 1 for all slots at once ("Paxos made simple", §3). A server that hears from no leader for an election
-//! timeout requests promises. With leases, acceptors reject other candidates while their leader is alive ("Paxos made live",
-//! §5.2).
+//! Multi-Paxos leader election: phase 1 for all slots at once ("Paxos made simple", §3). A server that hears from no leader for
+//! an election timeout requests promises. With the option `check_quorum`, acceptors reject other candidates while they hear from
+//! a leader ("Paxos made live", §5.2).
 
 use super::leader::Leader;
 use super::message::{Message, Proposals, Record, Slot, Timer, Value};
-use super::monitor::Fact;
+use super::monitor::{Fact, WHOLE_LOG};
 use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
 use crate::consensus::paxos::ballot::Ballot;
 use crate::consensus::paxos::is_majority;
@@ -29,7 +29,7 @@ impl MultiPaxos {
     pub(super) fn send_prepare(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot) {
         if self.candidate_in(ballot).is_some() {
             ctx.fact(Fact::Candidate(ballot));
-            ctx.broadcast(Message::Prepare(ballot, self.chosen_upto + 1));
+            ctx.broadcast(Message::Prepare(ballot, self.commit_index + 1));
             self.promise_locally_if_majority(ctx);
         }
     }
@@ -45,7 +45,7 @@ impl MultiPaxos {
             return;
         }
         // Proposals covered by the snapshot have been discarded, so the candidate must install the snapshot before it can lead.
-        if first_slot <= self.snapshot_end() {
+        if first_slot <= self.snapshot_last_slot() {
             return self.send_snapshot(ctx, from, ballot);
         }
         let previous_promise = self.acceptor.promised_ballot();
@@ -65,11 +65,11 @@ impl MultiPaxos {
     pub(super) fn handle_promise(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, accepted: Proposals) {
         let Some(candidate) = self.candidate_in(ballot) else { return };
         candidate.promises.insert(from);
-        candidate.merge(accepted);
+        candidate.merge_accepted(accepted);
         self.promise_locally_if_majority(ctx);
     }
 
-    /// Adds the local acceptor's promise once that completes a majority. The server leads when the promise is durable.
+    /// Adds the local acceptor's promise if it completes a majority. The server becomes leader once this promise is durable.
     fn promise_locally_if_majority(&mut self, ctx: Ctx<'_, '_>) {
         let Role::Candidate(candidate) = &mut self.role else { return };
         if candidate.has_majority || !is_majority(candidate.promises.len() + 1, ctx.nodes()) {
@@ -87,21 +87,21 @@ impl MultiPaxos {
     /// Takes over as leader. Re-proposes every value that may have been chosen, and fills gaps with no-ops (§3).
     pub(super) fn become_leader(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot) {
         let now = self.clock_for_state_ttl(ctx);
-        let own_proposals = self.acceptor.accepted_in(self.chosen_upto + 1.., now).collect();
+        let own_proposals = self.acceptor.accepted_in(self.commit_index + 1.., now).collect();
         let Some(candidate) = self.candidate_in(ballot).filter(|candidate| candidate.has_majority) else { return };
-        candidate.merge(own_proposals);
-        let recovered = std::mem::take(&mut candidate.highest_proposals);
-        ctx.fact(Fact::Step(Step::Promised { scope: 0, ballot }));
+        candidate.merge_accepted(own_proposals);
+        let prior_proposals = std::mem::take(&mut candidate.highest_proposals);
+        ctx.fact(Fact::Step(Step::Promised { scope: WHOLE_LOG, ballot }));
         ctx.fact(Fact::Elected(ballot));
-        let last_slot = recovered.last_key_value().map_or(self.chosen_upto, |(slot, _)| (*slot).max(self.chosen_upto));
-        self.role = Role::Leader(Box::new(Leader::new(ballot, ctx.others().iter(), self.chosen_upto, last_slot)));
+        let last_slot = prior_proposals.last_key_value().map_or(self.commit_index, |(slot, _)| (*slot).max(self.commit_index));
+        self.role = Role::Leader(Box::new(Leader::new(ballot, ctx.others().iter(), self.commit_index, last_slot)));
         self.leader = Some(self.me);
         self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::LeaderSilence);
         ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
-        let value_to_propose = |slot| recovered.get(&slot).map_or(Value::Noop, |proposal| proposal.value.clone());
-        let values: Vec<Value> = (self.chosen_upto + 1..=last_slot).map(value_to_propose).collect();
+        let value_to_propose = |slot| prior_proposals.get(&slot).map_or(Value::Noop, |proposal| proposal.value.clone());
+        let values: Vec<Value> = (self.commit_index + 1..=last_slot).map(value_to_propose).collect();
         for batch in values.chunks(ctx.options().batch_max) {
             self.propose(ctx, batch.to_vec());
         }
@@ -111,8 +111,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Steps down, because an acceptor has promised a higher ballot. With `check_quorum`, a leader immediately starts a new
-    /// ballot, because its followers would refuse any other candidate.
+    /// Steps down, because an acceptor has promised a higher ballot. With `check_quorum`, a leader then starts a new ballot at
+    /// once, because its followers still consider it alive and would refuse any other candidate.
     pub(super) fn handle_ballot_refused(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot, promised: Ballot) {
         self.highest_round = self.highest_round.max(promised.round);
         if self.leader_in(ballot).is_some() {
@@ -125,8 +125,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Handles a rejection from a server that still hears from a leader which this candidate cannot reach. Redirects waiting
-    /// clients to that leader, but keeps campaigning, because a majority may be unable to reach the leader too.
+    /// Handles a rejection from a server that still hears from `leader`. Redirects waiting clients to `leader`, but keeps
+    /// campaigning, because a majority may have lost contact with `leader`, as this candidate has.
     pub(super) fn handle_leader_hint(&mut self, ctx: Ctx<'_, '_>, from: NodeId, leader: NodeId) {
         self.request_catch_up(ctx, from);
         if self.leader.is_none() && leader != self.me {
@@ -146,7 +146,7 @@ impl MultiPaxos {
 
 impl Candidate {
     /// Merges an acceptor's accepted proposals, keeping the highest ballot for each slot.
-    fn merge(&mut self, accepted: Proposals) {
+    fn merge_accepted(&mut self, accepted: Proposals) {
         for (slot, proposal) in accepted {
             let highest = self.highest_proposals.get(&slot);
             if highest.is_none_or(|highest| highest.ballot < proposal.ballot) {

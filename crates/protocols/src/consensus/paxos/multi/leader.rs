@@ -13,15 +13,15 @@ pub(super) struct Leader {
     pub(super) ballot: Ballot,
     /// The slot for the next proposal.
     pub(super) next_slot: Slot,
-    /// Values proposed by earlier leaders may have been chosen up to this slot.
+    /// The highest slot in which a value may have been chosen before this leader's election.
     pub(super) inherited_upto: Slot,
-    /// Proposals in flight: (value, acceptors that have accepted it) by slot.
+    /// For each slot that is proposed but not yet chosen: the value, and the acceptors that have accepted the value.
     pub(super) in_flight_proposals: BTreeMap<Slot, (Value, BTreeSet<NodeId>)>,
     /// The leader's own acceptances are durable up to this slot. A majority of the followers can choose later slots without the
     /// leader.
     pub(super) durable_upto: Slot,
     /// Detects that the leader's own disk has stopped completing writes.
-    pub(super) disk: DiskWatch,
+    pub(super) stall_detector: DiskWatch,
     /// The last slot of each batch in flight. The `pipeline` option limits the number of such batches.
     pub(super) in_flight_batches: VecDeque<Slot>,
     /// The last slot proposed before the previous heartbeat. In-flight proposals up to this slot are overdue, and the next
@@ -39,19 +39,19 @@ pub(super) struct Leader {
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Progress {
-    /// The latest heartbeat round that the follower has answered.
-    pub(super) round: u64,
+    /// The latest heartbeat round (one broadcast of heartbeats) that the follower has acknowledged.
+    pub(super) acked_round: u64,
     /// Catch-up progress: the highest chosen slot sent to the follower. Each heartbeat resets it to 0.
-    pub(super) sent_upto: Slot,
+    pub(super) catch_up_sent_upto: Slot,
 }
 
 impl Leader {
-    pub(super) fn new(ballot: Ballot, others: impl Iterator<Item = NodeId>, chosen_upto: Slot, inherited_upto: Slot) -> Leader {
+    pub(super) fn new(ballot: Ballot, others: impl Iterator<Item = NodeId>, commit_index: Slot, inherited_upto: Slot) -> Leader {
         Leader {
             ballot,
-            next_slot: chosen_upto + 1,
+            next_slot: commit_index + 1,
             inherited_upto,
-            resend_upto: chosen_upto,
+            resend_upto: commit_index,
             followers: others.map(|follower| (follower, Progress::default())).collect(),
             ..Leader::default()
         }
@@ -62,18 +62,19 @@ impl Leader {
         self.queued_commands.into_iter().chain(self.reads.into_pending())
     }
 
-    /// Drops the proposals up to `chosen_upto`, whose outcome is now known.
-    pub(super) fn drop_chosen(&mut self, chosen_upto: Slot) {
-        self.in_flight_proposals = self.in_flight_proposals.split_off(&(chosen_upto + 1));
-        self.next_slot = self.next_slot.max(chosen_upto + 1);
-        while self.in_flight_batches.front().is_some_and(|last| *last <= chosen_upto) {
+    /// Drops the proposals up to `commit_index`, because those slots are now chosen.
+    pub(super) fn drop_chosen(&mut self, commit_index: Slot) {
+        self.in_flight_proposals = self.in_flight_proposals.split_off(&(commit_index + 1));
+        self.next_slot = self.next_slot.max(commit_index + 1);
+        while self.in_flight_batches.front().is_some_and(|last| *last <= commit_index) {
             self.in_flight_batches.pop_front();
         }
     }
 
-    /// The latest heartbeat round that a majority, counting the leader, has answered.
+    /// The latest heartbeat round that a majority, counting the leader, has acknowledged.
     pub(super) fn confirmed_round(&self) -> u64 {
-        let mut rounds: Vec<u64> = self.followers.values().map(|follower| follower.round).chain([self.reads.round()]).collect();
+        let mut rounds: Vec<u64> =
+            self.followers.values().map(|follower| follower.acked_round).chain([self.reads.latest_round()]).collect();
         rounds.sort_unstable_by(|a, b| b.cmp(a));
         rounds[rounds.len() / 2]
     }
@@ -96,7 +97,7 @@ impl Leader {
 mod tests {
     use super::*;
 
-    fn leader() -> Leader {
+    fn leader_with_six_proposals() -> Leader {
         let mut leader = Leader::new(Ballot { round: 1, proposer: 0 }, (1..5).map(NodeId), 10, 10);
         for slot in 11..=16 {
             leader.in_flight_proposals.insert(slot, (Value::Noop, BTreeSet::new()));
@@ -108,7 +109,7 @@ mod tests {
 
     #[test]
     fn overdue_proposals_are_retransmitted_in_ranges() {
-        let mut leader = leader();
+        let mut leader = leader_with_six_proposals();
         for slot in [11, 13] {
             leader.in_flight_proposals.get_mut(&slot).expect("the proposal is in flight").1.insert(NodeId(3));
         }
@@ -123,11 +124,11 @@ mod tests {
 
     #[test]
     fn a_majority_including_the_leader_confirms_a_round() {
-        let mut leader = leader();
+        let mut leader = leader_with_six_proposals();
         (1..=4).for_each(|_| _ = leader.reads.begin_round(None));
         assert_eq!(leader.confirmed_round(), 0);
         for (follower, round) in [(1, 2), (2, 3)] {
-            leader.followers.get_mut(&NodeId(follower)).expect("the node is a follower").round = round;
+            leader.followers.get_mut(&NodeId(follower)).expect("the node is a follower").acked_round = round;
         }
         assert_eq!(leader.confirmed_round(), 2);
     }

@@ -1,6 +1,6 @@
 //! The learner role of Multi-Paxos. Every message from the leader carries its commit index, the slot up to which all values are
-//! chosen (a "decision" in "Paxos made moderately complex"). A lagging server receives the missing values, or a snapshot if they
-//! have been compacted away.
+//! chosen (a "decision" in "Paxos made moderately complex"). A lagging server receives the missing values, or a snapshot if
+//! those values have been compacted away.
 
 use super::message::{Batch, HeartbeatResponse, Message, Record, SharedSnapshot, Slot, Snapshot, Value};
 use super::monitor::Fact;
@@ -12,18 +12,18 @@ use crate::replication::machine::Command;
 use quorate_engine::{NodeId, SharedContent};
 
 impl MultiPaxos {
-    /// Handles a heartbeat: learns chosen values, and confirms to the leader that this server follows it.
-    pub(super) fn handle_heartbeat(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, round: u64, commit: Slot) {
+    /// Handles a heartbeat: learns chosen values, and confirms to the leader that this server is still a follower.
+    pub(super) fn handle_heartbeat(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, round: u64, leader_commit: Slot) {
         if !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
-        self.learn_upto(ctx, ballot, commit);
-        let response = self.heartbeat_response(ballot, round, self.chosen_upto < commit);
-        if ctx.options().reads != ReadMode::Lease {
+        self.learn_upto(ctx, ballot, leader_commit);
+        let response = self.heartbeat_response(ballot, round, self.commit_index < leader_commit);
+        if ctx.options().read_mode != ReadMode::Lease {
             return ctx.send(from, response);
         }
-        // The reply grants a lease, which must hold across a restart. Persist a promise for this ballot first, so that leaders
-        // with lower ballots are rejected.
+        // The response grants a lease, which must hold across a restart. Persist a promise for this ballot first, so that this
+        // server rejects leaders with lower ballots even after a restart.
         if ballot > self.acceptor.promised_ballot() {
             self.acceptor.prepare(ballot);
             self.log_acceptor_state(ctx, Record::Promised(ballot));
@@ -32,28 +32,28 @@ impl MultiPaxos {
     }
 
     fn heartbeat_response(&self, ballot: Ballot, round: u64, is_behind: bool) -> Message {
-        Message::HeartbeatResponse(HeartbeatResponse { ballot, round, chosen_upto: self.chosen_upto, is_behind })
+        Message::HeartbeatResponse(HeartbeatResponse { ballot, round, commit_index: self.commit_index, is_behind })
     }
 
     /// Applies values up to slot `upto`, the commit index of the leader of `ballot`. Stops at a value that was accepted in
     /// another ballot, because that value may not be the chosen one.
     pub(super) fn learn_upto(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot, upto: Slot) {
-        let previously_chosen = self.chosen_upto;
+        let old_commit_index = self.commit_index;
         self.apply_while(ctx, |slot, accepted_ballot| slot <= upto && accepted_ballot == ballot);
-        if self.chosen_upto > previously_chosen {
-            self.record_chosen_upto(ctx);
+        if self.commit_index > old_commit_index {
+            self.log_commit_and_compact(ctx);
         }
     }
 
     /// Applies accepted values in slot order while `is_chosen(slot, accepted ballot)` holds.
     pub(super) fn apply_while(&mut self, ctx: Ctx<'_, '_>, is_chosen: impl Fn(Slot, Ballot) -> bool) {
         loop {
-            let slot = self.chosen_upto + 1;
+            let slot = self.commit_index + 1;
             let Some(proposal) = self.acceptor.accepted_proposal(slot).filter(|proposal| is_chosen(slot, proposal.ballot)) else {
                 return;
             };
             let value = proposal.value.clone();
-            self.chosen_upto = slot;
+            self.commit_index = slot;
             ctx.fact(Fact::Step(Step::Learned { instance: slot, value: value.digest() }));
             if let Value::Command(command) = &value {
                 self.apply_command(ctx, command);
@@ -62,24 +62,25 @@ impl MultiPaxos {
         }
     }
 
-    /// Logs the new commit index, and takes a snapshot if one is due. The record needs no fsync, because the values can be
-    /// learned again.
-    pub(super) fn record_chosen_upto(&mut self, ctx: Ctx<'_, '_>) {
-        self.journal.append(ctx, Record::ChosenUpto(self.chosen_upto));
+    /// Logs the new commit index, and takes a snapshot if one is due. The record needs no fsync, because a restarted server can
+    /// learn the chosen values again.
+    pub(super) fn log_commit_and_compact(&mut self, ctx: Ctx<'_, '_>) {
+        self.journal.append(ctx, Record::CommitIndex(self.commit_index));
         ctx.report_digest(self.machine.digest());
         let snapshot_interval = ctx.options().snapshot_every;
-        if snapshot_interval > 0 && self.chosen_upto - self.snapshot_end() >= snapshot_interval {
-            let snapshot = SharedContent::new(Snapshot { last: self.chosen_upto, machine: self.machine.clone() });
-            ctx.fact(Fact::Snapshot { slot: self.chosen_upto, digest: self.machine.digest() });
+        if snapshot_interval > 0 && self.commit_index - self.snapshot_last_slot() >= snapshot_interval {
+            let snapshot = SharedContent::new(Snapshot { last: self.commit_index, machine: self.machine.clone() });
+            ctx.fact(Fact::Snapshot { slot: self.commit_index, digest: self.machine.digest() });
             self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
             self.replace_log_prefix(snapshot);
         }
     }
 
-    /// Applies a command, unless it is a duplicate from an earlier slot, and replies to its client.
+    /// Applies a command, unless an earlier slot held the same command, and replies to the client.
     fn apply_command(&mut self, ctx: Ctx<'_, '_>, command: &Command) {
+        // `machine.answer` returns the cached response of an operation that was already applied.
         if self.machine.answer(command.operation).is_none() {
-            // The log applies each operation once, whichever leader proposed it, so all updates can be attributed to node 0.
+            // The log applies each operation once, whichever leader proposed it, so every update can have the origin node 0.
             self.machine.apply(ctx, command, NodeId(0));
         }
         if let Role::Leader(leader) = &mut self.role {
@@ -93,53 +94,54 @@ impl MultiPaxos {
     }
 
     pub(super) fn handle_heartbeat_response(&mut self, ctx: Ctx<'_, '_>, from: NodeId, response: HeartbeatResponse) {
-        let HeartbeatResponse { ballot, round, chosen_upto, is_behind } = response;
+        let HeartbeatResponse { ballot, round, commit_index, is_behind } = response;
         let Some(leader) = self.leader_in(ballot) else { return };
         leader.heard_from.insert(from);
         let Some(progress) = leader.followers.get_mut(&from) else { return };
-        progress.round = progress.round.max(round);
-        // Do not resend values that are still in flight; the next heartbeat resets `sent_upto`.
-        if is_behind && chosen_upto >= progress.sent_upto {
-            self.send_chosen(ctx, from, ballot, chosen_upto);
+        progress.acked_round = progress.acked_round.max(round);
+        // Do not resend values that are still in flight; the next heartbeat resets `catch_up_sent_upto`.
+        if is_behind && commit_index >= progress.catch_up_sent_upto {
+            self.send_chosen(ctx, from, ballot, commit_index);
         }
         self.answer_reads(ctx);
     }
 
-    /// Sends a lagging server the next batch of chosen values after `known_upto`, or the snapshot if those values have been
+    /// Sends a lagging follower the next batch of chosen values after its commit index, or the snapshot if those values have been
     /// compacted away.
-    fn send_chosen(&mut self, ctx: Ctx<'_, '_>, to: NodeId, ballot: Ballot, known_upto: Slot) {
-        let last_slot = if known_upto < self.snapshot_end() {
+    fn send_chosen(&mut self, ctx: Ctx<'_, '_>, to: NodeId, ballot: Ballot, follower_commit: Slot) {
+        let last_slot = if follower_commit < self.snapshot_last_slot() {
             self.send_snapshot(ctx, to, ballot);
-            self.snapshot_end()
+            self.snapshot_last_slot()
         } else {
-            let last_slot = self.chosen_upto.min(known_upto + ctx.options().batch_max as Slot);
+            let last_slot = self.commit_index.min(follower_commit + ctx.options().batch_max as Slot);
             let value_at = |slot| self.acceptor.accepted_proposal(slot).map(|proposal| proposal.value.clone());
-            let values: Vec<Value> = (known_upto + 1..=last_slot).map_while(value_at).collect();
+            let values: Vec<Value> = (follower_commit + 1..=last_slot).map_while(value_at).collect();
             if values.is_empty() {
                 return;
             }
-            let batch = Batch { ballot, first: known_upto + 1, values: SharedContent::new(values), commit: self.chosen_upto };
+            let values = SharedContent::new(values);
+            let batch = Batch { ballot, first: follower_commit + 1, values, leader_commit: self.commit_index };
             ctx.send(to, Message::Chosen(batch));
             last_slot
         };
         if let Some(progress) = self.leader_in(ballot).and_then(|leader| leader.followers.get_mut(&to)) {
-            progress.sent_upto = last_slot;
+            progress.catch_up_sent_upto = last_slot;
         }
     }
 
     /// Handles catch-up values from the leader. They are chosen, so they overwrite any accepted proposals.
     pub(super) fn handle_chosen(&mut self, ctx: Ctx<'_, '_>, from: NodeId, batch: Batch) {
-        let Batch { ballot, first, values, commit } = batch;
-        if first > self.chosen_upto + 1 || !self.try_follow_leader(ctx, from, ballot) {
+        let Batch { ballot, first, values, leader_commit } = batch;
+        if first > self.commit_index + 1 || !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
         self.learn_chosen(ctx, (first..).zip(values.iter().map(|value| Proposal { ballot, value: value.clone() })));
-        ctx.send(from, self.heartbeat_response(ballot, 0, self.chosen_upto < commit));
+        ctx.send(from, self.heartbeat_response(ballot, 0, self.commit_index < leader_commit));
     }
 
-    /// Stores and applies each proposal in `chosen` that directly follows the commit index. `chosen` must be in slot order.
+    /// Stores and applies the proposals that extend the chosen prefix of the log without a gap. `chosen` must be in slot order.
     pub(super) fn learn_chosen(&mut self, ctx: Ctx<'_, '_>, chosen: impl IntoIterator<Item = (Slot, Proposal<Value>)>) {
-        let mut last_stored = self.chosen_upto;
+        let mut last_stored = self.commit_index;
         for (slot, proposal) in chosen {
             if slot == last_stored + 1 {
                 self.acceptor.force_accept(slot, proposal.clone());
@@ -147,9 +149,9 @@ impl MultiPaxos {
                 last_stored = slot;
             }
         }
-        if last_stored > self.chosen_upto {
+        if last_stored > self.commit_index {
             self.apply_while(ctx, |slot, _| slot <= last_stored);
-            self.record_chosen_upto(ctx);
+            self.log_commit_and_compact(ctx);
         }
     }
 
@@ -162,9 +164,9 @@ impl MultiPaxos {
 
     /// Installs another server's snapshot if it is ahead of the local state.
     pub(super) fn handle_install_snapshot(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, snapshot: SharedSnapshot) {
-        if snapshot.last > self.chosen_upto {
-            // The snapshot may hold values that a higher ballot chose instead of this leader's proposals. Followers would apply
-            // those proposals if the leader announced the snapshot's commit index in the same ballot, so it needs a new ballot.
+        if snapshot.last > self.commit_index {
+            // A leader needs a new ballot. The snapshot may hold values that a higher ballot chose instead of its proposals,
+            // and followers would apply those losing proposals if the leader announced the new commit index in the old ballot.
             let was_leader = matches!(self.role, Role::Leader(_));
             if was_leader {
                 self.become_follower(ctx, None);
@@ -174,21 +176,21 @@ impl MultiPaxos {
                 self.start_election(ctx);
             }
         }
-        let may_lack_more = true; // the snapshot does not say how far its sender has got
+        let may_lack_more = true; // the snapshot does not reveal the sender's commit index
         ctx.send(from, self.heartbeat_response(ballot, 0, may_lack_more));
     }
 
-    /// Replaces the state machine with a snapshot that is ahead of it.
+    /// Replaces the state machine with a snapshot of a later state, and answers the clients whose commands the snapshot includes.
     pub(super) fn restore_snapshot(&mut self, ctx: Ctx<'_, '_>, snapshot: SharedSnapshot) {
         let old_machine = std::mem::replace(&mut self.machine, snapshot.machine.clone());
-        self.chosen_upto = snapshot.last;
-        ctx.fact(Fact::Installed { slot: self.chosen_upto, digest: self.machine.digest() });
+        self.commit_index = snapshot.last;
+        ctx.fact(Fact::Installed { slot: self.commit_index, digest: self.machine.digest() });
         self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
         self.replace_log_prefix(snapshot);
+        // Tell the simulator's convergence check which updates this replica now has.
         self.machine.report_replaced(ctx, &old_machine);
         self.machine.report_held(ctx);
         ctx.report_digest(self.machine.digest());
-        // Answer the clients whose commands the snapshot includes.
         for operation in self.unanswered_operations.clone() {
             if let Some(answer) = self.machine.answer(operation) {
                 self.unanswered_operations.remove(&operation);

@@ -14,7 +14,7 @@ pub type SharedSnapshot = SharedContent<Snapshot>;
 /// A value that is proposed or chosen in a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Value {
-    /// "A special 'no-op' command that leaves the state unchanged" (§3), for a gap in the log.
+    /// "A special 'no-op' command that leaves the state unchanged" (§3). It fills a gap in the log.
     Noop,
     Command(Command),
 }
@@ -54,22 +54,23 @@ pub struct Batch {
     /// The slot of the first value.
     pub first: Slot,
     pub values: SharedContent<Vec<Value>>,
-    /// The sender's commit index: it knows the chosen values of all slots up to this one.
-    pub commit: Slot,
+    /// The leader's commit index: the last slot up to which the leader knows all chosen values.
+    pub leader_commit: Slot,
 }
 
-/// The response to a heartbeat, to chosen values or to a snapshot.
+/// The response to `Heartbeat`, `Chosen` or `InstallSnapshot`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct HeartbeatResponse {
     pub ballot: Ballot,
-    /// The heartbeat round that is acknowledged; 0 in a response to chosen values or to a snapshot.
+    /// The acknowledged heartbeat round; 0 in a response to `Chosen` or `InstallSnapshot`.
     pub round: u64,
     /// The sender's commit index.
-    pub chosen_upto: Slot,
+    pub commit_index: Slot,
     /// Whether the sender may lack values that the leader knows.
     pub is_behind: bool,
 }
 
+/// A message between servers. `#[kind]` sets the name and the category under which reports count the message.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// Phase 1a: requests a promise for the given slot and all later slots.
@@ -93,10 +94,9 @@ pub enum Message {
     #[kind(heartbeat)]
     Heartbeat {
         ballot: Ballot,
-        /// The number of this heartbeat round. A reply proves that its sender still followed this leader after the round began.
+        /// Numbers the leader's heartbeat broadcasts. A response proves that the follower still followed after the round began.
         round: u64,
-        /// The leader's commit index.
-        commit: Slot,
+        leader_commit: Slot,
     },
     #[kind("heard", heartbeat)]
     HeartbeatResponse(HeartbeatResponse),
@@ -109,14 +109,15 @@ pub enum Message {
     /// Rejects a `Prepare`, because the sender still hears from the given leader.
     #[kind("keeps")]
     LeaderHint(NodeId),
-    /// Asks a peer for the chosen values from the given slot on. The sender cannot reach the leader, and has clients to answer.
+    /// Asks a peer for the chosen values from the given slot on. Sent by a server that has waiting clients but no leader contact.
     #[kind(recovery)]
     CatchUp(Slot),
     /// The response to `CatchUp`: the snapshot if the first requested slot has been compacted, and consecutive chosen proposals.
     #[kind(recovery)]
-    CaughtUp { snapshot: Option<SharedSnapshot>, chosen: Proposals },
+    CatchUpResponse { snapshot: Option<SharedSnapshot>, chosen: Proposals },
 }
 
+/// A record of the write-ahead log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
     /// The server started a ballot in this round: "each proposer remembers (in stable storage) the highest-numbered proposal it
@@ -129,7 +130,7 @@ pub enum Record {
     /// The server learned that this value was chosen.
     Chosen(Slot, Proposal<Value>),
     /// The commit index: the logged values of all slots up to this one are chosen.
-    ChosenUpto(Slot),
+    CommitIndex(Slot),
     /// Replaces the log up to the snapshot's last slot.
     Snapshot(SharedSnapshot),
     /// Marks that earlier records were lost, so the acceptor may have forgotten promises.
@@ -138,9 +139,9 @@ pub enum Record {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub enum Timer {
-    /// Fires when no leader has been heard for a randomized election timeout.
+    /// Fires when the server has not heard from a leader for a randomized election timeout.
     Election,
-    /// Fires when no leader has been heard for the minimum election timeout. The acceptor may then promise to other candidates.
+    /// Fires after the minimum election timeout without leader contact. The acceptor then stops refusing other candidates.
     LeaderSilence,
     /// Makes the leader send heartbeats.
     Heartbeat,

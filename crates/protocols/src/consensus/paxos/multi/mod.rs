@@ -7,11 +7,11 @@
 //! | phase 1 for all instances at once (§3) | module `election`; an acceptor has one promise for all slots |
 //! | "no-op" command for a gap (§3) | [`message::Value::Noop`] |
 //! | phase 2 for each command (§3) | module `proposing` |
-//! | master lease ("Paxos made live", §5.2) | the field `has_recent_leader_contact`, and the options `reads` and `check-quorum` |
+//! | master lease ("Paxos made live", §5.2) | options `reads` and `check-quorum`; acceptors reject rivals of a live leader |
 //! | snapshots, catch-up ("Paxos made live", §5.5) | module `learning` |
-//! | decision ("Paxos made moderately complex") | the leader's `commit` index, part of each of its messages |
+//! | decision ("Paxos made moderately complex") | the leader's messages carry its commit index, the end of the chosen prefix |
 //!
-//! Requests, responses and the state machine are those of [`crate::replication::machine`], as in Raft.
+//! Multi-Paxos shares its requests, responses and state machine with Raft: see [`crate::replication::machine`].
 
 mod catch_up;
 mod election;
@@ -51,7 +51,7 @@ impl Declaration for MultiPaxos {
     const FAMILY: &'static str = "consensus";
     const SUMMARY: &'static str = "a log of Paxos instances with a stable leader that runs phase 1 once for all instances";
     const SOURCE: &'static str = "Lamport 2001, §3; Chandra, Griesemer and Redstone, PODC 2007; van Renesse and Altinbuken 2015";
-    /// Empty because the applicable consistency checks depend on the `object` option; `report` runs them.
+    /// Empty, because the option `object` determines which consistency checks apply. `report` runs those checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
@@ -64,12 +64,13 @@ impl Declaration for MultiPaxos {
             "all state machines agree after each slot, and every snapshot matches the state at its last slot",
         ),
         CheckInfo::new(BALLOT_MONOTONE, "each election of a server uses a higher ballot, even after a restart"),
+        // Checks of the client history.
         LINEARIZABLE,
-        SESSIONS,
-        STRICT,
+        SESSIONS, // session guarantees
+        STRICT,   // strict serializability
         EXCLUSION,
         FENCING,
-        WRITTEN,
+        WRITTEN, // every value read was written
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(ELECTIONS, "Elections won"),
@@ -87,8 +88,8 @@ impl Declaration for MultiPaxos {
         "paxos/lost-disk-swarm.toml",
     ];
 
-    fn request(options: &Options, number: u64, operation: &ClientOperation) -> Result<Request, String> {
-        options.object.request(number, operation)
+    fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
+        options.object.request(operation_number, operation)
     }
 
     fn history(options: &Options) -> HistoryAdapter<MultiPaxos> {

@@ -1,4 +1,4 @@
-//! The facts that Multi-Paxos servers report, and the monitor that checks them during a run: each slot must satisfy the
+//! The facts (events) that Multi-Paxos servers report, and the monitor that checks them during a run: each slot must satisfy the
 //! safety properties of Paxos, all servers must apply the same commands, and no candidate may reuse a ballot.
 
 use super::message::Slot;
@@ -11,7 +11,11 @@ use quorate_derive::Fact;
 use quorate_engine::{Monitor, NodeId};
 use std::collections::BTreeMap;
 
-/// Events that a server reports for checks, triggers and traces. `digest` is the hash of the state machine after `slot`.
+/// The `scope` of every [`Step`]: a Multi-Paxos promise covers all slots.
+pub(super) const WHOLE_LOG: u64 = 0;
+
+/// An event that a server reports. `digest` is the hash of the state machine after `slot`. Only the monitor sees the facts that
+/// are marked `unnamed, unkept`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     #[fact(unnamed, unkept)]
@@ -19,7 +23,7 @@ pub enum Fact {
     /// A server started an election: it requested promises for a new ballot.
     Candidate(Ballot),
     /// A server became leader: a majority promised its ballot.
-    #[fact(leads = 0)]
+    #[fact(leads = 0)] // field 0 is the term
     Elected(Ballot),
     /// A leader stepped down: it learned of a higher ballot, lost contact with a majority, or found its disk hung.
     #[fact(steps_down)]
@@ -41,14 +45,14 @@ pub const STATE_MACHINE_SAFETY: &str = "state-machine-safety";
 /// Each time a server campaigns, it uses a higher ballot than before, even after a restart ("Paxos made simple", §2.5).
 pub const BALLOT_MONOTONE: &str = "ballot-monotone";
 
-/// The Multi-Paxos monitor, which adds the two properties above to those of [`ConsensusMonitor`].
+/// The Multi-Paxos monitor, which adds state machine safety and ballot monotonicity to the properties of [`ConsensusMonitor`].
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Invariants {
     consensus: ConsensusMonitor,
     /// The state machine's digest after each slot, as reported by the first server to reach the slot.
     digest_by_slot: BTreeMap<Slot, u64>,
     /// The last ballot in which each server campaigned.
-    last_candidacy: BTreeMap<NodeId, Ballot>,
+    last_campaign_ballots: BTreeMap<NodeId, Ballot>,
 }
 
 impl Monitor<MultiPaxos> for Invariants {
@@ -60,7 +64,7 @@ impl Monitor<MultiPaxos> for Invariants {
             Fact::Step(ref step) => self.consensus.check_step(options.nodes, node, step),
             Fact::Applied { slot, digest } | Fact::Snapshot { slot, digest } | Fact::Installed { slot, digest } => {
                 ensure(STATE_MACHINE_SAFETY, *self.digest_by_slot.entry(slot).or_insert(digest) == digest, || {
-                    format!("after slot {slot}, the state of {node} differs from that of the first server to reach it")
+                    format!("after slot {slot}, the state of {node} differs from that of the first server to reach that slot")
                 })
             }
             Fact::Candidate(ballot) => self.check_candidate(node, ballot),
@@ -71,7 +75,7 @@ impl Monitor<MultiPaxos> for Invariants {
 
 impl Invariants {
     fn check_candidate(&mut self, node: NodeId, ballot: Ballot) -> CheckResult {
-        let Some(previous) = self.last_candidacy.insert(node, ballot) else { return Ok(()) };
+        let Some(previous) = self.last_campaign_ballots.insert(node, ballot) else { return Ok(()) };
         ensure(BALLOT_MONOTONE, ballot > previous, || {
             format!("{node} campaigns in ballot {ballot} after campaigning in ballot {previous}")
         })

@@ -1,6 +1,6 @@
-//! Options of Multi-Paxos. Options that Raft also has use the same names.
+//! Options of Multi-Paxos. Options shared with Raft have the same names. Users see the doc comments as help texts.
 
-use crate::consensus::paxos::options::{Mistake, check_range};
+use crate::consensus::paxos::options::{Mistake, check_min_max};
 use crate::options::OptionError;
 use crate::registry::Job;
 use crate::replication::machine::Object;
@@ -17,15 +17,15 @@ pub struct Options {
     #[option(default = "300ms")]
     pub election_max: Nanos,
     /// Interval between a leader's heartbeats. Each heartbeat also retransmits unacknowledged proposals.
-    #[option(default = "50ms")]
-    pub heartbeat: Nanos,
-    /// Acceptors ignore other candidates while they hear from a leader, and a leader steps down if no majority answers for
-    /// election-max. Always enabled with lease reads.
+    #[option(name = "heartbeat", default = "50ms")]
+    pub heartbeat_interval: Nanos,
+    /// If true, acceptors ignore other candidates while they hear from a leader, and a leader steps down if no majority responds
+    /// for election-max. Always enabled with lease reads.
     #[option(default = false)]
     pub check_quorum: bool,
     /// How a leader answers reads.
-    #[option(default = ReadMode::ReadIndex)]
-    pub reads: ReadMode,
+    #[option(name = "reads", default = ReadMode::ReadIndex)]
+    pub read_mode: ReadMode,
     /// Maximum drift of any clock from real time, in parts per million. Leases are shortened by twice this fraction.
     #[option(default = 1_000, range = 0..=500_000)]
     pub drift_ppm: u64,
@@ -35,7 +35,7 @@ pub struct Options {
     /// Maximum number of batches in flight: proposed by the leader but not yet chosen.
     #[option(name = "pipeline", default = 8, range = 1..=10_000)]
     pub pipeline_max: usize,
-    /// Combine all records that are appended during one forced write (fsync) into the next forced write.
+    /// If true, all records that are appended during one forced write (fsync) share the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     /// Number of chosen slots after which a server compacts its log into a snapshot; 0 means never.
@@ -47,6 +47,7 @@ pub struct Options {
     /// The number of acceptors.
     #[option(computed)]
     pub nodes: u32,
+    /// The deliberate bug that the scenario enables, if any.
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -63,11 +64,12 @@ pub enum ReadMode {
 }
 
 impl Options {
+    /// Fills in the derived settings, and rejects options that contradict each other.
     fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
-        self.check_quorum |= self.reads == ReadMode::Lease;
-        check_range::<Options>(job, "election-min", "election-max")?;
-        if self.heartbeat >= self.election_min {
+        self.check_quorum |= self.read_mode == ReadMode::Lease;
+        check_min_max::<Options>(job, "election-min", "election-max")?;
+        if self.heartbeat_interval >= self.election_min {
             let message = "must be shorter than election-min, or followers start elections while the leader is healthy";
             return Err(OptionError { field: "heartbeat", message: message.to_string() });
         }

@@ -3,7 +3,7 @@
 
 use super::leader::Leader;
 use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
-use super::monitor::{Fact, Invariants};
+use super::monitor::{Fact, Invariants, WHOLE_LOG};
 use super::options::{Options, ReadMode};
 use crate::consensus::paxos::acceptor::Acceptor;
 use crate::consensus::paxos::ballot::{Ballot, Proposal};
@@ -27,17 +27,18 @@ pub struct MultiPaxos {
     pub(super) highest_round: u64,
     /// The latest snapshot, which replaces the compacted prefix of the log.
     pub(super) snapshot: Option<SharedSnapshot>,
-    /// The commit index: all slots up to this one are chosen and applied. `acceptor` holds their values until they are compacted.
-    pub(super) chosen_upto: Slot,
+    /// All slots up to this one are chosen and applied. `acceptor` holds their values until they are compacted.
+    pub(super) commit_index: Slot,
     pub(super) machine: Machine,
+    /// The write-ahead log.
     pub(super) journal: Journal,
-    /// Actions deferred until their records are durable.
+    /// Actions deferred until the log records that they depend on are durable.
     after_sync: SyncQueue<AfterSync>,
     pub(super) role: Role,
     /// The presumed leader, known either directly or from another server's `LeaderHint`.
     pub(super) leader: Option<NodeId>,
-    /// Whether a leader has been heard within the minimum election timeout. With `check_quorum`, the acceptor then refuses other
-    /// candidates.
+    /// Whether this server has heard from a leader within the minimum election timeout. If so, and `check_quorum` is set, the
+    /// acceptor refuses other candidates.
     pub(super) has_recent_leader_contact: bool,
     /// Requests queued until a leader is known.
     pub(super) waiting_requests: VecDeque<(OpId, Request)>,
@@ -68,13 +69,13 @@ pub(super) struct Candidate {
 /// An action deferred until the log is durable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum AfterSync {
-    /// Send `Prepare`, once the ballot is durable and so cannot be reused.
+    /// Send `Prepare`, once the ballot is on disk, so that a restart cannot reuse the ballot.
     SendPrepare(Ballot),
     /// Become leader, once the local promise that completes the majority is durable.
     BecomeLeader(Ballot),
     /// Send a promise to a candidate.
     SendPromise(NodeId, Ballot, Proposals),
-    /// Reply to a heartbeat, once the promise to its leader is durable.
+    /// Send this heartbeat response, which grants a lease, once the promise to the leader is durable.
     GrantLease(NodeId, Ballot, Message),
     /// Send the leader `Accepted` for consecutive slots, starting at the given slot. The digests go to the safety monitor.
     SendAccepted(NodeId, Ballot, Slot, Vec<Digest>),
@@ -96,7 +97,7 @@ impl Actor for MultiPaxos {
             Role::Candidate(candidate) => ("candidate", candidate.ballot.round),
             Role::Leader(leader) => ("leader", leader.ballot.round),
         };
-        let values = [("round", round), ("chosen", self.chosen_upto), ("", 0)];
+        let values = [("round", round), ("chosen", self.commit_index), ("", 0)];
         StateSummary { role, is_highlighted: matches!(self.role, Role::Leader(_)), values }
     }
 
@@ -106,7 +107,7 @@ impl Actor for MultiPaxos {
             acceptor: Acceptor::default(),
             highest_round: 0,
             snapshot: None,
-            chosen_upto: 0,
+            commit_index: 0,
             machine: Machine::new(options.object),
             journal: Journal::recovered(0),
             after_sync: SyncQueue::default(),
@@ -124,29 +125,29 @@ impl Actor for MultiPaxos {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
             ctx.fact(Fact::DiskLost);
-            return ctx.withdraw();
+            return ctx.withdraw(); // excludes this server from the convergence check
         }
-        let mut chosen_upto = 0;
+        let mut commit_index = 0;
         for record in records {
             match record {
                 Record::Attempted(round) => self.highest_round = self.highest_round.max(*round),
                 Record::Promised(ballot) => _ = self.acceptor.prepare(*ballot),
                 Record::Accepted(slot, proposal) => _ = self.acceptor.accept(*slot, proposal.clone(), 0, ctx.options().mistake),
                 Record::Chosen(slot, proposal) => self.acceptor.force_accept(*slot, proposal.clone()),
-                Record::ChosenUpto(slot) => chosen_upto = chosen_upto.max(*slot),
+                Record::CommitIndex(slot) => commit_index = commit_index.max(*slot),
                 Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
                 Record::DiskLost => unreachable!("a server that lost its disk does not replay its log"),
             }
         }
         self.highest_round = self.highest_round.max(self.acceptor.promised_ballot().round);
         if let Some(snapshot) = &self.snapshot {
-            (self.chosen_upto, self.machine) = (snapshot.last, snapshot.machine.clone());
-            self.machine.report_held(ctx);
+            (self.commit_index, self.machine) = (snapshot.last, snapshot.machine.clone());
+            self.machine.report_held(ctx); // tells the convergence check which updates this replica has
         }
-        self.apply_while(ctx, |slot, _| slot <= chosen_upto);
+        self.apply_while(ctx, |slot, _| slot <= commit_index);
         ctx.report_digest(self.machine.digest());
         // Before the crash, this server may have granted a lease. Refuse other candidates until any such lease has expired.
-        if ctx.options().reads == ReadMode::Lease {
+        if ctx.options().read_mode == ReadMode::Lease {
             self.has_recent_leader_contact = true;
             ctx.set_timer(Timer::LeaderSilence, ctx.options().election_min);
         }
@@ -163,13 +164,13 @@ impl Actor for MultiPaxos {
             Message::Accept { batch, .. } => self.handle_accept(ctx, from, batch),
             Message::Accepted { ballot, first, count } => self.handle_accepted(ctx, from, ballot, first, count),
             Message::Refuse { ballot, promised } => self.handle_ballot_refused(ctx, ballot, promised),
-            Message::Heartbeat { ballot, round, commit } => self.handle_heartbeat(ctx, from, ballot, round, commit),
+            Message::Heartbeat { ballot, round, leader_commit } => self.handle_heartbeat(ctx, from, ballot, round, leader_commit),
             Message::HeartbeatResponse(response) => self.handle_heartbeat_response(ctx, from, response),
             Message::Chosen(batch) => self.handle_chosen(ctx, from, batch),
             Message::InstallSnapshot(ballot, snapshot) => self.handle_install_snapshot(ctx, from, ballot, snapshot),
             Message::LeaderHint(leader) => self.handle_leader_hint(ctx, from, leader),
-            Message::CatchUp(first) => self.handle_catch_up(ctx, from, first),
-            Message::CaughtUp { snapshot, chosen } => self.handle_caught_up(ctx, from, snapshot, chosen),
+            Message::CatchUp(first) => self.handle_catch_up_request(ctx, from, first),
+            Message::CatchUpResponse { snapshot, chosen } => self.handle_catch_up_response(ctx, from, snapshot, chosen),
         }
     }
 
@@ -178,7 +179,7 @@ impl Actor for MultiPaxos {
             Timer::Election => self.start_election(ctx),
             Timer::LeaderSilence => self.has_recent_leader_contact = false,
             Timer::Heartbeat => self.send_heartbeats(ctx),
-            Timer::QuorumCheck => self.check_leadership(ctx),
+            Timer::QuorumCheck => self.handle_quorum_check(ctx),
         }
     }
 
@@ -216,18 +217,18 @@ impl Actor for MultiPaxos {
     }
 
     fn reads_clocks(options: &Options) -> bool {
-        options.reads == ReadMode::Lease || options.mistake == Some(Mistake::StateTtl)
+        options.read_mode == ReadMode::Lease || options.mistake == Some(Mistake::StateTtl)
     }
 }
 
 impl MultiPaxos {
     /// Phase 2b: accepts a batch of proposals or refuses it.
     pub(super) fn handle_accept(&mut self, ctx: Ctx<'_, '_>, from: NodeId, batch: Batch) {
-        let Batch { ballot, first, values, commit } = batch;
+        let Batch { ballot, first, values, leader_commit } = batch;
         if !self.try_follow_leader(ctx, from, ballot) {
             return;
         }
-        if first <= self.snapshot_end() {
+        if first <= self.snapshot_last_slot() {
             return self.send_snapshot(ctx, from, ballot);
         }
         let accepted_at = self.clock_for_state_ttl(ctx).unwrap_or(0);
@@ -240,7 +241,7 @@ impl MultiPaxos {
             }
         }
         let digests = values.iter().map(Value::digest).collect();
-        self.learn_upto(ctx, ballot, commit);
+        self.learn_upto(ctx, ballot, leader_commit);
         self.when_durable(ctx, AfterSync::SendAccepted(from, ballot, first, digests));
     }
 
@@ -269,7 +270,7 @@ impl MultiPaxos {
         }
     }
 
-    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`].
+    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`], the deliberate bug that expires proposals.
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }
@@ -288,16 +289,16 @@ impl MultiPaxos {
             AfterSync::SendPrepare(ballot) => self.send_prepare(ctx, ballot),
             AfterSync::BecomeLeader(ballot) => self.become_leader(ctx, ballot),
             AfterSync::SendPromise(to, ballot, accepted) => {
-                ctx.fact(Fact::Step(Step::Promised { scope: 0, ballot }));
+                ctx.fact(Fact::Step(Step::Promised { scope: WHOLE_LOG, ballot }));
                 ctx.send(to, Message::Promise(ballot, accepted));
             }
             AfterSync::GrantLease(to, ballot, response) => {
-                ctx.fact(Fact::Step(Step::Promised { scope: 0, ballot }));
+                ctx.fact(Fact::Step(Step::Promised { scope: WHOLE_LOG, ballot }));
                 ctx.send(to, response);
             }
             AfterSync::SendAccepted(to, ballot, first, digests) => {
                 for (value, instance) in digests.iter().zip(first..) {
-                    ctx.fact(Fact::Step(Step::Accepted { scope: 0, instance, ballot, value: *value }));
+                    ctx.fact(Fact::Step(Step::Accepted { scope: WHOLE_LOG, instance, ballot, value: *value }));
                 }
                 let count = digests.len() as u32;
                 if to == self.me {
@@ -309,7 +310,7 @@ impl MultiPaxos {
         }
     }
 
-    /// Steps down to follower. `leader` is the new leader, if known.
+    /// Steps down to follower. If the new `leader` is known, redirects the waiting clients there.
     pub(super) fn become_follower(&mut self, ctx: Ctx<'_, '_>, leader: Option<NodeId>) {
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower) {
             ctx.fact(Fact::Deposed(leader.ballot));
@@ -325,7 +326,6 @@ impl MultiPaxos {
         }
     }
 
-    /// Redirects the clients that wait for a leader.
     pub(super) fn redirect_waiting_clients(&mut self, ctx: Ctx<'_, '_>, leader: NodeId) {
         for (operation, _) in self.waiting_requests.drain(..) {
             ctx.redirect(operation, leader);
@@ -337,7 +337,7 @@ impl MultiPaxos {
     }
 
     /// The last slot that the snapshot covers, or 0 if there is no snapshot.
-    pub(super) fn snapshot_end(&self) -> Slot {
+    pub(super) fn snapshot_last_slot(&self) -> Slot {
         self.snapshot.as_ref().map_or(0, |snapshot| snapshot.last)
     }
 
@@ -346,8 +346,8 @@ impl MultiPaxos {
         serde_json::json!({
             "role": self.summary().role,
             "promised": self.acceptor.promised_ballot().to_string(),
-            "known": self.chosen_upto,
-            "snapshot": self.snapshot_end(),
+            "known": self.commit_index, // the last slot known to be chosen
+            "snapshot": self.snapshot_last_slot(),
         })
     }
 }

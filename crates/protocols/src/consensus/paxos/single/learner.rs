@@ -1,5 +1,5 @@
-//! The learner (Lamport, "Paxos made simple", §2.3). A successful proposer announces the chosen value to all nodes. A node that
-//! misses the announcement catches up from another learner, or starts a proposal of its own.
+//! The learner of single-decree Paxos (Lamport, "Paxos made simple", §2.3), with one instance per key. A successful proposer
+//! announces the chosen value to all nodes. A node that misses the announcement catches up from another learner, or proposes.
 
 use super::message::{Message, Page, Record, Timer};
 use super::node::{Ctx, Fact, Paxos};
@@ -11,16 +11,16 @@ use quorate_engine::{NodeId, OpId, Wire};
 const VALUES_PER_MESSAGE_MAX: usize = 64;
 
 impl Paxos {
-    /// Stores a chosen value and answers the clients waiting for it. The record needs no fsync, because the value can be learned
-    /// again.
-    pub(super) fn store_chosen(&mut self, ctx: Ctx<'_, '_>, key: u32, command: Command) {
+    /// Stores and applies a chosen value, answers the waiting clients, and stops the key's proposer. The log record needs no
+    /// fsync, because the value can be learned again.
+    pub(super) fn learn_chosen(&mut self, ctx: Ctx<'_, '_>, key: u32, command: Command) {
         if self.chosen_values.contains_key(&key) {
             return;
         }
         ctx.fact(Fact::Step(Step::Learned { instance: key.into(), value: Some(command.wire_digest()) }));
         let record_number = self.journal.append(ctx, Record::Chosen(key, command.clone()));
         self.learned_keys.push((record_number, key));
-        self.machine.apply(ctx, &command, NodeId(0));
+        self.machine.apply(ctx, &command, NodeId(0)); // each value is applied once, so every update can have the origin node 0
         self.chosen_values.insert(key, command);
         ctx.report_digest(self.machine.digest());
         for (operation, request) in self.waiting_clients.remove(&key).into_iter().flatten() {
@@ -32,8 +32,8 @@ impl Paxos {
     /// Replies to a client. The value for the request's key must already be chosen.
     pub(super) fn answer_client(&self, ctx: Ctx<'_, '_>, operation: OpId, request: &Request) {
         let answer = match (self.machine.answer(operation), request) {
-            (Some(answer), _) => answer.clone(),
-            // Another operation's value was chosen, so this operation fails and returns that value.
+            (Some(answer), _) => answer.clone(), // the cached response: this operation's value was chosen
+            // Another operation's value was chosen, so this compare-and-set fails. `Held` carries the chosen value.
             (None, Request::Cas { key, .. }) => match self.machine.read(&Request::Read(*key)) {
                 Response::Value(value) => Response::Held(value),
                 response => response,
@@ -45,11 +45,11 @@ impl Paxos {
 
     /// Schedules the next [`Paxos::catch_up`] after a random delay.
     pub(super) fn schedule_catch_up(&self, ctx: Ctx<'_, '_>) {
-        let delay_max = ctx.options().catch_up;
+        let delay_max = ctx.options().catch_up_interval_max;
         ctx.set_timer_within(Timer::CatchUp, delay_max / 2, delay_max);
     }
 
-    /// Asks a random learner for new values. Also starts a proposal for each key whose locally accepted value remains undecided:
+    /// Asks a random learner for new values. Also proposes for each key that has an accepted value but no known chosen value:
     /// "if a learner needs to know whether a value has been chosen, it can have a proposer issue a proposal".
     pub(super) fn catch_up(&mut self, ctx: Ctx<'_, '_>) {
         self.schedule_catch_up(ctx);
@@ -57,8 +57,8 @@ impl Paxos {
         self.journal.force(ctx);
         let other_nodes = ctx.others();
         if !other_nodes.is_empty() {
-            let choice = ctx.choose(u64::from(other_nodes.len())) as u32;
-            let learner = other_nodes.get(choice);
+            let index = ctx.choose(u64::from(other_nodes.len())) as u32;
+            let learner = other_nodes.get(index);
             ctx.send(learner, Message::CatchUpRequest(self.catch_up_cursors.get(&learner).copied().unwrap_or(0)));
         }
         let accepted = self.acceptors.iter().filter(|(_, acceptor)| acceptor.accepted_proposal(()).is_some());
@@ -79,17 +79,17 @@ impl Paxos {
         ctx.send(to, Message::CatchUpResponse(Page { first: start as u64, chosen, total: durable_count as u64 }));
     }
 
-    /// Stores a page of another learner's list of learned values, and requests the next page.
+    /// Learns the values in a page from another learner, and requests the next page. Ignores a page that would leave a gap.
     pub(super) fn handle_catch_up_response(&mut self, ctx: Ctx<'_, '_>, from: NodeId, Page { first, chosen, total }: Page) {
-        let position = self.catch_up_cursors.entry(from).or_insert(0);
-        if first > *position {
+        let cursor = self.catch_up_cursors.entry(from).or_insert(0);
+        if first > *cursor {
             return;
         }
         let page_end = first + chosen.len() as u64;
-        let is_new = page_end > *position;
-        *position = page_end.max(*position);
+        let is_new = page_end > *cursor;
+        *cursor = page_end.max(*cursor);
         for (key, command) in chosen {
-            self.store_chosen(ctx, key, command);
+            self.learn_chosen(ctx, key, command);
         }
         if is_new && page_end < total {
             ctx.send(from, Message::CatchUpRequest(page_end));

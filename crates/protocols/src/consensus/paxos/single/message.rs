@@ -8,7 +8,7 @@ use quorate_engine::TimerSlot;
 /// The highest proposal that an acceptor has accepted, if any.
 pub type LastAccepted = Option<Proposal<Command>>;
 
-/// A message of single-decree Paxos. A leading `u32` field is the key, which identifies the instance.
+/// A message of single-decree Paxos. A leading `u32` field is the key; each key is an independent Paxos instance.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub enum Message {
     /// Phase 1a: asks the acceptor to promise not to accept any lower ballot.
@@ -23,8 +23,8 @@ pub enum Message {
     Refuse { key: u32, ballot: Ballot, promised: Ballot },
     /// Announces the chosen value.
     Chosen(u32, Command),
-    /// Requests the receiver's list of learned values, starting at the given position.
-    #[kind("ask", recovery)]
+    /// Requests the receiver's chosen values in the order that it learned them, starting at the given position in that list.
+    #[kind("ask", recovery)] // the name and category in reports
     CatchUpRequest(u64),
     #[kind("learned", recovery)]
     CatchUpResponse(Page),
@@ -41,13 +41,14 @@ pub struct Page {
     pub total: u64,
 }
 
+/// A record of the write-ahead log. The `u32` is the key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
-    /// The acceptor of a key promised a ballot.
+    /// The acceptor promised a ballot.
     Promised(u32, Ballot),
-    /// The acceptor of a key accepted a proposal.
+    /// The acceptor accepted a proposal.
     Accepted(u32, Proposal<Command>),
-    /// The learner learned the chosen value of a key.
+    /// The node learned the chosen value.
     Chosen(u32, Command),
     /// Marks that earlier records were lost, so this node may have forgotten promises.
     DiskLost,
@@ -55,13 +56,13 @@ pub enum Record {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Timer {
-    /// The retry or backoff timeout of the proposer that occupies the given timer slot.
+    /// The retry or backoff timeout of one proposer. The `u8` is the proposer's timer slot, below [`PROPOSERS_MAX`].
     Proposer(u8),
     /// Makes the learner look for chosen values that it has missed.
     CatchUp,
 }
 
-/// Maximum number of keys for which a node proposes at once. Each proposer occupies one timer slot.
+/// Maximum number of keys for which a node proposes at once. A node has a fixed array of timer slots; each proposer occupies one.
 pub const PROPOSERS_MAX: u8 = 63;
 
 impl quorate_engine::Timer for Timer {

@@ -6,11 +6,11 @@
 //! |---|---|
 //! | prepare request, promise (§2.2, phase 1) | [`message::Message::Prepare`], [`message::Message::Promise`] |
 //! | accept request (§2.2, phase 2) | [`message::Message::Accept`], [`message::Message::Accepted`] |
-//! | "inform the proposer, who should then abandon its proposal" (§2.2) | [`message::Message::Refuse`], with a random back-off |
-//! | distinguished learner (§2.3) | the proposer collects acceptances and informs the others: [`message::Message::Chosen`] |
-//! | "it can have a proposer issue a proposal" to learn (§2.3) | `catch_up` in `learner` |
+//! | "inform the proposer, who should then abandon its proposal" (§2.2) | [`message::Message::Refuse`], then a random backoff |
+//! | distinguished learner (§2.3) | the proposer counts acceptances and announces the result: [`message::Message::Chosen`] |
+//! | a learner that missed the outcome "can have a proposer issue a proposal" (§2.3) | `catch_up` in module `learner` |
 //!
-//! Learners that missed chosen values fetch them from each other, one page at a time.
+//! Learners that missed chosen values fetch them from other learners in batches.
 
 mod learner;
 pub mod message;
@@ -32,9 +32,9 @@ use quorate_harness::objects::KeyValue;
 
 pub const PROTOCOL: Protocol = Protocol::erased::<Paxos>();
 
-const ROUNDS: &str = "paxos.rounds";
-const PREEMPTED: &str = "paxos.preempted";
-const DECIDED: &str = "paxos.decided";
+const BALLOTS_STARTED: &str = "paxos.rounds";
+const BALLOTS_PREEMPTED: &str = "paxos.preempted";
+const KEYS_DECIDED: &str = "paxos.decided";
 
 impl Declaration for Paxos {
     type Actor = Paxos;
@@ -44,7 +44,7 @@ impl Declaration for Paxos {
     const FAMILY: &'static str = "consensus";
     const SUMMARY: &'static str = "for each key a majority of acceptors chooses one value, whichever node proposes it";
     const SOURCE: &'static str = "Lamport, \"Paxos Made Simple\", 2001";
-    /// Empty because `report` builds the history and runs the checks itself, so that both checks can share one history.
+    /// Empty, because `report` runs the two history checks itself, so that the client history is built only once.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &[
@@ -53,12 +53,12 @@ impl Declaration for Paxos {
         CheckInfo::new(PROMISE_MONOTONE, "an acceptor's promise never decreases, not even after a restart"),
         CheckInfo::new(ONE_VALUE_PER_BALLOT, "at most one value is proposed per key and ballot"),
         LINEARIZABLE,
-        WRITTEN,
+        WRITTEN, // every value read was written
     ];
     const METRICS: &'static [MetricInfo] = &[
-        MetricInfo::count(ROUNDS, "Ballots that proposers started"),
-        MetricInfo::count(PREEMPTED, "Ballots that were abandoned because of a higher ballot"),
-        MetricInfo::count(DECIDED, "Keys whose chosen value is known to a live node"),
+        MetricInfo::count(BALLOTS_STARTED, "Ballots that proposers started"),
+        MetricInfo::count(BALLOTS_PREEMPTED, "Ballots that were abandoned because of a higher ballot"),
+        MetricInfo::count(KEYS_DECIDED, "Keys whose chosen value is known to a live node"),
         UNSERVED,
     ];
     const SCENARIOS: &'static [&'static str] = &[
@@ -73,10 +73,10 @@ impl Declaration for Paxos {
     ];
 
     /// An update becomes a compare-and-set that succeeds only if the key is unset. Every update proposes a distinct value.
-    fn request(_: &Options, number: u64, operation: &ClientOperation) -> Result<Request, String> {
+    fn request(_: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match *operation {
             ClientOperation::Read { key } => Ok(Request::Read(key)),
-            ClientOperation::Update { key, .. } => Ok(Request::Cas { key, expected: None, value: number + 1 }),
+            ClientOperation::Update { key, .. } => Ok(Request::Cas { key, expected: None, value: operation_number + 1 }),
             _ => Err(unsupported_message(operation)),
         }
     }

@@ -21,26 +21,26 @@ pub(super) type Ctx<'c, 'w> = &'c mut Context<'w, Paxos>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Paxos {
     pub(super) me: NodeId,
-    /// The acceptor state of each key. Persistent, although the latest changes may not be on disk yet.
+    /// One acceptor per key, each for a single instance `()`. Persistent, although the latest changes may not be on disk yet.
     pub(super) acceptors: BTreeMap<u32, Acceptor<(), Command>>,
     /// The active proposers, by key.
     pub(super) proposers: BTreeMap<u32, Proposer>,
     /// Clients that wait for a chosen value, by key.
     pub(super) waiting_clients: BTreeMap<u32, Vec<(OpId, Request)>>,
-    /// Keys that wait for a proposer. Each proposer needs one of a limited number of timer slots.
+    /// Keys that wait for a proposer, because the maximum number of proposers is already active.
     pub(super) waiting_keys: VecDeque<u32>,
     /// The chosen values that this node has learned, by key.
     pub(super) chosen_values: BTreeMap<u32, Command>,
-    /// (record number, key) of each learned value, in the order learned. Other learners page through this list.
+    /// (log record number, key) of each learned value, in the order learned. Other learners page through this list.
     pub(super) learned_keys: Vec<(u64, u32)>,
     /// How far this node has read each other learner's `learned_keys`.
     pub(super) catch_up_cursors: BTreeMap<NodeId, u64>,
-    /// Keys that had an accepted value but no known chosen value at the last `catch_up`.
+    /// Keys that had an accepted value but no known chosen value when the catch-up timer last fired.
     pub(super) undecided_keys: BTreeSet<u32>,
-    /// The registers, which hold the chosen values.
+    /// The state machine: one write-once register per key, which holds the chosen value.
     pub(super) machine: Machine,
     pub(super) journal: Journal,
-    /// Actions deferred until their records are durable.
+    /// Messages deferred until the write-ahead log (`journal`) is durable.
     after_sync: SyncQueue<AfterSync>,
     /// Set if the disk has ever lost durable records. The node then stops participating, because it may have forgotten promises.
     has_lost_disk: bool,
@@ -57,7 +57,7 @@ pub(super) enum AfterSync {
     Accepted(NodeId, u32, Ballot, u64),
 }
 
-/// Events that a node reports for checks, triggers and traces.
+/// An event that a node reports for checks, triggers and traces. Only the monitor sees facts marked `unnamed, unkept`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     #[fact(unnamed, unkept)]
@@ -124,7 +124,7 @@ impl Actor for Paxos {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
             ctx.fact(Fact::DiskLost);
-            return ctx.withdraw();
+            return ctx.withdraw(); // excludes this node from the convergence check
         }
         let mistake = ctx.options().mistake;
         for (record, record_number) in records.iter().zip(1..) {
@@ -155,7 +155,7 @@ impl Actor for Paxos {
             Message::Accept(key, proposal) => self.handle_accept(ctx, from, key, proposal),
             Message::Accepted(key, ballot) => self.handle_accepted(ctx, from, key, ballot),
             Message::Refuse { key, ballot, promised } => self.handle_refuse(ctx, key, ballot, promised),
-            Message::Chosen(key, command) => self.store_chosen(ctx, key, command),
+            Message::Chosen(key, command) => self.learn_chosen(ctx, key, command),
             Message::CatchUpRequest(first) => self.handle_catch_up_request(ctx, from, first),
             Message::CatchUpResponse(page) => self.handle_catch_up_response(ctx, from, page),
         }
@@ -250,7 +250,7 @@ impl Paxos {
         }
     }
 
-    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`].
+    /// Returns the wall-clock time if the scenario enables [`Mistake::StateTtl`], the deliberate bug that expires proposals.
     pub(super) fn clock_for_state_ttl(&self, ctx: Ctx<'_, '_>) -> Option<i64> {
         (ctx.options().mistake == Some(Mistake::StateTtl)).then(|| ctx.wall_clock())
     }
@@ -271,9 +271,9 @@ impl Paxos {
                 ctx.fact(Fact::Step(Step::Promised { scope: key.into(), ballot }));
                 ctx.send(to, Message::Promise(key, ballot, accepted));
             }
-            AfterSync::Accepted(to, key, ballot, value) => {
+            AfterSync::Accepted(to, key, ballot, digest) => {
                 let (scope, instance) = (key.into(), key.into());
-                ctx.fact(Fact::Step(Step::Accepted { scope, instance, ballot, value: Some(value) }));
+                ctx.fact(Fact::Step(Step::Accepted { scope, instance, ballot, value: Some(digest) }));
                 self.send_or_handle(ctx, to, Message::Accepted(key, ballot));
             }
         }

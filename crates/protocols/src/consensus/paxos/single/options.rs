@@ -1,6 +1,6 @@
-//! Options of single-decree Paxos.
+//! Options of single-decree Paxos. Users see the doc comments as help texts.
 
-use crate::consensus::paxos::options::{Mistake, check_range};
+use crate::consensus::paxos::options::{Mistake, check_min_max};
 use crate::options::OptionError;
 use crate::registry::Job;
 use quorate_derive::Options;
@@ -16,31 +16,33 @@ pub struct Options {
     /// Longest time that a proposer waits for a majority before it retries.
     #[option(default = "200ms")]
     pub retry_max: Nanos,
-    /// Shortest time that a proposer waits after a higher ballot has preempted it. Each wait is drawn uniformly between
+    /// Shortest time that a proposer waits after being preempted by a higher ballot. Each wait is drawn uniformly between
     /// backoff-min and backoff-max.
     #[option(default = "5ms")]
     pub backoff_min: Nanos,
-    /// Longest time that a proposer waits after a higher ballot has preempted it.
+    /// Longest time that a proposer waits after being preempted by a higher ballot.
     #[option(default = "100ms")]
     pub backoff_max: Nanos,
-    /// Maximum interval at which a node asks another node for missed values. Each interval is drawn between half of this value
-    /// and the full value.
-    #[option(default = "500ms")]
-    pub catch_up: Nanos,
-    /// Combine all records that are appended during one forced write (fsync) into the next forced write.
+    /// Longest interval between a node's requests for chosen values that it has missed. Each interval is drawn between 50% and
+    /// 100% of this value.
+    #[option(name = "catch-up", default = "500ms")]
+    pub catch_up_interval_max: Nanos,
+    /// If true, all records that are appended during one forced write (fsync) share the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
     /// The number of acceptors.
     #[option(computed)]
     pub nodes: u32,
+    /// The deliberate bug that the scenario enables, if any.
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
 impl Options {
+    /// Fills in `nodes`, and checks that no minimum exceeds its maximum.
     fn complete(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
-        check_range::<Options>(job, "retry-min", "retry-max")?;
-        check_range::<Options>(job, "backoff-min", "backoff-max")
+        check_min_max::<Options>(job, "retry-min", "retry-max")?;
+        check_min_max::<Options>(job, "backoff-min", "backoff-max")
     }
 }

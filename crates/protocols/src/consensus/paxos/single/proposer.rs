@@ -1,5 +1,5 @@
-//! The proposer (Lamport, "Paxos made simple", §2.2). It retransmits each phase's request while replies are missing. When a
-//! higher ballot preempts it, it backs off for a random time, so that duelling proposers do not livelock (§2.4).
+//! The proposer (Lamport, "Paxos made simple", §2.2), one per key. It retransmits requests while replies are missing.
+//! A preempted proposer backs off for a random time, so that duelling proposers do not livelock (§2.4).
 
 use super::message::{LastAccepted, Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
@@ -19,7 +19,7 @@ pub(super) struct Proposer {
     /// The highest `Ballot::round` that the proposer has seen for this key.
     highest_round: u64,
     phase: Phase,
-    /// Reads that arrived before the current ballot started. If phase 1 finds no accepted value, they can return "no value".
+    /// Reads that arrived before the current ballot started. If phase 1 finds no accepted value, these reads return "no value".
     reads: Vec<OpId>,
 }
 
@@ -42,16 +42,16 @@ impl Paxos {
         if self.proposers.contains_key(&key) || self.waiting_keys.contains(&key) {
             return;
         }
-        let used_timers: BTreeSet<u8> = self.proposers.values().map(|proposer| proposer.timer_slot).collect();
-        let Some(timer_slot) = (0..PROPOSERS_MAX).find(|timer_slot| !used_timers.contains(timer_slot)) else {
+        let used_slots: BTreeSet<u8> = self.proposers.values().map(|proposer| proposer.timer_slot).collect();
+        let Some(timer_slot) = (0..PROPOSERS_MAX).find(|timer_slot| !used_slots.contains(timer_slot)) else {
             return self.waiting_keys.push_back(key);
         };
         self.proposers.insert(key, Proposer { timer_slot, ..Proposer::default() });
         self.start_ballot(ctx, key);
     }
 
-    /// Starts a ballot higher than any seen. The local acceptor promises it first; once that promise is durable, the ballot can
-    /// never be reused (§2.5).
+    /// Starts a ballot higher than any seen. The local acceptor promises the ballot first. Once that promise is durable, this
+    /// node can never reuse the ballot (§2.5).
     fn start_ballot(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         let options = ctx.options();
         let acceptor = self.acceptors.entry(key).or_default();
@@ -59,8 +59,8 @@ impl Paxos {
         let ballot = Ballot::above(proposer.highest_round.max(acceptor.promised_ballot().round), self.me, options.mistake);
         acceptor.prepare(ballot);
         (proposer.ballot, proposer.phase) = (ballot, Phase::PersistingPromise);
-        let waiting = self.waiting_clients.get(&key).into_iter().flatten();
-        proposer.reads = waiting.filter(|(_, request)| !request.may_change_state()).map(|(operation, _)| *operation).collect();
+        let clients = self.waiting_clients.get(&key).into_iter().flatten();
+        proposer.reads = clients.filter(|(_, request)| !request.may_change_state()).map(|(operation, _)| *operation).collect();
         ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.retry_min, options.retry_max);
         ctx.fact(Fact::BallotStarted(ballot));
         self.log_acceptor_state(ctx, Record::Promised(key, ballot));
@@ -103,9 +103,9 @@ impl Paxos {
             return;
         }
         let accepted = highest.take().map(|proposal| proposal.value);
-        let mut waiting = self.waiting_clients.get(&key).into_iter().flatten();
+        let mut waiting_clients = self.waiting_clients.get(&key).into_iter().flatten();
         let first_update = || {
-            let (operation, request) = waiting.find(|(_, request)| request.may_change_state())?;
+            let (operation, request) = waiting_clients.find(|(_, request)| request.may_change_state())?;
             Some(Command { operation: *operation, request: request.clone() })
         };
         let Some(value) = accepted.or_else(first_update) else { return self.answer_reads_with_no_value(ctx, key) };
@@ -118,15 +118,15 @@ impl Paxos {
         self.handle_accept(ctx, self.me, key, proposal);
     }
 
-    /// Returns "no value" to the reads that arrived before the ballot started. This is safe because a majority had accepted
-    /// nothing and has promised to reject lower ballots, so no value was chosen at that time.
+    /// Returns "no value" to the reads that arrived before the ballot started, and starts a new ballot for later requests. The
+    /// answer is safe: a majority had accepted nothing and rejects lower ballots, so no value was chosen before this ballot.
     fn answer_reads_with_no_value(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         let Some(proposer) = self.proposers.get(&key) else { return };
-        let waiting = self.waiting_clients.entry(key).or_default();
-        for (operation, _) in waiting.extract_if(.., |(operation, _)| proposer.reads.contains(operation)) {
+        let waiting_clients = self.waiting_clients.entry(key).or_default();
+        for (operation, _) in waiting_clients.extract_if(.., |(operation, _)| proposer.reads.contains(operation)) {
             ctx.reply(operation, Response::Value(None));
         }
-        if waiting.is_empty() {
+        if waiting_clients.is_empty() {
             self.waiting_clients.remove(&key);
             self.stop_proposing(ctx, key);
         } else {
@@ -134,7 +134,7 @@ impl Paxos {
         }
     }
 
-    /// Counts an acceptance. The proposer acts as the distinguished learner (§2.3).
+    /// Counts an acceptance. Once a majority has accepted, announces the chosen value as the distinguished learner (§2.3).
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, key: u32, ballot: Ballot) {
         let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
         let Phase::Accepting(value, acceptors) = &mut proposer.phase else { return };
@@ -143,7 +143,7 @@ impl Paxos {
             let value = value.clone();
             ctx.fact(Fact::Decided { key });
             ctx.broadcast(Message::Chosen(key, value.clone()));
-            self.store_chosen(ctx, key, value);
+            self.learn_chosen(ctx, key, value);
         }
     }
 

@@ -25,18 +25,19 @@ use std::collections::BTreeSet;
 const MESSAGES_MAX: usize = 100_000;
 
 thread_local! {
-    /// The planted mistake that is enabled for every server on this thread, if any.
+    /// The planted mistake (deliberate bug) that is enabled for every server on this thread, if any.
     pub(super) static MISTAKE: Cell<Option<Mistake>> = const { Cell::new(None) };
 }
 
 /// A server's id in the case files, starting at 1.
-pub(super) type Id = u64;
+pub(super) type ServerId = u64;
 
 /// A server's persistent state at the start of a test.
 #[derive(Clone, Default)]
 pub(super) struct PersistentState {
     pub(super) term: Term,
-    pub(super) voted_for: Option<Id>,
+    pub(super) voted_for: Option<ServerId>,
+    /// The term of each log entry.
     pub(super) log: Vec<Term>,
 }
 
@@ -46,22 +47,22 @@ pub(super) struct Cluster {
     bench: Bench<Raft>,
     server_count: u64,
     /// Servers that are cut off: messages to and from them are lost.
-    pub(super) isolated_servers: BTreeSet<Id>,
-    /// Servers whose incoming and outgoing messages are held back.
-    pub(super) held_servers: BTreeSet<Id>,
+    pub(super) isolated_servers: BTreeSet<ServerId>,
+    /// Servers whose incoming and outgoing messages stay in flight.
+    pub(super) delayed_servers: BTreeSet<ServerId>,
     /// Servers whose disks hang.
-    pub(super) hung_disks: BTreeSet<Id>,
+    pub(super) hung_disks: BTreeSet<ServerId>,
     /// Delivered messages, as (sender, receiver, message).
-    pub(super) delivered_messages: Vec<(Id, Id, Message)>,
-    /// Refused votes: candidate, term, voter.
-    refused_votes: BTreeSet<(Id, Term, Id)>,
+    pub(super) delivered_messages: Vec<(ServerId, ServerId, Message)>,
+    /// Refused votes, as (candidate, term, voter).
+    refused_votes: BTreeSet<(ServerId, Term, ServerId)>,
 }
 
-pub(super) fn node_of(id: Id) -> NodeId {
+pub(super) fn node_of(id: ServerId) -> NodeId {
     NodeId(id.checked_sub(1).expect("servers are numbered from 1") as u32)
 }
 
-pub(super) fn id_of(node: NodeId) -> Id {
+pub(super) fn id_of(node: NodeId) -> ServerId {
     u64::from(node.0) + 1
 }
 
@@ -71,14 +72,15 @@ pub(super) fn noop_entry(term: Term) -> SharedContent<Entry> {
 
 /// The options that etcd's tests assume. They differ from the defaults: no pre-vote, no check-quorum, no snapshots, and
 /// membership changes by one server at a time.
-pub(super) fn test_options(voters: impl IntoIterator<Item = Id>, learners: impl IntoIterator<Item = Id>) -> Options {
+pub(super) fn test_options(voters: impl IntoIterator<Item = ServerId>, learners: impl IntoIterator<Item = ServerId>) -> Options {
     let setup = Setup::plain(1, 1, SECOND, Distribution::Constant { ns: 0 });
+    // The variant "right" enables no planted mistake.
     let values = Values::defaults(options::FIELDS);
     let job = Job { setup: &setup, options: &values, variant: "right", workload: &[], text: None, keep: ReportDetail::Metrics };
     Options {
         pre_vote: false,
         check_quorum: false,
-        snapshots: false,
+        takes_snapshots: false,
         initial_members: Configuration::new(voters.into_iter().map(node_of), learners.into_iter().map(node_of)),
         membership: Membership::SingleServer,
         mistake: MISTAKE.get(),
@@ -88,16 +90,16 @@ pub(super) fn test_options(voters: impl IntoIterator<Item = Id>, learners: impl 
 
 impl Cluster {
     pub(super) fn new(options: &Options, states: Vec<PersistentState>) -> Cluster {
-        let disk = |state: &PersistentState| {
+        let to_records = |state: &PersistentState| {
             let entry = |(index, &term): (Index, &Term)| Record::Entry(index, noop_entry(term));
             let term_record = (state.term > 0).then(|| Record::Term(state.term, state.voted_for.map(node_of)));
             term_record.into_iter().chain((1..).zip(&state.log).map(entry)).collect()
         };
         Cluster {
-            bench: Bench::new(options, states.iter().map(disk).collect()),
+            bench: Bench::new(options, states.iter().map(to_records).collect()),
             server_count: states.len() as u64,
             isolated_servers: BTreeSet::new(),
-            held_servers: BTreeSet::new(),
+            delayed_servers: BTreeSet::new(),
             hung_disks: BTreeSet::new(),
             delivered_messages: Vec::new(),
             refused_votes: BTreeSet::new(),
@@ -105,7 +107,7 @@ impl Cluster {
     }
 
     /// Starts three empty servers and elects server 1.
-    pub(super) fn led_by_1(options: &Options) -> Cluster {
+    pub(super) fn led_by_server_1(options: &Options) -> Cluster {
         let mut cluster = Cluster::new(options, vec![PersistentState::default(); 3]);
         cluster.campaign(1);
         cluster.stabilize();
@@ -113,22 +115,20 @@ impl Cluster {
         cluster
     }
 
-    pub(super) fn ids(&self) -> impl Iterator<Item = Id> + use<> {
+    pub(super) fn ids(&self) -> impl Iterator<Item = ServerId> + use<> {
         1..=self.server_count
     }
 
-    /// Fails if one of these servers is not in the cluster.
-    pub(super) fn check_servers_exist(&self, ids: &[Id]) -> CaseResult<()> {
+    pub(super) fn check_servers_exist(&self, ids: &[ServerId]) -> CaseResult<()> {
         let missing = ids.iter().find(|id| !(1..=self.server_count).contains(*id));
         missing.map_or(Ok(()), |id| Err(format!("server {id} does not exist")))
     }
 
-    /// The servers that are up.
-    pub(super) fn live(&self) -> impl Iterator<Item = Id> {
+    pub(super) fn live_ids(&self) -> impl Iterator<Item = ServerId> {
         self.ids().filter(|id| self.bench.is_up(node_of(*id)))
     }
 
-    pub(super) fn server(&self, id: Id) -> &Raft {
+    pub(super) fn server(&self, id: ServerId) -> &Raft {
         self.bench.replica(node_of(id))
     }
 
@@ -147,7 +147,7 @@ impl Cluster {
     }
 
     /// Drops the messages in flight for which `matches(from, to, message)` is true.
-    pub(super) fn drop_messages(&mut self, matches: impl Fn(Id, Id, &Message) -> bool) {
+    pub(super) fn drop_messages(&mut self, matches: impl Fn(ServerId, ServerId, &Message) -> bool) {
         for sent in self.in_flight() {
             if matches(id_of(sent.from), id_of(sent.to), &sent.message) {
                 self.bench.drop_message(sent.from, sent.number);
@@ -160,19 +160,19 @@ impl Cluster {
     }
 
     /// Delivers matching messages, including newly sent ones, until none are left. Other messages stay in flight.
-    pub(super) fn deliver(&mut self, matches: impl Fn(Id, Id, &Message) -> bool) {
+    pub(super) fn deliver(&mut self, matches: impl Fn(ServerId, ServerId, &Message) -> bool) {
         while self.deliver_round(&matches) {}
     }
 
     /// Delivers the matching messages that are in flight now. Returns whether there were any.
-    pub(super) fn deliver_round(&mut self, matches: impl Fn(Id, Id, &Message) -> bool) -> bool {
+    pub(super) fn deliver_round(&mut self, matches: impl Fn(ServerId, ServerId, &Message) -> bool) -> bool {
         self.complete_local_work();
         let isolated_servers = self.isolated_servers.clone();
         self.drop_messages(|from, to, _| isolated_servers.contains(&from) || isolated_servers.contains(&to));
         let mut has_delivered = false;
         for sent in self.in_flight() {
             let (from, to) = (id_of(sent.from), id_of(sent.to));
-            if self.held_servers.contains(&from) || self.held_servers.contains(&to) || !matches(from, to, &sent.message) {
+            if self.delayed_servers.contains(&from) || self.delayed_servers.contains(&to) || !matches(from, to, &sent.message) {
                 continue;
             }
             has_delivered = true;
@@ -188,7 +188,7 @@ impl Cluster {
         self.deliver(|_, _, _| true);
     }
 
-    fn record_delivery(&mut self, from: Id, to: Id, message: &Message) {
+    fn record_delivery(&mut self, from: ServerId, to: ServerId, message: &Message) {
         assert!(self.delivered_messages.len() < MESSAGES_MAX, "livelock: the servers never stop sending messages");
         if let Message::Vote(Vote { term, is_granted: false, is_pre_vote: false, .. }) = message {
             self.refused_votes.insert((to, *term, from));
@@ -197,38 +197,38 @@ impl Cluster {
     }
 
     /// Delivers a message that the test has built, as if `from` had sent it.
-    pub(super) fn inject(&mut self, from: Id, to: Id, message: Message) {
+    pub(super) fn inject(&mut self, from: ServerId, to: ServerId, message: Message) {
         self.record_delivery(from, to, &message);
         self.bench.inject(node_of(from), node_of(to), message);
         self.complete_local_work();
     }
 
     /// Injects a vote response for the receiver's current term.
-    pub(super) fn send_vote(&mut self, from: Id, to: Id, is_granted: bool) {
+    pub(super) fn inject_vote(&mut self, from: ServerId, to: ServerId, is_granted: bool) {
         let term = self.server(to).term;
         self.inject(from, to, Message::Vote(Vote { term, generation: 0, is_granted, is_pre_vote: false, leader: None }));
     }
 
     /// Injects a heartbeat, as if `from` were the leader of `term`.
-    pub(super) fn heartbeat_from(&mut self, from: Id, to: Id, term: Term, commit: Index) {
+    pub(super) fn inject_heartbeat(&mut self, from: ServerId, to: ServerId, term: Term, commit: Index) {
         let index = commit.min(self.server(to).log.last_index());
         let previous = Position { term: self.server(to).log.term(index).unwrap_or(0), index };
         let append = Append { term, previous, entries: SharedContent::new(Entries::default()), commit, round: 0 };
         self.inject(from, to, Message::Append(AppendReason::Heartbeat, append));
     }
 
-    pub(super) fn send_append_response(&mut self, from: Id, to: Id, term: Term, result: AppendResult) {
+    pub(super) fn inject_append_response(&mut self, from: ServerId, to: ServerId, term: Term, result: AppendResult) {
         self.inject(from, to, Message::AppendResponse { term, result, round: 0, generation: 0, is_heartbeat: false });
     }
 
     /// Fires a timer. Returns `false` if it is not armed.
-    pub(super) fn fire_timer(&mut self, id: Id, timer: Timer) -> bool {
+    pub(super) fn fire_timer(&mut self, id: ServerId, timer: Timer) -> bool {
         let fired = self.bench.fire_timer(node_of(id), timer);
         self.complete_local_work();
         fired
     }
 
-    /// Expires every server's record of recent leader contact, so that all may grant votes.
+    /// Lets every server time out on its leader, so that all servers may grant votes again.
     pub(super) fn forget_leaders(&mut self) {
         for id in self.ids() {
             self.fire_timer(id, Timer::LeaderSilence);
@@ -236,12 +236,12 @@ impl Cluster {
     }
 
     /// Fires a server's election timer.
-    pub(super) fn campaign(&mut self, id: Id) {
+    pub(super) fn campaign(&mut self, id: ServerId) {
         self.fire_timer(id, Timer::Election);
     }
 
     /// Raises a server's term to `term` by injecting a rejected pre-vote that names no leader.
-    pub(super) fn raise_term(&mut self, id: Id, term: Term) {
+    pub(super) fn raise_term(&mut self, id: ServerId, term: Term) {
         if term > self.server(id).term {
             let sender = if id == 1 { self.server_count.min(2) } else { 1 };
             let refusal = Vote { term, generation: 0, is_granted: false, is_pre_vote: true, leader: None };
@@ -249,56 +249,55 @@ impl Cluster {
         }
     }
 
-    pub(super) fn crash(&mut self, id: Id) {
+    pub(super) fn crash(&mut self, id: ServerId) {
         self.bench.crash(node_of(id));
         self.drop_messages(|from, _, _| from == id);
     }
 
-    pub(super) fn restart(&mut self, id: Id) {
+    pub(super) fn restart(&mut self, id: ServerId) {
         self.bench.restart(node_of(id));
         self.complete_local_work();
     }
 
     /// Sends a client's write to a server.
-    pub(super) fn propose(&mut self, id: Id) {
+    pub(super) fn propose(&mut self, id: ServerId) {
         self.bench.send_request(node_of(id), Request::Write(0, 1));
         self.complete_local_work();
     }
 
-    /// Sends an operator's command to a server.
-    pub(super) fn send_admin_command(&mut self, id: Id, change: AdminCommand) {
+    pub(super) fn send_admin_command(&mut self, id: ServerId, change: AdminCommand) {
         self.bench.send_request(node_of(id), Request::Change(change));
         self.complete_local_work();
     }
 
     /// The leader of the highest term that has a live leader.
-    pub(super) fn leader(&self) -> Option<Id> {
-        self.live().filter(|id| self.server(*id).leading_term().is_some()).max_by_key(|id| self.server(*id).term)
+    pub(super) fn leader(&self) -> Option<ServerId> {
+        self.live_ids().filter(|id| self.server(*id).leading_term().is_some()).max_by_key(|id| self.server(*id).term)
     }
 
-    /// A server's role as etcd's tests define it. They expect a candidate to step down once a majority has rejected it,
-    /// whereas this implementation waits for the election timeout.
-    pub(super) fn role(&self, id: Id) -> &'static str {
+    /// A server's role as etcd's tests define it. In etcd a candidate steps down once a majority has rejected it, whereas this
+    /// implementation waits for the election timeout. Such a candidate is therefore reported as a follower.
+    pub(super) fn role(&self, id: ServerId) -> &'static str {
         match &self.server(id).role {
             Role::Leader(_) => "leader",
             Role::Follower => "follower",
             Role::PreCandidate(_) => "pre-candidate",
-            Role::Candidate(_) if self.may_win(id) => "candidate",
+            Role::Candidate(_) if self.can_still_win(id) => "candidate",
             Role::Candidate(_) => "follower",
         }
     }
 
-    /// Whether a candidate would win if all servers that have not refused voted for it.
-    fn may_win(&self, id: Id) -> bool {
+    /// Whether a candidate would win with the votes of all servers that have not yet refused.
+    fn can_still_win(&self, id: ServerId) -> bool {
         let (mut cluster_copy, term) = (self.clone(), self.server(id).term);
         for voter in self.ids().filter(|voter| *voter != id && !self.refused_votes.contains(&(id, term, *voter))) {
-            cluster_copy.send_vote(voter, id, true);
+            cluster_copy.inject_vote(voter, id, true);
         }
         cluster_copy.server(id).leading_term() == Some(term)
     }
 
     /// The leader's replication state for a follower, using etcd's names.
-    pub(super) fn replication_state(&self, leader: Id, follower: Id) -> Option<&'static str> {
+    pub(super) fn replication_state(&self, leader: ServerId, follower: ServerId) -> Option<&'static str> {
         let Role::Leader(leadership) = &self.server(leader).role else { return None };
         Some(match leadership.followers.get(node_of(follower))?.send_state {
             SendState::Probe { .. } => "probe",
@@ -307,22 +306,22 @@ impl Cluster {
         })
     }
 
-    /// The terms of the entries in a server's log, without those that its snapshot includes.
-    pub(super) fn log_terms(&self, id: Id) -> Vec<Term> {
+    /// The terms of the entries in a server's log, excluding compacted entries.
+    pub(super) fn log_terms(&self, id: ServerId) -> Vec<Term> {
         self.server(id).log.iter().map(|(_, entry)| entry.term).collect()
     }
 
-    pub(super) fn committed_terms(&self, id: Id) -> Vec<Term> {
+    pub(super) fn committed_terms(&self, id: ServerId) -> Vec<Term> {
         let server = self.server(id);
         server.log.iter().filter(|(index, _)| *index <= server.commit_index).map(|(_, entry)| entry.term).collect()
     }
 
     /// Converts a configuration's servers to the ids of the case files.
-    pub(super) fn server_ids(servers: &BTreeSet<Server>) -> BTreeSet<Id> {
+    pub(super) fn server_ids(servers: &BTreeSet<Server>) -> BTreeSet<ServerId> {
         servers.iter().map(|server| id_of(server.node)).collect()
     }
 
-    pub(super) fn count_facts(&self, matches: impl Fn(Id, &Fact) -> bool) -> usize {
+    pub(super) fn count_facts(&self, matches: impl Fn(ServerId, &Fact) -> bool) -> usize {
         self.bench.facts().filter(|(node, fact)| matches(id_of(*node), fact)).count()
     }
 
@@ -333,6 +332,6 @@ impl Cluster {
     }
 }
 
-pub(super) fn node_set(ids: &[Id]) -> NodeSet {
+pub(super) fn node_set(ids: &[ServerId]) -> NodeSet {
     NodeSet::from_ranges(ids.iter().map(|id| (node_of(*id).0, node_of(*id).0 + 1)))
 }

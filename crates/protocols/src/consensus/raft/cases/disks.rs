@@ -1,12 +1,12 @@
 //! Tests Raft with hung disks, which never complete a write: on the leader, on a follower, or on both.
 
-use super::cluster::{Cluster, Id, id_of, test_options};
+use super::cluster::{Cluster, ServerId, id_of, test_options};
 use crate::consensus::raft::message::{Message, Timer};
 
-/// Elects server 1 in a cluster of three, then hangs the disks of the servers in `hung`.
-fn cluster_led_by_1(hung: impl IntoIterator<Item = Id>) -> Cluster {
-    let mut cluster = Cluster::led_by_1(&test_options(1..=3, []));
-    cluster.hung_disks.extend(hung);
+/// Elects server 1 in a cluster of three, then hangs the disks of the servers in `hung_servers`.
+fn cluster_with_hung_disks(hung_servers: impl IntoIterator<Item = ServerId>) -> Cluster {
+    let mut cluster = Cluster::led_by_server_1(&test_options(1..=3, []));
+    cluster.hung_disks.extend(hung_servers);
     cluster
 }
 
@@ -17,16 +17,16 @@ fn try_commit_write(cluster: &mut Cluster) -> bool {
     cluster.server(1).commit_index == cluster.server(1).log.last_index()
 }
 
-/// Lets `timeouts` election timeouts pass on server 1, by firing its quorum check once for each.
-fn pass_election_timeouts(cluster: &mut Cluster, timeouts: usize) {
-    for _ in 0..timeouts {
+/// Simulates election timeouts on leader 1. Its quorum check, which also detects a hung disk, runs once per timeout.
+fn pass_election_timeouts(cluster: &mut Cluster, timeout_count: usize) {
+    for _ in 0..timeout_count {
         cluster.fire_timer(1, Timer::QuorumCheck);
     }
 }
 
 #[test]
 fn followers_commit_without_the_leaders_disk() {
-    let mut cluster = cluster_led_by_1([1]);
+    let mut cluster = cluster_with_hung_disks([1]);
     assert!(try_commit_write(&mut cluster) && try_commit_write(&mut cluster), "the two followers have both entries on disk");
     cluster.crash(1);
     cluster.restart(1);
@@ -40,7 +40,7 @@ fn followers_commit_without_the_leaders_disk() {
 
 #[test]
 fn the_leaders_log_counts_only_once_it_is_on_disk() {
-    let mut cluster = cluster_led_by_1([1, 2]);
+    let mut cluster = cluster_with_hung_disks([1, 2]);
     assert!(!try_commit_write(&mut cluster), "only one of three servers has the entry on disk");
     cluster.hung_disks.remove(&1);
     cluster.stabilize();
@@ -49,8 +49,9 @@ fn the_leaders_log_counts_only_once_it_is_on_disk() {
 
 #[test]
 fn a_leader_with_a_hung_disk_steps_down() {
-    let mut cluster = cluster_led_by_1([1]);
+    let mut cluster = cluster_with_hung_disks([1]);
     assert!(try_commit_write(&mut cluster));
+    // A disk counts as hung only after more than ten election timeouts without a completed write.
     pass_election_timeouts(&mut cluster, 10);
     assert_eq!(cluster.leader(), Some(1), "the disk may just be slow, so the leader must not step down yet");
     pass_election_timeouts(&mut cluster, 1);
@@ -63,7 +64,7 @@ fn a_leader_with_a_hung_disk_steps_down() {
 
 #[test]
 fn a_leader_stays_when_its_disk_is_slow_or_nobody_else_can_lead() {
-    let mut slow_disk = cluster_led_by_1([1]);
+    let mut slow_disk = cluster_with_hung_disks([1]);
     for _ in 0..5 {
         assert!(try_commit_write(&mut slow_disk));
         pass_election_timeouts(&mut slow_disk, 10);
@@ -72,16 +73,16 @@ fn a_leader_stays_when_its_disk_is_slow_or_nobody_else_can_lead() {
         slow_disk.hung_disks.insert(1);
     }
     assert_eq!(slow_disk.leader(), Some(1));
-    let mut no_successor = cluster_led_by_1([1, 2]);
+    let mut no_successor = cluster_with_hung_disks([1, 2]);
     assert!(!try_commit_write(&mut no_successor));
     pass_election_timeouts(&mut no_successor, 30);
-    // The leader can still answer reads.
+    // Staying is useful, because the leader can still answer reads.
     assert_eq!(no_successor.leader(), Some(1), "no other server can win without the leader's vote");
 }
 
 #[test]
 fn a_candidate_with_a_hung_disk_starts_only_one_term() {
-    let mut cluster = cluster_led_by_1([2]);
+    let mut cluster = cluster_with_hung_disks([2]);
     cluster.forget_leaders();
     for _ in 0..5 {
         cluster.campaign(2);

@@ -5,10 +5,10 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-/// A value, or an error about the case file.
+/// A value, or a message that says why the case is invalid or has failed.
 pub(super) type CaseResult<T> = Result<T, String>;
 
-/// A JSON object that tracks which keys were read. `name` identifies it in error messages.
+/// A JSON object that tracks which keys were read. `name` identifies the object in error messages.
 pub(super) struct Fields<'a> {
     name: String,
     map: &'a Map<String, Value>,
@@ -28,7 +28,7 @@ impl<'a> Fields<'a> {
         Some(value).filter(|value| !value.is_null())
     }
 
-    /// Looks up a value under several alternative keys (aliases), and marks all of them as read. The last key present wins.
+    /// Looks up a value under several alternative keys (aliases), and marks every alias as read. The last key present wins.
     pub(super) fn get_aliased(&self, keys: &[&str]) -> Option<&'a Value> {
         keys.iter().filter_map(|key| self.get(key)).next_back()
     }
@@ -78,22 +78,22 @@ impl<'a> Fields<'a> {
         self.get_aliased(keys).map(|value| parse_numbers(&format!("{}.{}", self.name, keys[0]), value)).transpose()
     }
 
-    /// Compares `actual` with the flag under `keys`, if there is one.
+    /// Checks that `actual` equals the boolean under `keys`. If no such key exists, ignores `actual`, even if it is an error.
     pub(super) fn check_flag(&self, keys: &[&str], actual: CaseResult<bool>) -> CaseResult<()> {
         self.flag_aliased(keys)?.map_or(Ok(()), |expected| check_equal(keys[0], actual?, expected))
     }
 
-    /// Compares `actual` with the number under `keys`, if there is one.
+    /// Like [`Self::check_flag`], for a number.
     pub(super) fn check_number(&self, keys: &[&str], actual: CaseResult<u64>) -> CaseResult<()> {
         self.number_aliased(keys)?.map_or(Ok(()), |expected| check_equal(keys[0], actual?, expected))
     }
 
-    /// The entries of the object under `key`; none if the key is missing.
+    /// The key-value pairs of the nested object under `key`; empty if `key` is missing.
     pub(super) fn entries_of(&self, key: &str) -> CaseResult<Vec<(&'a str, &'a Value)>> {
         Ok(if self.get(key).is_some() { self.object(key)?.entries().collect() } else { Vec::new() })
     }
 
-    /// All keys with their values. This does not mark them as read.
+    /// All keys with their values. Does not mark the keys as read.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&'a str, &'a Value)> {
         self.map.iter().map(|(key, value)| (key.as_str(), value))
     }
@@ -102,7 +102,6 @@ impl<'a> Fields<'a> {
         self.keys_read.borrow_mut().insert(key);
     }
 
-    /// Fails if there are keys that were not read.
     pub(super) fn check_all_read(&self) -> CaseResult<()> {
         let keys_read = self.keys_read.borrow();
         let unread: BTreeMap<&str, &Value> = self.entries().filter(|(key, _)| !keys_read.contains(key)).collect();
@@ -114,7 +113,7 @@ pub(super) fn parse_number(name: &str, value: &Value) -> CaseResult<u64> {
     value.as_u64().ok_or_else(|| format!("{name} must be a non-negative integer, but is {value}"))
 }
 
-/// Parses a list of numbers, or a single number. A log entry such as `{"term": 2, "index": 5}` counts as its term.
+/// Parses a list of numbers, or a single number. For a log entry such as `{"term": 2, "index": 5}`, returns the term.
 pub(super) fn parse_numbers(name: &str, value: &Value) -> CaseResult<Vec<u64>> {
     let Some(list) = value.as_array() else { return Ok(vec![parse_number(name, value)?]) };
     let parse_element = |value: &Value| match value.as_object() {

@@ -1,6 +1,6 @@
-//! Runs the JSON test cases that apply one stimulus, such as a vote request, to a Raft server and check the resulting state.
+//! Runs the JSON test cases that have a `setup`, one `stimulus` (such as a vote request) and an `expect`ed Raft state.
 
-use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, noop_entry, test_options};
+use super::cluster::{Cluster, PersistentState, ServerId, id_of, node_of, noop_entry, test_options};
 use super::fields::{CaseResult, Fields, check_equal, parse_numbers};
 use crate::consensus::raft::log::{Entries, Index, Position, Term};
 use crate::consensus::raft::message::{Append, AppendReason, AppendResult, Message, Timer};
@@ -10,11 +10,11 @@ use serde_json::Value;
 /// A server under test. The other servers send only the messages that the case specifies.
 struct ServerUnderTest {
     cluster: Cluster,
-    me: Id,
+    me: ServerId,
 }
 
 impl ServerUnderTest {
-    /// Reads a case's `setup`: nodes, self, role, term, voted_for, log_terms, commit, leader.
+    /// Builds a server in the state that the case's `setup` describes: role, term, vote, log, commit index and known leader.
     fn from_setup(case: &Fields<'_>) -> CaseResult<ServerUnderTest> {
         let setup = case.object("setup")?;
         let me = setup.number("self")?.unwrap_or(1);
@@ -24,7 +24,7 @@ impl ServerUnderTest {
             counts => return Err(format!("setup needs exactly one of `nodes` and `voters`, but has {counts:?}")),
         };
         let learners = setup.numbers("learners")?.unwrap_or_default();
-        let nodes = voters.iter().chain(&learners).copied().max().unwrap_or(0).max(me);
+        let server_count = voters.iter().chain(&learners).copied().max().unwrap_or(0).max(me);
         if me == 0 {
             return Err("setup.self is 0, but servers are numbered from 1".into());
         }
@@ -32,46 +32,46 @@ impl ServerUnderTest {
         let log = setup.numbers_aliased(&["log_terms", "log"])?.unwrap_or_default();
         let term = setup.number("term")?;
         let target_term = term.unwrap_or(log.last().copied().unwrap_or(0) + u64::from(role != "follower"));
-        let appended = setup.numbers("appended_on_election")?;
+        let election_entries = setup.numbers("appended_on_election")?;
         let mut options = test_options(voters.iter().copied(), learners);
         options.check_quorum = setup.flag("check_quorum")?.unwrap_or(false);
         options.pre_vote = setup.flag("pre_vote")?.unwrap_or(false);
-        options.leader_noop = setup.flag("noop")?.unwrap_or(appended.as_ref().is_none_or(|appended| !appended.is_empty()));
+        options.leader_noop = setup.flag("noop")?.unwrap_or(election_entries.as_ref().is_none_or(|terms| !terms.is_empty()));
         let voted_for = setup.number_aliased(&["voted_for", "vote"])?.filter(|candidate| *candidate > 0);
         let (commit, leader) = (setup.number("commit")?, setup.number_aliased(&["leader", "lead"])?);
         setup.text("note")?;
         setup.check_all_read()?;
-        // A candidate or leader starts in the previous term and reaches its own through an election. A leader appends the entries
-        // of its own term after that election.
-        let own_term_count = if role == "leader" { log.iter().filter(|term| **term == target_term).count() } else { 0 };
+        // A candidate or leader starts one term early, and reaches `target_term` through an election. A leader appends the log
+        // entries of `target_term` only after that election.
+        let own_entry_count = if role == "leader" { log.iter().filter(|term| **term == target_term).count() } else { 0 };
         let needs_election = role == "candidate" || role == "leader";
         if needs_election && target_term == 0 {
             return Err(format!("setup.term must be at least 1 for a {role}"));
         }
         let initial_term = if needs_election { target_term - 1 } else { target_term };
-        let initial_log = log[..log.len() - own_term_count].to_vec();
+        let initial_log = log[..log.len() - own_entry_count].to_vec();
         if let Some(last_term) = initial_log.last().filter(|last_term| **last_term > initial_term) {
             return Err(format!("a log that ends in term {last_term} is impossible for a {role} of term {target_term}"));
         }
-        let mut states = vec![PersistentState::default(); nodes as usize];
+        let mut states = vec![PersistentState::default(); server_count as usize];
         states[me as usize - 1] =
             PersistentState { term: initial_term, voted_for: if needs_election { None } else { voted_for }, log: initial_log };
         let mut test = ServerUnderTest { cluster: Cluster::new(&options, states), me };
-        test.take_role(role, own_term_count, &voters)?;
+        test.enter_role(role, own_entry_count, &voters)?;
         if let Some(leader) = leader.filter(|leader| *leader > 0 && *leader != me) {
-            test.cluster.heartbeat_from(leader, me, target_term, commit.unwrap_or(0));
+            test.cluster.inject_heartbeat(leader, me, target_term, commit.unwrap_or(0));
         }
         test.reach_commit_index(commit, target_term)?;
-        if let Some(appended) = appended {
+        if let Some(terms) = election_entries {
             let log = test.cluster.log_terms(me);
-            check_equal("appended on election", &log[log.len() - appended.len()..], &appended[..])?;
+            check_equal("appended on election", &log[log.len() - terms.len()..], &terms[..])?;
         }
         test.cluster.drop_all_messages();
         Ok(test)
     }
 
-    /// Brings the server into its role. As the leader, it appends entries until it has `own_term_count` of its own term.
-    fn take_role(&mut self, role: &str, own_term_count: usize, voters: &[Id]) -> CaseResult<()> {
+    /// Brings the server into its role. A leader then appends entries until its term has `own_entry_count` entries.
+    fn enter_role(&mut self, role: &str, own_entry_count: usize, voters: &[ServerId]) -> CaseResult<()> {
         let (cluster, me) = (&mut self.cluster, self.me);
         match role {
             "follower" => {}
@@ -80,11 +80,11 @@ impl ServerUnderTest {
                 cluster.drop_all_messages();
                 if role == "leader" {
                     for voter in voters.iter().filter(|voter| **voter != me) {
-                        cluster.send_vote(*voter, me, true);
+                        cluster.inject_vote(*voter, me, true);
                     }
                     let count_own_entries =
                         |cluster: &Cluster| cluster.log_terms(me).iter().filter(|term| **term == cluster.server(me).term).count();
-                    while count_own_entries(cluster) < own_term_count {
+                    while count_own_entries(cluster) < own_entry_count {
                         cluster.propose(me);
                     }
                 }
@@ -94,18 +94,18 @@ impl ServerUnderTest {
         check_equal("the role after setup", cluster.role(me), if role == "precandidate" { "pre-candidate" } else { role })
     }
 
-    /// Advances the server's commit index. The index is volatile, so a leader must learn it from append responses, and a follower
-    /// from a heartbeat.
+    /// Advances the server's commit index. The index is not persistent, so a leader gets injected append responses, and a
+    /// follower gets an injected heartbeat.
     fn reach_commit_index(&mut self, commit: Option<Index>, term: Term) -> CaseResult<()> {
         let (cluster, me) = (&mut self.cluster, self.me);
         let Some(commit) = commit.filter(|commit| *commit > cluster.server(me).commit_index) else { return Ok(()) };
-        let other_servers: Vec<Id> = cluster.ids().filter(|id| *id != me).collect();
+        let other_servers: Vec<ServerId> = cluster.ids().filter(|id| *id != me).collect();
         if cluster.server(me).leading_term().is_some() {
             for server in other_servers {
-                cluster.send_append_response(server, me, term, AppendResult::Matches(commit));
+                cluster.inject_append_response(server, me, term, AppendResult::Matches(commit));
             }
         } else if let Some(leader) = other_servers.first() {
-            cluster.heartbeat_from(*leader, me, term, commit);
+            cluster.inject_heartbeat(*leader, me, term, commit);
         }
         check_equal("the commit index after setup", cluster.server(me).commit_index, commit)
     }
@@ -144,10 +144,11 @@ pub(super) fn run_election_case(case: &Fields<'_>) -> CaseResult<()> {
         test.cluster.drop_all_messages();
     }
     for (voter, granted) in stimulus.entries_of("votes")? {
-        let from = voter.parse::<Id>().map_err(|_| format!("stimulus.votes has the key {voter:?}, which is not a server id"))?;
+        let from =
+            voter.parse::<ServerId>().map_err(|_| format!("stimulus.votes has the key {voter:?}, which is not a server id"))?;
         test.cluster.check_servers_exist(&[from])?;
         let granted = granted.as_bool().ok_or_else(|| format!("the vote of {voter} must be a boolean, but is {granted}"))?;
-        test.cluster.send_vote(from, test.me, granted);
+        test.cluster.inject_vote(from, test.me, granted);
     }
     stimulus.check_all_read()?;
     test.check_expectations(&case.object("expect")?)
@@ -160,12 +161,12 @@ pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
     let request = stimulus.object("request_vote")?;
     let from = request.require_number("from")?;
     test.cluster.check_servers_exist(&[from])?;
-    let field = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
+    let number_or_zero = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
     let last = Position {
-        index: field(&["last_index", "last_log_index", "index"])?,
-        term: field(&["last_term", "last_log_term", "log_term"])?,
+        index: number_or_zero(&["last_index", "last_log_index", "index"])?,
+        term: number_or_zero(&["last_term", "last_log_term", "log_term"])?,
     };
-    let term = field(&["term"])?;
+    let term = number_or_zero(&["term"])?;
     let is_pre_vote = request.flag_aliased(&["pre", "pre_vote"])?.unwrap_or(false);
     let is_transfer = request.flag_aliased(&["transfer", "leader_transfer"])?.unwrap_or(false);
     request.check_all_read()?;
@@ -184,19 +185,19 @@ pub(super) fn run_vote_case(case: &Fields<'_>) -> CaseResult<()> {
     test.check_expectations(&expect)
 }
 
-/// A server receives an append.
+/// A server receives an append (AppendEntries).
 pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     let mut test = ServerUnderTest::from_setup(case)?;
     let stimulus = case.object("stimulus")?;
     let request = stimulus.object("append_entries")?;
     let from = request.require_number("from")?;
     test.cluster.check_servers_exist(&[from])?;
-    let field = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
+    let number_or_zero = |keys: &[&str]| request.number_aliased(keys).map(Option::unwrap_or_default);
     let previous = Position {
-        index: field(&["prev_index", "prev_log_index", "index"])?,
-        term: field(&["prev_term", "prev_log_term", "log_term"])?,
+        index: number_or_zero(&["prev_index", "prev_log_index", "index"])?,
+        term: number_or_zero(&["prev_term", "prev_log_term", "log_term"])?,
     };
-    let (term, commit) = (field(&["term"])?, field(&["commit", "leader_commit", "commit_index"])?);
+    let (term, commit) = (number_or_zero(&["term"])?, number_or_zero(&["commit", "leader_commit", "commit_index"])?);
     let entry_terms = request.numbers_aliased(&["entries", "entry_terms", "entries_terms"])?.unwrap_or_default();
     let entries: Vec<_> = entry_terms.into_iter().map(noop_entry).collect();
     request.check_all_read()?;
@@ -205,7 +206,6 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     let append = Append { term, previous, entries: SharedContent::new(Entries(entries)), commit, round: 1 };
     test.cluster.inject(from, test.me, Message::Append(reason, append));
     let route = (node_of(test.me), node_of(from));
-    // Take the last response: a heartbeat that causes a write gets two, and the first is incomplete.
     let response = test.cluster.in_flight().into_iter().rev().find_map(|sent| match sent.message {
         Message::AppendResponse { result, term, .. } if (sent.from, sent.to) == route => Some((result, term)),
         _ => None,
@@ -229,15 +229,15 @@ pub(super) fn run_append_case(case: &Fields<'_>) -> CaseResult<()> {
     test.check_expectations(&expect)
 }
 
-/// A new leader makes a follower's log equal to its own.
+/// A new leader repairs a follower's log until the two logs are equal.
 pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     let setup = case.object("setup")?;
-    let nodes = setup.require_number("nodes")?;
-    let server_or_default = |key: &str, default: Id| setup.number(key).map(|id| id.unwrap_or(default));
+    let server_count = setup.require_number("nodes")?;
+    let server_or_default = |key: &str, default: ServerId| setup.number(key).map(|id| id.unwrap_or(default));
     let (leader, follower) = (server_or_default("leader", 1)?, server_or_default("follower", 2)?);
-    let mut options = test_options(1..=nodes, []);
+    let mut options = test_options(1..=server_count, []);
     options.leader_noop = setup.flag("noop")?.unwrap_or(true);
-    let mut states = vec![PersistentState::default(); nodes as usize];
+    let mut states = vec![PersistentState::default(); server_count as usize];
     for (id, name) in [(leader, "leader"), (follower, "follower")] {
         let log = setup.numbers(&format!("{name}_log_terms"))?.ok_or_else(|| format!("setup has no {name}_log_terms"))?;
         let term = setup.number(&format!("{name}_term"))?.unwrap_or(log.last().copied().unwrap_or(0));
@@ -248,7 +248,7 @@ pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     for (key, value) in setup.entries() {
         let Some(voter) = key.strip_prefix("node").and_then(|rest| rest.strip_suffix("_votes_for_leader")) else { continue };
         setup.mark_read(key);
-        let voter = voter.parse::<Id>().map_err(|_| format!("setup.{key} contains no valid server id"))?;
+        let voter = voter.parse::<ServerId>().map_err(|_| format!("setup.{key} contains no valid server id"))?;
         let granted = value.as_bool().ok_or_else(|| format!("setup.{key} must be a boolean, but is {value}"))?;
         votes.push((voter, granted));
     }
@@ -265,7 +265,7 @@ pub(super) fn run_sync_case(case: &Fields<'_>) -> CaseResult<()> {
     stimulus.check_all_read()?;
     cluster.campaign(leader);
     for (voter, granted) in votes {
-        cluster.send_vote(voter, leader, granted);
+        cluster.inject_vote(voter, leader, granted);
     }
     cluster.stabilize();
     check_equal("the leader", cluster.leader(), Some(leader))?;
@@ -295,24 +295,25 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
     for key in ["append_response", "append_responses"] {
         let Some(responses) = stimulus.get(key) else { continue };
         for response in responses.as_array().map_or(std::slice::from_ref(responses), Vec::as_slice) {
-            inject_append_response(&mut test, &Fields::from_value(&format!("stimulus.{key}"), response)?)?;
+            inject_described_response(&mut test, &Fields::from_value(&format!("stimulus.{key}"), response)?)?;
         }
     }
     if stimulus.flag("ack_all")?.unwrap_or(false) {
-        let followers: Vec<Id> = test.cluster.ids().filter(|id| *id != me).collect();
-        acknowledge(&mut test.cluster, me, &followers);
+        let followers: Vec<ServerId> = test.cluster.ids().filter(|id| *id != me).collect();
+        acknowledge_all_entries(&mut test.cluster, me, &followers);
     }
     for key in ["acks", "acceptors", "ack_from"] {
-        let acceptors = match stimulus.get(key) {
+        let acking_followers = match stimulus.get(key) {
             None => continue,
             Some(Value::Object(acknowledgements)) => {
-                let accepts = acknowledgements.iter().filter(|(_, accepts)| accepts.as_bool() == Some(true));
-                let parse_id = |id: &String| id.parse::<Id>().map_err(|_| format!("{key} has the invalid server id {id:?}"));
-                accepts.map(|(id, _)| parse_id(id)).collect::<CaseResult<Vec<Id>>>()?
+                let acked = acknowledgements.iter().filter(|(_, acked)| acked.as_bool() == Some(true));
+                let parse_id =
+                    |id: &String| id.parse::<ServerId>().map_err(|_| format!("{key} has the invalid server id {id:?}"));
+                acked.map(|(id, _)| parse_id(id)).collect::<CaseResult<Vec<ServerId>>>()?
             }
             Some(list) => parse_numbers(key, list)?,
         };
-        acknowledge(&mut test.cluster, me, &acceptors);
+        acknowledge_all_entries(&mut test.cluster, me, &acking_followers);
     }
     stimulus.check_all_read()?;
     let expect = case.object("expect")?;
@@ -321,8 +322,8 @@ pub(super) fn run_commit_case(case: &Fields<'_>) -> CaseResult<()> {
     test.check_expectations(&expect)
 }
 
-/// Delivers the response to an append that a case describes.
-fn inject_append_response(test: &mut ServerUnderTest, response: &Fields<'_>) -> CaseResult<()> {
+/// Injects the append response that the JSON object `response` describes.
+fn inject_described_response(test: &mut ServerUnderTest, response: &Fields<'_>) -> CaseResult<()> {
     let from = response.require_number("from")?;
     test.cluster.check_servers_exist(&[from])?;
     let term = response.number("term")?.unwrap_or(test.cluster.server(test.me).term);
@@ -338,12 +339,12 @@ fn inject_append_response(test: &mut ServerUnderTest, response: &Fields<'_>) -> 
         (false, index) => AppendResult::Conflicts { missing: index.unwrap_or(0), hint },
         (true, None) => return Err("append_response has no match_index".into()),
     };
-    test.cluster.send_append_response(from, test.me, term, result);
+    test.cluster.inject_append_response(from, test.me, term, result);
     Ok(())
 }
 
-/// Lets a leader send entries until `acceptors` have acknowledged all of them.
-fn acknowledge(cluster: &mut Cluster, leader: Id, acceptors: &[Id]) {
+/// Injects acknowledgements from `followers` until the leader has no more entries to send them.
+fn acknowledge_all_entries(cluster: &mut Cluster, leader: ServerId, followers: &[ServerId]) {
     let term = cluster.server(leader).term;
     // The leader retransmits unacknowledged entries within two heartbeats.
     for _ in 0..2 {
@@ -355,11 +356,11 @@ fn acknowledge(cluster: &mut Cluster, leader: Id, acceptors: &[Id]) {
             for sent in messages {
                 let to = id_of(sent.to);
                 if let Message::Append(AppendReason::New | AppendReason::Retry, append) = &sent.message
-                    && acceptors.contains(&to)
+                    && followers.contains(&to)
                 {
                     has_new_entries = true;
                     let match_index = append.previous.index + append.entries.0.len() as u64;
-                    cluster.send_append_response(to, leader, term, AppendResult::Matches(match_index));
+                    cluster.inject_append_response(to, leader, term, AppendResult::Matches(match_index));
                 }
             }
             if !has_new_entries {

@@ -1,10 +1,10 @@
-//! Runs Raft interaction tests: scripts whose steps are written in prose. Each step is split at ";" into [`clauses`], which run
-//! one by one. After each clause all messages are delivered, unless a clause restricts delivery.
+//! Runs Raft interaction tests (cases of kind "trace"): scripts with steps in prose, such as "isolate 3; elect 2". Each step is
+//! split into [`clauses`], which run one by one. After each clause all messages are delivered, unless a clause limits delivery.
 
 mod clauses;
 mod expectations;
 
-use super::cluster::{Cluster, Id, PersistentState, id_of, node_of, node_set, test_options};
+use super::cluster::{Cluster, PersistentState, ServerId, id_of, node_of, node_set, test_options};
 use super::fields::{CaseResult, Fields, check_equal, parse_number, parse_numbers};
 use crate::consensus::raft::log::{Index, Term};
 use crate::consensus::raft::message::{AppendReason, Message, Timer};
@@ -15,24 +15,23 @@ use clauses::{Clause, parse_clauses};
 use quorate_engine::workload::AdminCommand;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A running script.
 struct ScriptRun {
     cluster: Cluster,
     /// Maximum number of unacknowledged appends per follower.
     in_flight_max: usize,
-    /// The server that fell behind the leader's log.
-    lagging_follower: Option<Id>,
-    /// The commit index of each server before the step.
-    commits_before: BTreeMap<Id, Index>,
-    /// The heartbeats of this step.
+    /// The follower that the last `CompactPast` clause left behind the leader's snapshot.
+    lagging_follower: Option<ServerId>,
+    /// The heartbeats sent in the current step.
     heartbeats: Vec<SentHeartbeat>,
-    terms_before: BTreeMap<Id, Term>,
+    // The state before the current step.
+    commits_before: BTreeMap<ServerId, Index>,
+    terms_before: BTreeMap<ServerId, Term>,
     snapshot_installs_before: usize,
-    leader_before: Option<Id>,
+    leader_before: Option<ServerId>,
 }
 
 struct SentHeartbeat {
-    to: Id,
+    to: ServerId,
     commit: Index,
     /// The highest commit index that the heartbeat may carry.
     commit_max: Index,
@@ -76,7 +75,7 @@ impl ScriptRun {
             (None, None) => return Err("setup has neither nodes nor voters".into()),
         };
         let added = clauses.iter().flat_map(|clause| match clause {
-            Clause::Add(ids) | Clause::AddLearners(ids) | Clause::Replace(_, ids) => ids.clone(),
+            Clause::AddVoters(ids) | Clause::AddLearners(ids) | Clause::Replace(_, ids) => ids.clone(),
             _ => Vec::new(),
         });
         let all_ids = voters.iter().chain(&learners).chain(&targets).copied().chain(added).chain(nodes);
@@ -87,7 +86,7 @@ impl ScriptRun {
         options.leader_noop = setup.flag("noop")?.unwrap_or(true);
         let in_flight_max = setup.number_aliased(&["inflight", "max_inflight", "inflights"])?;
         options.pipeline_max = in_flight_max.map_or(options.pipeline_max, |count| count as usize);
-        // Storage is always asynchronous here.
+        // Accept and ignore these keys, because storage is always asynchronous here.
         for key in ["async_storage", "async_storage_writes"] {
             setup.flag(key)?;
         }
@@ -98,13 +97,13 @@ impl ScriptRun {
         if setup.flag("joint")?.unwrap_or(false) || text.contains("v2") || text.to_lowercase().contains("joint") {
             options.membership = Membership::Joint;
         }
-        // Scripts that mention snapshots take them often; the others never take any.
+        // Scripts that mention snapshots take one every four entries; other scripts never take snapshots.
         if text.to_lowercase().contains("compact") || text.to_lowercase().contains("snapshot") {
-            (options.snapshots, options.snapshot_every) = (true, 4);
+            (options.takes_snapshots, options.snapshot_every) = (true, 4);
         }
         let mut states = vec![PersistentState::default(); highest_id as usize];
         let state_index = |key: &str, id: &str| {
-            let number = id.parse::<Id>().ok().filter(|id| (1..=highest_id).contains(id));
+            let number = id.parse::<ServerId>().ok().filter(|id| (1..=highest_id).contains(id));
             number.map(|id| id as usize - 1).ok_or_else(|| format!("setup.{key} has the key {id:?}, which is not a server id"))
         };
         for key in ["logs", "log_terms"] {
@@ -138,7 +137,7 @@ impl ScriptRun {
         Ok(script)
     }
 
-    /// Remembers the state before a step, for expectations that compare with it.
+    /// Remembers the state before a step, so that expectations can detect changes.
     fn begin_step(&mut self) {
         let cluster = &mut self.cluster;
         cluster.delivered_messages.clear();
@@ -152,9 +151,9 @@ impl ScriptRun {
     fn run_clauses(&mut self, clauses: &[Clause]) -> CaseResult<()> {
         for (clause_index, clause) in clauses.iter().enumerate() {
             // Do not deliver messages yet if the next clause limits the servers that receive them.
-            let is_next_limited = clauses.get(clause_index + 1).is_some_and(Clause::limits_delivery);
+            let next_limits_delivery = clauses.get(clause_index + 1).is_some_and(Clause::limits_delivery);
             self.run_clause(clause)?;
-            if !is_next_limited && !matches!(clause, Clause::DeliverAmong(_)) {
+            if !next_limits_delivery && !matches!(clause, Clause::DeliverAmong(_)) {
                 self.cluster.stabilize();
             }
         }
@@ -162,7 +161,7 @@ impl ScriptRun {
     }
 
     /// Makes a server start an election, which it must win.
-    fn elect(&mut self, id: Id) -> CaseResult<()> {
+    fn elect(&mut self, id: ServerId) -> CaseResult<()> {
         self.cluster.forget_leaders();
         self.cluster.campaign(id);
         self.cluster.stabilize();
@@ -170,30 +169,30 @@ impl ScriptRun {
     }
 
     /// Returns the leader. If there is none, elects the first live voter.
-    fn ensure_leader(&mut self) -> CaseResult<Id> {
+    fn ensure_leader(&mut self) -> CaseResult<ServerId> {
         self.ensure_leader_avoiding(&[])
     }
 
     /// Like [`Self::ensure_leader`], but elects none of `avoided`.
-    fn ensure_leader_avoiding(&mut self, avoided: &[Id]) -> CaseResult<Id> {
+    fn ensure_leader_avoiding(&mut self, avoided: &[ServerId]) -> CaseResult<ServerId> {
         if let Some(leader) = self.cluster.leader() {
             return Ok(leader);
         }
-        let any_id = self.cluster.live().next().ok_or("no server is up")?;
-        let members = Cluster::server_ids(&self.cluster.server(any_id).configuration.voters);
-        let first = members.into_iter().find(|id| !avoided.contains(id) && self.cluster.live().any(|live| live == *id));
-        let first = first.ok_or("no live voter is available to elect")?;
-        self.elect(first)?;
-        Ok(first)
+        let any_id = self.cluster.live_ids().next().ok_or("no server is up")?;
+        let voters = Cluster::server_ids(&self.cluster.server(any_id).configuration.voters);
+        let candidate = voters.into_iter().find(|id| !avoided.contains(id) && self.cluster.live_ids().any(|live| live == *id));
+        let candidate = candidate.ok_or("no live voter is available to elect")?;
+        self.elect(candidate)?;
+        Ok(candidate)
     }
 
     /// Returns the server that a clause names, or else the leader.
-    fn named_or_leader(&mut self, id: Option<Id>) -> CaseResult<Id> {
+    fn named_or_leader(&mut self, id: Option<ServerId>) -> CaseResult<ServerId> {
         id.map_or_else(|| self.ensure_leader(), Ok)
     }
 
-    /// Prepares a server to campaign in `term`, if one is given.
-    fn prepare_campaign(&mut self, id: Id, term: Option<Term>) -> CaseResult<()> {
+    /// If `term` is given, raises the server's term to `term - 1`, so that its next campaign is in `term`.
+    fn prepare_campaign(&mut self, id: ServerId, term: Option<Term>) -> CaseResult<()> {
         self.cluster.check_servers_exist(&[id])?;
         let Some(term) = term else { return Ok(()) };
         self.cluster.raise_term(id, term - 1);
@@ -212,10 +211,10 @@ impl ScriptRun {
                 self.cluster.forget_leaders();
                 self.cluster.campaign(*id);
             }
-            Clause::Challenge(id) => self.for_each_server(&[*id], Cluster::campaign)?,
+            Clause::CampaignAgainstLeader(id) => self.for_each_server(&[*id], Cluster::campaign)?,
             Clause::QuorumTimeout(id) => {
                 let leader = self.named_or_leader(*id)?;
-                // Run two quorum checks, because the first still counts earlier responses.
+                // Run two quorum checks, because the first check still counts responses from before this clause.
                 for _ in 0..2 {
                     self.cluster.drop_all_messages();
                     self.cluster.fire_timer(leader, Timer::Heartbeat);
@@ -245,7 +244,7 @@ impl ScriptRun {
             Clause::Stabilize => self.cluster.stabilize(),
             Clause::DropAllMessages => self.cluster.drop_all_messages(),
             Clause::DropMessagesOf(ids) => self.deliver_except(ids)?,
-            // The number is ambiguous: it names a server if it is the leader's id, and is a count otherwise.
+            // In "propose 2", the number names the proposing server if that server leads, and is an entry count otherwise.
             Clause::ProposeAtServerOrCount(number) => {
                 let leader = self.ensure_leader()?;
                 let count = if leader == *number { 1 } else { *number };
@@ -277,14 +276,14 @@ impl ScriptRun {
             }
             Clause::Restart(ids) => self.for_each_server(ids, Cluster::restart)?,
             Clause::Isolate(ids) => self.for_each_server(ids, |cluster, id| _ = cluster.isolated_servers.insert(id))?,
-            Clause::Slow(ids) => self.for_each_server(ids, |cluster, id| _ = cluster.held_servers.insert(id))?,
+            Clause::DelayMessages(ids) => self.for_each_server(ids, |cluster, id| _ = cluster.delayed_servers.insert(id))?,
             Clause::Heal(ids) => {
                 self.cluster.check_servers_exist(ids)?;
-                let is_healed = |id: &Id| ids.is_empty() || ids.contains(id);
+                let is_healed = |id: &ServerId| ids.is_empty() || ids.contains(id);
                 self.cluster.isolated_servers.retain(|id| !is_healed(id));
-                self.cluster.held_servers.retain(|id| !is_healed(id));
+                self.cluster.delayed_servers.retain(|id| !is_healed(id));
             }
-            Clause::Add(ids) => self.send_admin_command(AdminCommand::AddMembers(node_set(ids)))?,
+            Clause::AddVoters(ids) => self.send_admin_command(AdminCommand::AddMembers(node_set(ids)))?,
             Clause::AddLearners(ids) => self.send_admin_command(AdminCommand::AddLearners(node_set(ids)))?,
             Clause::Remove(ids) => self.send_admin_command(AdminCommand::RemoveMembers(node_set(ids)))?,
             Clause::RemoveLeader => {
@@ -295,11 +294,11 @@ impl ScriptRun {
             Clause::InformOnly(ids) => {
                 self.cluster.check_servers_exist(ids)?;
                 let leader = self.ensure_leader()?;
-                let informed: BTreeSet<Id> = ids.iter().copied().chain([leader]).collect();
+                let informed: BTreeSet<ServerId> = ids.iter().copied().chain([leader]).collect();
                 self.cluster.deliver(|from, to, _| informed.contains(&from) && informed.contains(&to));
                 self.cluster.drop_all_messages();
                 let configuration_index = |id| self.cluster.server(id).configuration_index;
-                for id in self.cluster.live().filter(|id| *id != leader) {
+                for id in self.cluster.live_ids().filter(|id| *id != leader) {
                     let is_informed = configuration_index(id) == configuration_index(leader);
                     check_equal(&format!("whether server {id} knows the configuration"), is_informed, ids.contains(&id))?;
                 }
@@ -308,8 +307,8 @@ impl ScriptRun {
                 self.cluster.check_servers_exist(&[*target])?;
                 let leader = self.ensure_leader()?;
                 self.send_admin_command(AdminCommand::TransferLeadership(node_of(*target)))?;
-                // Complete the transfer before the joint configuration commits, because the leader would then leave it
-                // automatically.
+                // Complete the transfer before the joint configuration commits. After that commit, the old leader would leave the
+                // joint configuration automatically.
                 if self.cluster.server(leader).configuration.is_joint() {
                     self.cluster.deliver(|from, to, _| (from, to) == (leader, *target) || (from, to) == (*target, leader));
                     let is_joint = self.cluster.server(leader).configuration.is_joint();
@@ -323,39 +322,39 @@ impl ScriptRun {
                 check_equal("whether the configuration is joint", self.cluster.server(leader).configuration.is_joint(), false)?;
             }
             Clause::CompactPast(id) => self.compact_past(*id)?,
-            Clause::MissedCommit(id) => self.miss_commit(*id)?,
+            Clause::MissedCommit(id) => self.commit_without_notifying(*id)?,
         }
         Ok(())
     }
 
-    fn for_each_server(&mut self, ids: &[Id], action: impl Fn(&mut Cluster, Id)) -> CaseResult<()> {
+    fn for_each_server(&mut self, ids: &[ServerId], action: impl Fn(&mut Cluster, ServerId)) -> CaseResult<()> {
         self.cluster.check_servers_exist(ids)?;
         ids.iter().for_each(|id| action(&mut self.cluster, *id));
         Ok(())
     }
 
     /// Delivers the messages in flight except those to or from these servers, which are lost.
-    fn deliver_except(&mut self, ids: &[Id]) -> CaseResult<()> {
+    fn deliver_except(&mut self, ids: &[ServerId]) -> CaseResult<()> {
         self.cluster.check_servers_exist(ids)?;
         self.cluster.deliver(|from, to, _| !ids.contains(&from) && !ids.contains(&to));
         self.cluster.drop_messages(|from, to, _| ids.contains(&from) || ids.contains(&to));
         Ok(())
     }
 
-    /// Sends an operator's command to the leader.
     fn send_admin_command(&mut self, change: AdminCommand) -> CaseResult<()> {
         let leader = self.ensure_leader()?;
         self.cluster.send_admin_command(leader, change);
         Ok(())
     }
 
-    /// Starts a joint configuration, and stops before the leader leaves it.
-    fn start_joint_configuration(&mut self, leaving: &[Id], joining: &[Id]) -> CaseResult<()> {
+    /// Starts a joint configuration, and stops delivering messages as soon as the leader has entered it.
+    fn start_joint_configuration(&mut self, leaving: &[ServerId], joining: &[ServerId]) -> CaseResult<()> {
         self.cluster.check_servers_exist(leaving)?;
         self.cluster.check_servers_exist(joining)?;
         let leader = self.ensure_leader()?;
         let voters = Cluster::server_ids(&self.cluster.server(leader).configuration.voters);
-        let new_voters: Vec<Id> = voters.into_iter().filter(|id| !leaving.contains(id)).chain(joining.iter().copied()).collect();
+        let new_voters: Vec<ServerId> =
+            voters.into_iter().filter(|id| !leaving.contains(id)).chain(joining.iter().copied()).collect();
         self.cluster.send_admin_command(leader, AdminCommand::SetMembers(node_set(&new_voters)));
         while !self.cluster.server(leader).configuration.is_joint() {
             if !self.cluster.deliver_round(|_, _, _| true) {
@@ -366,7 +365,7 @@ impl ScriptRun {
     }
 
     /// Sends heartbeats and records their commit indices.
-    fn send_heartbeats(&mut self, leader: Id) -> CaseResult<()> {
+    fn send_heartbeats(&mut self, leader: ServerId) -> CaseResult<()> {
         if !self.cluster.fire_timer(leader, Timer::Heartbeat) {
             return Err(format!("server {leader} has no heartbeat timer: it is not the leader, or has no followers"));
         }
@@ -375,7 +374,7 @@ impl ScriptRun {
             let Role::Leader(leadership) = &server.role else { continue };
             if let Message::Append(AppendReason::Heartbeat, append) = &sent.message
                 && sent.from == node_of(leader)
-                && append.round == leadership.reads.round()
+                && append.round == leadership.reads.latest_round()
             {
                 let match_index = leadership.followers.get(sent.to).map_or(0, |follower| follower.match_index);
                 let commit_max = server.commit_index.min(match_index);
@@ -385,17 +384,17 @@ impl ScriptRun {
         Ok(())
     }
 
-    /// Proposes commands until the leader's snapshot includes entries that a slow follower still needs.
-    fn compact_past(&mut self, follower: Option<Id>) -> CaseResult<()> {
+    /// Proposes commands until the leader's snapshot includes entries that a slow follower still needs, then lets it catch up.
+    fn compact_past(&mut self, follower: Option<ServerId>) -> CaseResult<()> {
         let leader = self.ensure_leader()?;
-        let named = follower.or(self.cluster.held_servers.iter().chain(&self.cluster.isolated_servers).next().copied());
-        let slow_follower = named
-            .or_else(|| self.cluster.live().filter(|id| *id != leader).last())
+        let preferred = follower.or(self.cluster.delayed_servers.iter().chain(&self.cluster.isolated_servers).next().copied());
+        let slow_follower = preferred
+            .or_else(|| self.cluster.live_ids().filter(|id| *id != leader).last())
             .ok_or("compaction needs a live follower to lag behind, but there is none")?;
         self.cluster.check_servers_exist(&[slow_follower])?;
         self.lagging_follower = Some(slow_follower);
         let was_isolated = self.cluster.isolated_servers.contains(&slow_follower);
-        self.cluster.held_servers.insert(slow_follower);
+        self.cluster.delayed_servers.insert(slow_follower);
         // Fill the follower's window of unacknowledged appends, then continue until the entries that it needs are compacted.
         for _ in 0..100 {
             self.cluster.propose(leader);
@@ -406,12 +405,15 @@ impl ScriptRun {
                 break;
             }
         }
-        let (base, last) = (self.cluster.server(leader).log.base().index, self.cluster.server(slow_follower).log.last_index());
-        if base <= last {
-            return Err(format!("the leader compacted only up to index {base}, and server {slow_follower} has {last} entries"));
+        let compacted = self.cluster.server(leader).log.base().index;
+        let stored = self.cluster.server(slow_follower).log.last_index();
+        if compacted <= stored {
+            return Err(format!(
+                "the leader compacted only up to index {compacted}, and server {slow_follower} has {stored} entries"
+            ));
         }
         // Half of the messages arrive late, and the rest are lost.
-        self.cluster.held_servers.remove(&slow_follower);
+        self.cluster.delayed_servers.remove(&slow_follower);
         let to_follower = self.cluster.in_flight().into_iter().filter(|sent| sent.to == node_of(slow_follower));
         for lost in to_follower.skip(self.in_flight_max / 2) {
             self.cluster
@@ -426,7 +428,7 @@ impl ScriptRun {
     }
 
     /// Commits an entry such that `follower` stores the entry but does not learn that it is committed.
-    fn miss_commit(&mut self, follower: Id) -> CaseResult<()> {
+    fn commit_without_notifying(&mut self, follower: ServerId) -> CaseResult<()> {
         self.cluster.check_servers_exist(&[follower])?;
         let leader = self.ensure_leader_avoiding(&[follower])?;
         // First, the follower learns everything that is committed so far.

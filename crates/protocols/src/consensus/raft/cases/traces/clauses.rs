@@ -1,74 +1,71 @@
 //! Parses the steps of Raft interaction tests, such as "isolate 3; elect 2", into clauses. Each clause has several wordings.
 
-use crate::consensus::raft::cases::cluster::Id;
+use crate::consensus::raft::cases::cluster::ServerId;
 use crate::consensus::raft::cases::fields::CaseResult;
 use crate::consensus::raft::log::Term;
 use Clause::*;
 
-/// An action of a script. Numbers name servers, unless the variant says otherwise.
+/// An action of a script. An `Option<ServerId>` of `None` means the current leader, unless the variant says otherwise.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Clause {
-    /// The server starts an election, in the given term, if any, and must win.
-    Elect(Id, Option<Term>),
-    /// The server starts an election, in the given term, if any. No voter hears from a leader.
-    Campaign(Id, Option<Term>),
+    /// The server starts an election and must win. The term of the election is optional.
+    Elect(ServerId, Option<Term>),
+    /// The server starts an election after all voters have timed out on their leader. The term of the election is optional.
+    Campaign(ServerId, Option<Term>),
     /// The server starts an election while the voters still hear from a leader.
-    Challenge(Id),
+    CampaignAgainstLeader(ServerId),
     /// The leader's election timeout passes without any response.
-    QuorumTimeout(Option<Id>),
+    QuorumTimeout(Option<ServerId>),
     /// The leader's election timeout passes, and all followers respond.
-    QuorumResponds(Option<Id>),
-    /// An election timeout passes without a leader.
+    QuorumResponds(Option<ServerId>),
+    /// All servers time out on their leader, and may grant votes again.
     ForgetAllLeaders,
-    /// The leader sends heartbeats.
-    Heartbeat(Option<Id>),
-    /// A client sends this many commands to the given server, or to the leader if none is given.
-    Propose(Option<Id>, u64),
+    Heartbeat(Option<ServerId>),
+    /// A client sends this many commands to the server.
+    Propose(Option<ServerId>, u64),
     /// All messages are delivered until none are left.
     Stabilize,
-    Crash(Vec<Id>),
+    Crash(Vec<ServerId>),
     CrashLeader,
-    Restart(Vec<Id>),
+    Restart(Vec<ServerId>),
     /// Messages to and from these servers are lost from now on.
-    Isolate(Vec<Id>),
+    Isolate(Vec<ServerId>),
     /// These servers, or all if none are named, are reachable again.
-    Heal(Vec<Id>),
-    /// Messages to and from these servers are held back from now on.
-    Slow(Vec<Id>),
-    /// These servers become voters.
-    Add(Vec<Id>),
-    /// These servers become learners.
-    AddLearners(Vec<Id>),
-    Remove(Vec<Id>),
+    Heal(Vec<ServerId>),
+    /// Messages to and from these servers stay in flight until `Heal`.
+    DelayMessages(Vec<ServerId>),
+    AddVoters(Vec<ServerId>),
+    AddLearners(Vec<ServerId>),
+    Remove(Vec<ServerId>),
     RemoveLeader,
     /// The servers of the first list leave and those of the second join, through joint consensus.
-    Replace(Vec<Id>, Vec<Id>),
+    Replace(Vec<ServerId>, Vec<ServerId>),
     /// Only these servers learn the leader's new configuration; all other messages in flight are lost.
-    InformOnly(Vec<Id>),
+    InformOnly(Vec<ServerId>),
     /// The leadership is transferred to this server.
-    Transfer(Id),
-    /// The leader leaves the joint configuration, which it does automatically.
+    Transfer(ServerId),
+    /// Checks that the leader has left the joint configuration, which happens automatically.
     LeaveJoint,
-    /// The leader compacts entries that a follower needs next.
-    CompactPast(Option<Id>),
+    /// The leader compacts entries that the given follower needs next. `None` picks a slow follower.
+    CompactPast(Option<ServerId>),
     /// The server gets the entries, but does not learn that they are committed.
-    MissedCommit(Id),
+    MissedCommit(ServerId),
     /// All messages in flight are lost.
     DropAllMessages,
     /// Messages in flight to or from these servers are lost, and the others are delivered.
-    DropMessagesOf(Vec<Id>),
+    DropMessagesOf(Vec<ServerId>),
     /// Messages between these servers are delivered, and all other messages stay in flight.
-    DeliverAmong(Vec<Id>),
-    /// These servers hear from no leader for an election timeout.
-    ForgetLeader(Vec<Id>),
-    /// Messages in flight to these servers are lost. The leader gets no report that they are unreachable.
-    Unreachable(Vec<Id>),
+    DeliverAmong(Vec<ServerId>),
+    /// These servers time out on their leader, and may grant votes again.
+    ForgetLeader(Vec<ServerId>),
+    /// Messages in flight to these servers are lost. Unlike in etcd, the leader is not notified.
+    Unreachable(Vec<ServerId>),
     /// The leader proposes this number of entries, and these servers get none of them.
-    ProposeWithout(u64, Vec<Id>),
+    ProposeWithout(u64, Vec<ServerId>),
     /// `propose 2` is ambiguous: server 2 proposes an entry if it leads, and otherwise the leader proposes two.
     ProposeAtServerOrCount(u64),
-    /// The server starts an election without an entry that the others have.
-    CampaignStale(Id),
+    /// The server misses one entry, and then starts an election with its stale log.
+    CampaignStale(ServerId),
 }
 
 impl Clause {
@@ -85,29 +82,29 @@ const IGNORED_WORDS: &[&str] = &[
 ];
 
 /// Words that are ignored before a number: `node 3`, `follower 3`.
-const SERVER_TITLES: &[&str] = &["node", "follower", "leader", "candidate", "voter", "peer"];
+const SERVER_NOUNS: &[&str] = &["node", "follower", "leader", "candidate", "voter", "peer"];
 
-/// Builds a clause from the numbers in it: one list for each `#` or `#+` of the pattern.
+/// Builds a clause from the matched numbers: one list for each `#` or `#+` of the pattern.
 type ClauseBuilder = fn(&[Vec<u64>]) -> Clause;
 /// Maps patterns to clauses; the first match wins. Patterns omit the ignored words, and ` / ` separates alternatives. `#` matches
 /// one number, `#+` one or more, `a|b` either word, and `?a|b` either word or nothing.
-const CLAUSES: &[(&str, ClauseBuilder)] = &[
+const PATTERNS: &[(&str, ClauseBuilder)] = &[
     ("elect # / # elected|leads / # becomes leader", |args| Elect(args[0][0], None)),
     ("elect # term # / # elected term #", |args| Elect(args[0][0], Some(args[1][0]))),
     ("# campaigns|campaign wins", |args| Elect(args[0][0], None)),
     ("campaign # / # campaigns / # times out / # stands election", |args| Campaign(args[0][0], None)),
     ("campaign # term # / # campaigns term #", |args| Campaign(args[0][0], Some(args[1][0]))),
     ("campaign # after election timeout / # campaigns after election timeout", |args| Campaign(args[0][0], None)),
-    ("campaign # inside|within|before|during election timeout|timeouts", |args| Challenge(args[0][0])),
-    ("# campaigns inside|within|before|during election timeout|timeouts", |args| Challenge(args[0][0])),
-    ("campaign # inside|within|under|during lease", |args| Challenge(args[0][0])),
-    ("# campaigns inside|within|under|during lease", |args| Challenge(args[0][0])),
-    ("campaign # while others hear leader", |args| Challenge(args[0][0])),
-    ("campaign # while leader alive|active|live|up|well", |args| Challenge(args[0][0])),
-    ("# campaigns while leader alive|active|live|up|well", |args| Challenge(args[0][0])),
-    ("pre-campaign|precampaign # / # pre-campaigns|precampaigns", |args| Challenge(args[0][0])),
-    ("# asks|requests pre-votes|prevotes", |args| Challenge(args[0][0])),
-    ("# starts|begins pre-vote|prevote|pre-campaign", |args| Challenge(args[0][0])),
+    ("campaign # inside|within|before|during election timeout|timeouts", |args| CampaignAgainstLeader(args[0][0])),
+    ("# campaigns inside|within|before|during election timeout|timeouts", |args| CampaignAgainstLeader(args[0][0])),
+    ("campaign # inside|within|under|during lease", |args| CampaignAgainstLeader(args[0][0])),
+    ("# campaigns inside|within|under|during lease", |args| CampaignAgainstLeader(args[0][0])),
+    ("campaign # while others hear leader", |args| CampaignAgainstLeader(args[0][0])),
+    ("campaign # while leader alive|active|live|up|well", |args| CampaignAgainstLeader(args[0][0])),
+    ("# campaigns while leader alive|active|live|up|well", |args| CampaignAgainstLeader(args[0][0])),
+    ("pre-campaign|precampaign # / # pre-campaigns|precampaigns", |args| CampaignAgainstLeader(args[0][0])),
+    ("# asks|requests pre-votes|prevotes", |args| CampaignAgainstLeader(args[0][0])),
+    ("# starts|begins pre-vote|prevote|pre-campaign", |args| CampaignAgainstLeader(args[0][0])),
     ("tick leader ?one election timeout no|without ?heartbeat|heartbeats response|responses|answer|answers", |_| {
         QuorumTimeout(None)
     }),
@@ -131,7 +128,7 @@ const CLAUSES: &[(&str, ClauseBuilder)] = &[
     ("propose one|another more|entry ?entry", |_| Propose(None, 1)),
     ("campaign # stale|short|shorter|outdated|old log", |args| CampaignStale(args[0][0])),
     ("# campaigns stale|short|shorter|outdated|old log", |args| CampaignStale(args[0][0])),
-    ("campaign # while # leads|leader / # campaigns while # leads|leader", |args| Challenge(args[0][0])),
+    ("campaign # while # leads|leader / # campaigns while # leads|leader", |args| CampaignAgainstLeader(args[0][0])),
     ("mark|set|put # ?as ?unreachable|probe|probing|probes ?probe|probing ?state", |args| Unreachable(args[0].clone())),
     ("# goes|moves|falls|put ?back probe|probing ?state", |args| Unreachable(args[0].clone())),
     ("leader compacts ?whole|entire|everything|all|log ?log ?up ?last|latest|commit|committed|applied ?index", |_| {
@@ -157,19 +154,19 @@ const CLAUSES: &[(&str, ClauseBuilder)] = &[
     ("#+ isolated|partitioned|disconnected|cut ?away|off", |args| Isolate(args[0].clone())),
     ("?partition heal|heals|healed", |_| Heal(Vec::new())),
     ("reconnect|heal #+ / #+ returns|return|reconnects|reconnect|rejoins|rejoin|heals", |args| Heal(args[0].clone())),
-    ("#+ ?becomes slow", |args| Slow(args[0].clone())),
+    ("#+ ?becomes slow", |args| DelayMessages(args[0].clone())),
     ("#+ forgets|forget ?leader / forget leader #+", |args| ForgetLeader(args[0].clone())),
     ("?leader report|reports #+ ?as unreachable / # ?reported ?as unreachable", |args| Unreachable(args[0].clone())),
-    ("promote ?learner|learners #+", |args| Add(args[0].clone())),
-    ("# promotes ?learner|learners #+", |args| Add(args[1].clone())),
-    ("# promoted", |args| Add(args[0].clone())),
+    ("promote ?learner|learners #+", |args| AddVoters(args[0].clone())),
+    ("# promotes ?learner|learners #+", |args| AddVoters(args[1].clone())),
+    ("# promoted", |args| AddVoters(args[0].clone())),
     ("?leader add|adds #+ ?as ?voter ?in ?one|single|simple|implicit|explicit|auto ?joint ?change ?implicit|auto", |args| {
-        Add(args[0].clone())
+        AddVoters(args[0].clone())
     }),
-    ("# adds #+ ?as ?voter ?one|single|simple|implicit|explicit|auto ?joint ?change", |args| Add(args[1].clone())),
+    ("# adds #+ ?as ?voter ?one|single|simple|implicit|explicit|auto ?joint ?change", |args| AddVoters(args[1].clone())),
     (
         "?propose ?implicit|explicit|auto|one|simple|single ?joint ?conf change|confchange adding #+ ?implicit|implicitly|auto|automatically",
-        |args| Add(args[0].clone()),
+        |args| AddVoters(args[0].clone()),
     ),
     ("?leader add|adds learner|learners #+ / ?leader add|adds #+ as learner|learners", |args| AddLearners(args[0].clone())),
     ("demote|demotes #+ ?learner", |args| AddLearners(args[0].clone())),
@@ -200,7 +197,7 @@ const CLAUSES: &[(&str, ClauseBuilder)] = &[
 pub(super) fn parse_clauses(text: &str) -> CaseResult<Vec<Clause>> {
     let mut clauses = Vec::new();
     for part in text.to_lowercase().split(';').map(str::trim).filter(|part| !part.is_empty()) {
-        clauses.extend(parse_parts(part).ok_or_else(|| {
+        clauses.extend(parse_clause_sequence(part).ok_or_else(|| {
             format!("step {text:?}: unknown clause {part:?} (significant words: {:?})", significant_words(part))
         })?);
     }
@@ -208,13 +205,13 @@ pub(super) fn parse_clauses(text: &str) -> CaseResult<Vec<Clause>> {
 }
 
 /// Parses one clause, or several that are separated by a comma, an "and" or the like.
-fn parse_parts(part: &str) -> Option<Vec<Clause>> {
+fn parse_clause_sequence(part: &str) -> Option<Vec<Clause>> {
     if let Some(clause) = parse_clause(part) {
         return Some(vec![clause]);
     }
     [", then ", ", and ", ", ", " then ", " and ", ": ", ". "].iter().find_map(|separator| {
         let (first, second) = part.split_once(separator)?;
-        Some([parse_parts(first)?, parse_parts(second)?].concat())
+        Some([parse_clause_sequence(first)?, parse_clause_sequence(second)?].concat())
     })
 }
 
@@ -223,10 +220,10 @@ fn significant_words(part: &str) -> Vec<String> {
     let without_punctuation = part.replace([',', '.', ':', '(', ')', '"'], " ");
     let words: Vec<&str> =
         without_punctuation.split_whitespace().map(strip_server_prefix).filter(|word| !IGNORED_WORDS.contains(word)).collect();
-    let is_title = |index: usize| {
-        SERVER_TITLES.contains(&words[index]) && words.get(index + 1).is_some_and(|next_word| next_word.parse::<u64>().is_ok())
+    let is_server_noun = |index: usize| {
+        SERVER_NOUNS.contains(&words[index]) && words.get(index + 1).is_some_and(|next_word| next_word.parse::<u64>().is_ok())
     };
-    (0..words.len()).filter(|index| !is_title(*index)).map(|index| words[index].to_string()).collect()
+    (0..words.len()).filter(|index| !is_server_noun(*index)).map(|index| words[index].to_string()).collect()
 }
 
 /// Removes the prefix of a server's name: `n3` becomes `3`. Leaves other words as they are.
@@ -237,7 +234,7 @@ fn strip_server_prefix(word: &str) -> &str {
 fn parse_clause(part: &str) -> Option<Clause> {
     let words = significant_words(part);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let mut patterns = CLAUSES.iter().flat_map(|(patterns, build)| patterns.split(" / ").map(move |pattern| (pattern, build)));
+    let mut patterns = PATTERNS.iter().flat_map(|(patterns, build)| patterns.split(" / ").map(move |pattern| (pattern, build)));
     patterns.find_map(|(pattern, build)| {
         let pattern: Vec<&str> =
             pattern.split(' ').filter(|word| !IGNORED_WORDS.contains(&word.trim_start_matches('?'))).collect();
@@ -273,12 +270,12 @@ fn parses_many_wordings_and_rejects_unknown_ones() {
     let parse = |text| parse_clauses(text).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(parse("campaign 1 in term 8; stabilize"), [Campaign(1, Some(8)), Stabilize]);
     assert_eq!(parse("Node 2 campaigns; follower 3 crashes"), [Campaign(2, None), Crash(vec![3])]);
-    assert_eq!(parse("add nodes 2 and 3 in one joint change"), [Add(vec![2, 3])]);
+    assert_eq!(parse("add nodes 2 and 3 in one joint change"), [AddVoters(vec![2, 3])]);
     assert_eq!(parse("3 is isolated, then the leader proposes 2 entries"), [Isolate(vec![3]), Propose(None, 2)]);
-    assert_eq!(parse("add learner 4 and promote 4"), [AddLearners(vec![4]), Add(vec![4])]);
+    assert_eq!(parse("add learner 4 and promote 4"), [AddLearners(vec![4]), AddVoters(vec![4])]);
     assert_eq!(parse("tick the leader one election timeout with heartbeat responses"), [QuorumResponds(None)]);
     assert_eq!(parse("tick leader one election timeout with no heartbeat response"), [QuorumTimeout(None)]);
-    assert_eq!(parse("implicit joint change adding 2 and 3"), [Add(vec![2, 3])]);
+    assert_eq!(parse("implicit joint change adding 2 and 3"), [AddVoters(vec![2, 3])]);
     assert_eq!(parse("propose 3 more, drop to 3"), [Propose(None, 3), DropMessagesOf(vec![3])]);
     for unknown in ["campaign 1 on a Tuesday", "elect", "isolate", "propose 3 cakes", "campaign one", "3"] {
         assert!(parse_clauses(unknown).is_err(), "{unknown} was parsed as {:?}", parse_clauses(unknown));
