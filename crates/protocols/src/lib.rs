@@ -1,6 +1,6 @@
 //! The built-in protocols and their registry. Each protocol has a module inside its family's module, and an entry in
-//! [`PROTOCOLS`]. Other crates use protocols only through the registry. Protocols do no I/O and draw no random numbers of their
-//! own: all input comes from the `Context` that the simulator passes to them.
+//! [`PROTOCOLS`]. Other crates use protocols only through the registry. Protocols do no I/O and have no random number generator:
+//! all input, including randomness, comes from the `Context` that the simulator passes to each handler.
 
 pub mod byzantine;
 pub mod commit;
@@ -28,7 +28,7 @@ use registry::Protocol;
 pub mod registry {
     pub use quorate_harness::registry::*;
 
-    /// The registry of the built-in protocols, to which others can be added.
+    /// A registry with all built-in protocols. Callers can add their own protocols to it.
     pub fn builtin() -> Registry {
         Registry::new().and(protocols())
     }
@@ -110,6 +110,6 @@ pub static PROTOCOLS: &[Protocol] = &[
     patterns::sync::PROTOCOL,
 ];
 
-/// The unit tests of this crate use no registry. An empty one makes them compile much faster.
+/// The unit tests of this crate do not use the registry, and compile much faster if the list is empty.
 #[cfg(test)]
 pub static PROTOCOLS: &[Protocol] = &[];

@@ -1,4 +1,4 @@
-//! Helpers for the metrics and evidence of reports. The [`Ledger`] counts a run's messages by kind.
+//! Helpers that compute the metrics and the JSON details of reports. A [`Ledger`] counts the messages of a run by kind.
 
 use quorate_engine::MessagePurpose;
 use quorate_engine::ledger::Ledger;
@@ -8,6 +8,7 @@ pub(crate) fn count_sent(ledger: &Ledger, purpose: MessagePurpose) -> u64 {
     ledger.by_kind().filter(|(kind, _)| kind.role == purpose).map(|(_, counts)| counts.sent).sum()
 }
 
+/// `amount / count`, or `None` if `count` is 0.
 pub(crate) fn ratio(amount: u64, count: u64) -> Option<f64> {
     (count > 0).then(|| amount as f64 / count as f64)
 }
@@ -17,12 +18,12 @@ pub(crate) fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
     (count > 0).then(|| sum / f64::from(count))
 }
 
-/// Keeps the metrics that have a value. A [`mean`] or a [`ratio`] has none if the run produced no samples.
+/// Drops the metrics whose value is `None`, such as a [`mean`] or a [`ratio`] without samples.
 pub(crate) fn with_value(metrics: impl IntoIterator<Item = (&'static str, Option<f64>)>) -> Vec<(&'static str, f64)> {
     metrics.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 
-/// The number of node-to-node messages sent, by kind.
+/// The number of node-to-node messages sent, as a JSON object keyed by message kind. Omits kinds that were never sent.
 pub(crate) fn sent_counts_as_json(ledger: &Ledger) -> Map<String, Value> {
     let between_nodes = ledger.by_kind().filter(|(kind, counts)| kind.role != MessagePurpose::Client && counts.sent > 0);
     between_nodes.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect()

@@ -1,5 +1,5 @@
-//! A small map backed by a sorted vector, on which many replicated states are built. Lookups, clones, comparisons and merges are
-//! fast, but inserting or removing a key takes linear time.
+//! A small map backed by a sorted vector. Many replicated states are built on this map. Lookups, clones, comparisons and merges
+//! are fast, but inserting or removing a key takes linear time.
 
 use quorate_engine::{Sink, Wire};
 use std::cmp::Ordering;
@@ -20,7 +20,7 @@ impl<K, V> Sorted<K, V> {
     pub const EMPTY: Sorted<K, V> = Sorted { entries: Vec::new() };
 }
 
-/// The result of merging two states. If one input already equals the result, no copy is made.
+/// The result of merging our state with theirs. If one input already equals the result, no copy is made.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Merged<S> {
     /// The result equals our state, which already includes theirs.
@@ -106,7 +106,7 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
     /// The union of two maps, using `combine` for keys that are in both. Allocates only if the result differs from both inputs.
     pub fn merge(&self, theirs: &Sorted<K, V>, combine: impl Fn(&V, &V) -> V) -> Merged<Sorted<K, V>> {
         let (mut result_equals_ours, mut result_equals_theirs) = (true, true);
-        // A first pass that allocates nothing.
+        // First find out, without allocating, whether the result equals one of the inputs.
         for (_, our_value, their_value) in self.join(theirs) {
             match (our_value, their_value) {
                 (Some(our_value), Some(their_value)) => {
@@ -146,7 +146,7 @@ impl<K: Ord + Copy, V: PartialEq + Clone> Sorted<K, V> {
 }
 
 impl<K: Ord, V> FromIterator<(K, V)> for Sorted<K, V> {
-    /// Panics if the keys are not in ascending order.
+    /// Panics unless the keys are strictly ascending.
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Sorted<K, V> {
         let entries: Vec<(K, V)> = entries.into_iter().collect();
         assert!(entries.windows(2).all(|pair| pair[0].0 < pair[1].0), "keys must be strictly ascending");
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    /// Enumerates all 64 maps with keys and values in `0..=2`. Each key is a base-4 digit of `code`, where 0 means absent.
+    /// Enumerates all 64 maps with keys and values in `0..=2`. Base-4 digit `key` of `code` is the value plus 1, or 0 if absent.
     fn all_small_maps() -> impl Iterator<Item = Sorted<u32, u32>> {
         (0..64u32).map(|code| {
             let digits = (0..3).map(move |key| (key, code >> (2 * key) & 3));

@@ -16,7 +16,7 @@ macro_rules! define_crdt_enums {
             $(#[doc = $summary] $name,)*
         }
 
-        /// A state of one of the data types. The encoding does not name the type, because all replicas of a run use the same one.
+        /// The state of any one data type. The encoding has no type tag, because all replicas of a run use the same type.
         #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
         #[wire(untagged)]
         pub enum AnyCrdt {
@@ -30,7 +30,6 @@ macro_rules! define_crdt_enums {
         }
 
         impl AnyCrdt {
-            /// The initial state.
             pub fn new(kind: CrdtKind) -> AnyCrdt {
                 match kind {
                     $(CrdtKind::$name => AnyCrdt::$name(Default::default()),)*

@@ -1,4 +1,5 @@
-//! Registers each data type as a protocol: its name, options, checks, metrics and planted mistakes. All share one actor.
+//! Declares each data type as a protocol, with its name, options, checks, metrics and planted mistakes (deliberately buggy
+//! variants that the checks must catch). All these protocols run the same actor, [`Replica`].
 
 use super::data::CrdtKind;
 use super::judge::{NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
@@ -42,15 +43,15 @@ pub(super) trait CrdtDeclaration: 'static {
     const SOURCE: &'static str = "";
     const SCENARIOS: &'static [&'static str];
     const KIND: CrdtKind;
-    /// The kinds of request from which the law tests generate histories.
+    /// The kinds of request from which the tests of the CRDT laws (commutativity, idempotence, ...) generate histories.
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove];
     const MISTAKES: &'static [Mistake] = &[Mistake::DeltaGap, Mistake::ActorIdReuse];
-    /// Type-specific options, checks and metrics. They follow those that all types share.
+    /// Type-specific options, checks and metrics, which are appended to the common ones.
     const OPTIONS: &'static [Field] = &[];
     const CHECKS: &'static [CheckInfo] = &[];
     const METRICS: &'static [MetricInfo] = &[];
 
-    /// Converts an operation of the scenario to a request, or explains why this data type does not support it.
+    /// Converts a scenario's client operation to a request, or explains why this data type does not support the operation.
     fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         object::to_request(Self::KIND, operation_number, operation)
     }
@@ -68,7 +69,7 @@ impl CrdtDeclaration for GCounter {
     const KIND: CrdtKind = CrdtKind::Counter;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
     const MISTAKES: &'static [Mistake] = PnCounter::MISTAKES;
-    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
 
     fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match *operation {
@@ -100,7 +101,7 @@ impl CrdtDeclaration for PnCounter {
     const KIND: CrdtKind = CrdtKind::Counter;
     const MISTAKES: &'static [Mistake] = &[Mistake::SumMerge, Mistake::DeltaGap, Mistake::ApplyTwice, Mistake::ActorIdReuse];
     const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
-    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
 }
 
 impl CrdtDeclaration for BoundedCounter {
@@ -112,7 +113,7 @@ impl CrdtDeclaration for BoundedCounter {
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, TransferRights];
     const OPTIONS: &'static [Field] = &[RIGHTS_OPTION];
     const CHECKS: &'static [CheckInfo] = &[NEVER_OVERDRAWN_CHECK];
-    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
 }
 
 impl CrdtDeclaration for ResettableCounter {
@@ -132,7 +133,7 @@ impl CrdtDeclaration for EventLog {
     const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml", "course/kitty.toml"];
     const KIND: CrdtKind = CrdtKind::Log;
     const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
-    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
 }
 
 impl CrdtDeclaration for ReadModifyWrite {
@@ -141,7 +142,7 @@ impl CrdtDeclaration for ReadModifyWrite {
     const SCENARIOS: &'static [&'static str] = &["crdt/plus-one.toml", "crdt/read-add-write-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::ReadModifyWrite;
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, FLOOR_OPTION];
-    const METRICS: &'static [MetricInfo] = metrics::OF_SUMS;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_COUNTERS;
 }
 
 impl CrdtDeclaration for LwwRegisters {
@@ -160,7 +161,7 @@ impl CrdtDeclaration for LwwRegisters {
     const MISTAKES: &'static [Mistake] = &[Mistake::WallClock, Mistake::NoTieBreak, Mistake::DeltaGap];
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, WINS_OPTION];
     const CHECKS: &'static [CheckInfo] = &[NO_LOST_UPDATE_CHECK];
-    const METRICS: &'static [MetricInfo] = metrics::OF_LAST_WRITER;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_LWW_REGISTERS;
 }
 
 impl CrdtDeclaration for MvRegisters {
@@ -190,7 +191,7 @@ impl CrdtDeclaration for TwoPhaseSet {
     const KIND: CrdtKind = CrdtKind::TwoPhaseSet;
 }
 
-/// With `form = "tombstones"`, this protocol uses [`CrdtKind::TombstoneSet`] as its state instead.
+/// With `form = "tombstones"`, this protocol stores a [`CrdtKind::TombstoneSet`] instead of an `AddWinsSet`.
 impl CrdtDeclaration for AddWinsSet {
     const NAME: &'static str = "or-set";
     const SUMMARY: &'static str = "a set in which an addition wins over a concurrent removal, with or without tombstones";
@@ -255,7 +256,7 @@ impl CrdtDeclaration for Text {
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Edit];
     const MISTAKES: &'static [Mistake] = &[Mistake::IgnoreConcurrentInserts, Mistake::SortById, Mistake::ActorIdReuse];
     const OPTIONS: &'static [Field] = &[ORDER_OPTION];
-    const METRICS: &'static [MetricInfo] = metrics::OF_TEXT;
+    const METRICS: &'static [MetricInfo] = metrics::FOR_TEXT;
 }
 
 impl CrdtDeclaration for Tree {
@@ -276,7 +277,7 @@ const RIGHTS_OPTION: Field = CrdtConfig::FIELDS[3];
 const FORM_OPTION: Field = CrdtConfig::FIELDS[4];
 const ORDER_OPTION: Field = CrdtConfig::FIELDS[5];
 
-/// The replication options that all types share. [`Options`] lists them before the fields of [`CrdtConfig`].
+/// The replication options that all types share: the fields of [`Options`] that precede the fields of [`CrdtConfig`].
 const COMMON_OPTIONS: &[Field] = Options::FIELDS.split_at(Options::FIELDS.len() - CrdtConfig::FIELDS.len()).0;
 const COMMON_CHECKS: &[CheckInfo] = &[
     CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have applied the same operations are in the same state"),

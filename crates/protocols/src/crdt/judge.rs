@@ -1,5 +1,6 @@
-//! The checks that run after a CRDT simulation. The two main ones verify that every read returns what the type's specification
-//! requires for the operations visible at that replica, and that no acknowledged operation is lost.
+//! The checks that run after a CRDT simulation. The two main checks verify that every read returns what the type's specification
+//! requires for the operations visible at that replica, and that no acknowledged operation is lost. A *dot* is an operation's id:
+//! the issuing replica (its *origin*) and a sequence number.
 
 mod disk_loss;
 mod texts;
@@ -28,7 +29,7 @@ pub(super) const NOTHING_LOST_CHECK: CheckInfo = CheckInfo::new(
     "at the end every live replica has every acknowledged operation, unless its only copy was on a lost disk",
 );
 
-/// The specification of a data type. `None` for texts, which the module `texts` checks against the list specification.
+/// The specification of a data type. `None` for the text CRDT, which the module `texts` checks against the list specification.
 fn specification(kind: CrdtKind, config: &CrdtConfig) -> Option<Specification> {
     Some(match kind {
         CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log => Specification::Sum,
@@ -84,7 +85,7 @@ fn to_event_kind(operation: &AnyOperation, request: Option<&Request>) -> EventKi
 
 /// Converts a value to the checker's representation. `key` is `Some` for a read of one key, and `None` for the whole value.
 fn to_specification_value(specification: Specification, value: &Value, key: Option<u32>) -> TypeValue {
-    // Registers that were never written are left out.
+    // Converts `(key, register)` pairs, and omits registers that were never written.
     let convert_registers = |entries: &[(u32, Value)]| {
         let written_values = entries.iter().map(|(key, value)| match value {
             Value::Register(written) => (*key, written.as_slice().to_vec()),
@@ -113,7 +114,7 @@ fn to_checker_vector(version_vector: &VersionVector) -> Vec<(u64, u32)> {
     version_vector.iter().map(|(origin, count)| (origin_id(origin), count)).collect()
 }
 
-/// Packs an origin (a node and its generation) into the unique integer that identifies the origin in the checker.
+/// Packs an origin (a node id and a generation, which changes on disk loss) into the integer id that the checker uses.
 fn origin_id(origin: Origin) -> u64 {
     (u64::from(origin.node.0) << 8) | u64::from(origin.generation)
 }
@@ -158,6 +159,7 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     if config.winner == Winner::First {
         return Verdict::NotJudged("first-writer-wins keeps the first write, even if a causally later one exists".to_string());
     }
+    // The variant "right" has no planted mistake. The mistake `lww-skew` also uses wall clocks, but must fail this check.
     if config.clock == Clock::Wall && run.job.variant == "right" {
         return Verdict::NotJudged("wall-clock timestamps do not respect causality".to_string());
     }
@@ -199,14 +201,15 @@ pub(super) fn check_never_overdrawn(run: &RunView<'_, Replica>) -> Verdict {
     }
 }
 
-/// Also returns the number of acknowledged operations that were lost with the only disk that held them.
+/// Checks that every live replica has every acknowledged operation. Operations whose only copy was on a destroyed disk are
+/// exempt; the second result is their number.
 pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) -> (Verdict, u64) {
     let live_replicas: Vec<(u32, &Replica)> = run.live().collect();
     let outcomes = &report.outcome.operations;
     let is_acknowledged =
         |request_id: OpId| outcomes.get(request_id.index()).is_some_and(|outcome| outcome.status == OperationStatus::Ok);
     let acknowledged = run.monitor.applied_operations().filter(|(_, request_id)| request_id.is_some_and(is_acknowledged));
-    let acknowledged = acknowledged.map(|(envelope, _)| envelope.dot);
+    let acknowledged_dots = acknowledged.map(|(envelope, _)| envelope.dot);
     // An operation that changed nothing need not be propagated. A replica therefore also counts as having an operation if its
     // state equals the state of a replica that does have the operation.
     let has_operation = |replica: &Replica, dot: Dot| {
@@ -216,14 +219,14 @@ pub(super) fn check_nothing_lost(run: &RunView<'_, Replica>, report: &Report) ->
         }
     };
     let any_replica_has = |dot: Dot| live_replicas.iter().any(|(_, replica)| replica.version_vector.contains(dot));
-    // A node that loses its disk starts a new generation. A bug could start one as well, so the simulator must confirm the loss.
+    // A node starts a new generation after a disk loss, but a bug could also start one. So require a matching injected fault.
     let is_lost_with_disk = |dot: &Dot| {
         let Origin { node, generation } = dot.origin;
-        live_replicas.iter().any(|(live, replica)| *live == node.0 && replica.origin.generation != generation)
+        live_replicas.iter().any(|(live_node, replica)| *live_node == node.0 && replica.origin.generation != generation)
             && !any_replica_has(*dot)
             && was_disk_destroyed(&report.outcome.strikes, node)
     };
-    let (lost_with_disks, required): (Vec<Dot>, Vec<Dot>) = acknowledged.partition(is_lost_with_disk);
+    let (lost_with_disks, required): (Vec<Dot>, Vec<Dot>) = acknowledged_dots.partition(is_lost_with_disk);
     let find_missing = |dot: Dot| Some((live_replicas.iter().find(|(_, replica)| !has_operation(replica, dot))?.0, dot));
     let verdict = match required.into_iter().find_map(find_missing) {
         _ if live_replicas.is_empty() => Verdict::Unknown("no replica was up at the end".to_string()),

@@ -2,7 +2,7 @@
 
 use quorate_engine::time::Nanos;
 
-/// `None` if there are no values.
+/// The arithmetic mean, or `None` if there are no values.
 pub(super) fn mean(values: impl ExactSizeIterator<Item = f64>) -> Option<f64> {
     let count = values.len();
     (count > 0).then(|| values.sum::<f64>() / count as f64)

@@ -1,4 +1,4 @@
-//! The metrics of the data types: their names, and which types report them.
+//! The metrics that the CRDT protocols report. `COMMON` applies to all data types, and each `FOR_...` list to some of them.
 
 use crate::epidemic::gossip::ROUNDS_METRIC;
 use crate::registry::MetricInfo;
@@ -6,10 +6,11 @@ use crate::registry::MetricInfo;
 pub(super) const STATE_BYTES: &str = "crdt.state_bytes";
 pub(super) const REFUSED_REQUESTS: &str = "crdt.refused";
 pub(super) const LOST_WITH_DISKS: &str = "crdt.gone_with_disks";
-pub(super) const SETS_COMPARED: &str = "crdt.sets_compared";
-pub(super) const MISSING_SUM: &str = "crdt.missing";
+pub(super) const OPERATION_SETS_COMPARED: &str = "crdt.sets_compared";
+pub(super) const LOST_AMOUNT: &str = "crdt.missing";
 pub(super) const MINIMUM_SUM: &str = "crdt.least_sum";
 pub(super) const DISCARDED_WRITES: &str = "crdt.unseen_losers";
+// In collaborative editing, a *run* is a passage of consecutively typed characters.
 pub(super) const CONCURRENT_RUNS: &str = "text.concurrent_runs";
 pub(super) const INTERLEAVED_RUNS: &str = "text.interleaved";
 
@@ -18,12 +19,12 @@ pub(super) const COMMON: &[MetricInfo] = &[
     MetricInfo::bytes(STATE_BYTES, "mean encoded size of the live replicas' states at the end"),
     MetricInfo::count(REFUSED_REQUESTS, "requests that a replica refused because its current state did not allow them"),
     MetricInfo::count(LOST_WITH_DISKS, "acknowledged operations that were lost because their only copy was on a lost disk"),
-    MetricInfo::count(SETS_COMPARED, "distinct sets of applied operations on which strong convergence was checked"),
+    MetricInfo::count(OPERATION_SETS_COMPARED, "distinct sets of applied operations on which strong convergence was checked"),
 ];
 
-pub(super) const OF_SUMS: &[MetricInfo] = &[
+pub(super) const FOR_COUNTERS: &[MetricInfo] = &[
     MetricInfo::count(
-        MISSING_SUM,
+        LOST_AMOUNT,
         "amount lost: the sum of all acknowledged updates minus the final value at the first live replica",
     ),
     MetricInfo::count(
@@ -32,12 +33,12 @@ pub(super) const OF_SUMS: &[MetricInfo] = &[
     ),
 ];
 
-pub(super) const OF_LAST_WRITER: &[MetricInfo] = &[MetricInfo::count(
+pub(super) const FOR_LWW_REGISTERS: &[MetricInfo] = &[MetricInfo::count(
     DISCARDED_WRITES,
     "concurrent writes that last-writer-wins discarded: for each key, all but one of the latest concurrent writes",
 )];
 
-pub(super) const OF_TEXT: &[MetricInfo] = &[
+pub(super) const FOR_TEXT: &[MetricInfo] = &[
     MetricInfo::count(CONCURRENT_RUNS, "pairs of passages that two users typed concurrently at the same position"),
     MetricInfo::count(
         INTERLEAVED_RUNS,

@@ -1,5 +1,5 @@
-//! Deliberate bugs that scenarios can switch on to show that the checks catch them. The first three are in the replication
-//! protocol; the others are specific to one data type. `caught_by` names the check that must fail.
+//! Planted mistakes: deliberate bugs that scenarios can switch on to show that the checks catch them. The first three are in the
+//! replication protocol; each of the others is specific to one data type. `caught_by` names the check that must fail.
 
 use super::data::CrdtKind;
 use super::judge::{NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
@@ -12,7 +12,7 @@ pub enum Mistake {
     /// A replica merges a delta even though an earlier delta is missing.
     #[variant(caught_by = STRONGLY_CONVERGES)]
     DeltaGap,
-    /// A replica does not deduplicate operations: it applies an operation every time it arrives.
+    /// A replica does not deduplicate operations: it applies each copy that arrives.
     #[variant("counter-dup-op", caught_by = STRONGLY_CONVERGES)]
     ApplyTwice,
     /// A replica that lost its disk keeps its old id and numbers its operations from 1 again.
@@ -31,8 +31,8 @@ pub enum Mistake {
     /// If two writes have equal timestamps, each replica keeps the one that it received first.
     #[variant("lww-tie", caught_by = STRONGLY_CONVERGES)]
     NoTieBreak,
-    /// Values are versioned with one counter per server instead of dots, so a write also overwrites values on the same server
-    /// that its client never read.
+    /// Values are versioned with one counter per server instead of one id (dot) per write. A write therefore also overwrites
+    /// values on the same server that the writing client never read.
     #[variant("vv-per-server", caught_by = SPECIFICATION_CHECK.name)]
     PerServerVersions,
     /// A removal deletes the element's tags without leaving a tombstone, so the next merge restores the element.
@@ -44,7 +44,7 @@ pub enum Mistake {
     /// All replicas use the same id, so a merge keeps only the larger of two concurrent counts.
     #[variant("cart-id", caught_by = SPECIFICATION_CHECK.name)]
     SharedCartId,
-    /// A removal that arrives before its addition is dropped.
+    /// A replica drops a removal that arrives before the matching addition.
     #[variant("remove-first", caught_by = STRONGLY_CONVERGES)]
     DropEarlyRemoval,
     /// A negative count is shown as zero.
@@ -69,10 +69,10 @@ impl CrdtConfig {
         }
     }
 
-    /// Replaces an add-wins set with [`CrdtKind::TombstoneSet`] if the planted mistake or the options require tombstones.
+    /// Returns [`CrdtKind::TombstoneSet`] for an add-wins set if the mistake or the options need tombstones, or else `kind`.
     pub(super) fn select_representation(&self, kind: CrdtKind) -> CrdtKind {
-        let needs_tombstones = matches!(self.mistake, Some(Mistake::MissingTombstone | Mistake::EarlyTombstoneRemoval));
-        let has_tombstones = needs_tombstones || self.set_form == SetForm::Tombstones;
-        if kind == CrdtKind::AddWinsSet && has_tombstones { CrdtKind::TombstoneSet } else { kind }
+        let mistake_needs_tombstones = matches!(self.mistake, Some(Mistake::MissingTombstone | Mistake::EarlyTombstoneRemoval));
+        let uses_tombstones = mistake_needs_tombstones || self.set_form == SetForm::Tombstones;
+        if kind == CrdtKind::AddWinsSet && uses_tombstones { CrdtKind::TombstoneSet } else { kind }
     }
 }

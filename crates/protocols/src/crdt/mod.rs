@@ -1,13 +1,13 @@
 //! Conflict-free replicated data types (Shapiro et al. 2011). Every replica serves its clients without coordination, and replicas
 //! converge by exchanging states, deltas or operations, regardless of the order in which messages arrive.
 //!
-//! - [`types`]: the data types as plain values;
-//! - [`data`]: one enum over all data types;
-//! - [`replica`]: the actor that replicates that enum;
-//! - [`monitor`]: the checks during a run;
-//! - `judge`: the checks after a run;
+//! - [`types`]: the data types themselves, without networking or storage;
+//! - [`data`]: an enum that wraps any of the data types;
+//! - [`replica`]: the actor that replicates a value of that enum;
+//! - [`monitor`]: the checks that run during a simulation;
+//! - `judge`: the checks that run after a simulation;
 //! - `law_tests`: tests of the algebraic laws, such as commutativity, that make coordination unnecessary;
-//! - `declarations`: one registry entry per data type.
+//! - `declarations`: one entry in the protocol registry per data type.
 //!
 //! Three protocols have their own actors: [`hybrid`], a counter with a local fast path and a consensus slow path; [`payments`], a
 //! ledger that deduplicates by payment id; and [`riak`], counters on a consistent-hashing ring.

@@ -1,5 +1,6 @@
-//! The CRDT monitor. It checks strong convergence at every step: replicas with equal sets of operations have equal states
-//! (Shapiro, Preguiça, Baquero and Zawirski 2011, definition 2.2). It also collects operations and reads for the final checks.
+//! The CRDT monitor, which observes the events (*facts*) that replicas report. At every step it checks strong convergence:
+//! replicas with equal sets of operations have equal states (Shapiro, Preguiça, Baquero and Zawirski 2011, definition 2.2). It
+//! also collects operations and reads for the checks after the run.
 
 use super::data::AnyOperation;
 use super::replica::Replica;
@@ -15,7 +16,7 @@ use std::rc::Rc;
 /// The property that replicas with the same operations are in the same state.
 pub const STRONGLY_CONVERGES: &str = "strongly-converges";
 
-// The maximum numbers of reads and of texts that are kept for the checks after the run.
+// Limits on how many reads and displayed texts the monitor keeps for the checks after the run.
 const READS_KEPT_MAX: usize = 10_000;
 pub(super) const TEXTS_KEPT_MAX: usize = 5_000;
 
@@ -24,9 +25,9 @@ type OperationSetId = (u64, u64);
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct CrdtMonitor {
-    /// For each set of operations seen so far: `(digest of the resulting state, first replica that reported it)`.
+    /// For each set of operations seen so far: `(digest of the resulting state, first replica that reported the set)`.
     pub(super) digest_by_operation_set: BTreeMap<OperationSetId, (u64, NodeId)>,
-    /// Every operation that took effect, with the id of the client request that caused it, if any.
+    /// Every operation that took effect, by operation id (dot), with the id of its client request, if any.
     applied_operations: BTreeMap<Dot, (Rc<Envelope>, Option<OpId>)>,
     /// The first `READS_KEPT_MAX` reads.
     pub(super) reads: Vec<Read>,
@@ -35,7 +36,7 @@ pub struct CrdtMonitor {
     pub(super) text_events: Vec<TextEvent>,
     /// The number of [`TextEvent::Shown`] events in `text_events`.
     shown_text_count: usize,
-    /// Text edits that are prepared but not yet durable, each with its changes by position (`None` if the text is too long).
+    /// The insertions and deletions of each text edit that is not durable yet. `None` if the text is too long to be checked.
     pending_edits: BTreeMap<Dot, Option<Rc<Vec<Change>>>>,
     /// Counters only: the global sum of all operations so far, excluding any initial value.
     sum: i128,
@@ -45,7 +46,7 @@ pub struct CrdtMonitor {
 /// An event at a replica of a text CRDT.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum TextEvent {
-    /// The replica applied a local edit. The changes are `None` if the text was too long to be checked as a list.
+    /// The replica applied a local edit: `(replica, edit id, changes)`. The changes are `None` if the text is too long to check.
     Edited(NodeId, Dot, Option<Rc<Vec<Change>>>),
     /// The replica started or restarted, and recovered these operations from its disk.
     Started(NodeId, Rc<VersionVector>),
@@ -62,7 +63,7 @@ pub struct Read {
 }
 
 impl CrdtMonitor {
-    /// Every operation that took effect, sorted by id, with the id of the client request that caused it, if any.
+    /// Every operation that took effect, sorted by operation id, with the id of its client request, if any.
     pub fn applied_operations(&self) -> impl Iterator<Item = (&Envelope, Option<OpId>)> {
         self.applied_operations.values().map(|(envelope, request_id)| (&**envelope, *request_id))
     }

@@ -1,5 +1,5 @@
-//! The client interface of the data types. Converts the operations of a scenario to requests, and converts requests and responses
-//! to the calls and answers from which the consistency checkers build a history.
+//! The client interface of the CRDTs. Converts a scenario's client operations to requests. Also converts requests and responses
+//! to the `Call`s and `Answer`s that make up a history for the consistency checkers.
 
 use super::data::CrdtKind;
 use super::declarations::{CrdtDeclaration, Replicated};
@@ -13,7 +13,8 @@ use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_harness::objects::Object;
 use std::rc::Rc;
 
-/// Converts an operation of the scenario to a request, if the type supports it. `operation_number` makes written values unique.
+/// Converts a scenario's client operation to a request, or returns an error if the data type does not support the operation.
+/// `operation_number` makes written values unique.
 pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
     let (value, mut seen_counts) = (operation_number + 1, None);
     let data_request = match (kind, operation) {
@@ -34,6 +35,7 @@ pub(super) fn to_request(kind: CrdtKind, operation_number: u64, operation: &Clie
             Write { key, value, replaced: expected.into_iter().collect() }
         }
         (CrdtKind::Text, ClientOperation::Edit { edits, required_version }) => {
+            // A recorded edit must wait for the edits that its author had seen.
             seen_counts = required_version.clone().map(Rc::new);
             Edit(edits.clone())
         }
@@ -59,7 +61,7 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
 
     const MODEL: Model = match sequential_model(T::KIND) {
         Some(model) => model,
-        // Never used: without a model, `concerns` keeps every request out of the history.
+        // A placeholder that is never used: for a type without a model, `concerns` excludes every request from the history.
         None => Model::Counter,
     };
     const GUARANTEES: &'static [&'static str] = &[];
@@ -68,11 +70,12 @@ impl<T: CrdtDeclaration> Object for Replicated<T> {
         T::request(operation_number, operation)
     }
 
-    /// Whether the request belongs in the history.
+    /// Whether to record the request in the history.
     fn concerns(_: &Request) -> bool {
         sequential_model(T::KIND).is_some()
     }
 
+    /// Returns the key of the object that the request accesses, and the call on that object.
     fn call(request: &Request, value_table: &mut ValueTable) -> (Value, Call) {
         let (Add { key, .. } | Remove { key, .. } | Read { key }) = request.data_request else {
             unreachable!("only types without a model have other requests, and those types record no history")

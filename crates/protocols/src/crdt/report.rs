@@ -1,5 +1,5 @@
-//! Builds the report of a CRDT run: the verdicts of the checks, the metrics, and a JSON section with supporting evidence. The
-//! evidence includes a test that merging the run's states is commutative and idempotent.
+//! Builds the report of a CRDT run: the verdicts of the checks, the metrics, and a JSON section (`evidence`) with details. That
+//! section includes a test that merging the run's states is commutative and idempotent.
 
 use super::data::{AnyCrdt, AnyOperation, CrdtKind};
 use super::judge::{self, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, NOTHING_LOST_CHECK, SPECIFICATION_CHECK};
@@ -23,24 +23,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum length of each list in the JSON evidence.
 const ITEMS_SHOWN_MAX: usize = 100;
-/// The maximum number of operations that are executed in every order. Four operations have 24 permutations.
+/// The maximum number of operations that the commutativity test permutes. Four operations have 24 permutations.
 const PERMUTED_OPERATIONS_MAX: usize = 4;
-/// The maximum number of final states, and of single-operation states, on which the merge laws are tested.
-const STATES_MERGED_MAX: usize = 8;
+/// The merge laws are tested on at most this many final states, and this many states that contain a single operation.
+const SAMPLE_STATES_MAX: usize = 8;
 /// States larger than this many bytes are neither printed in the report nor used to test the merge laws.
 const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
     report.checks.push(Check { name: SPECIFICATION_CHECK.name, verdict: judge::check_specification(run) });
-    let (verdict, lost_with_disks) = judge::check_nothing_lost(run, report);
+    let (verdict, lost_with_disks_count) = judge::check_nothing_lost(run, report);
     report.checks.push(Check { name: NOTHING_LOST_CHECK.name, verdict });
     report.metrics.extend(rounds_metric(&report.outcome.convergence));
     let state_sizes: Vec<u64> = run.live().map(|(_, replica)| replica.state.wire_len()).collect();
     let mean_size = mean(state_sizes.iter().map(|size| *size as f64));
     report.metrics.extend(mean_size.map(|size| (metrics::STATE_BYTES, size)));
     report.metrics.push((metrics::REFUSED_REQUESTS, run.monitor.refused_count as f64));
-    report.metrics.push((metrics::LOST_WITH_DISKS, lost_with_disks as f64));
-    report.metrics.push((metrics::SETS_COMPARED, run.monitor.digest_by_operation_set.len() as f64));
+    report.metrics.push((metrics::LOST_WITH_DISKS, lost_with_disks_count as f64));
+    report.metrics.push((metrics::OPERATION_SETS_COMPARED, run.monitor.digest_by_operation_set.len() as f64));
     add_type_specific_results(run, report);
     let states_are_small = state_sizes.iter().all(|size| *size <= STATE_BYTES_SHOWN_MAX);
     report.evidence = run.with_evidence(|| build_evidence(protocol, run, report, states_are_small));
@@ -86,13 +86,13 @@ fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
         _ => {}
     }
     if matches!(run.options.kind, CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadModifyWrite) {
-        report.metrics.extend(missing_sum(run, report).map(|missing| (metrics::MISSING_SUM, missing)));
+        report.metrics.extend(lost_amount(run, report).map(|amount| (metrics::LOST_AMOUNT, amount)));
         report.metrics.push((metrics::MINIMUM_SUM, (run.options.initial_sum() + run.monitor.minimum_sum) as f64));
     }
 }
 
 /// The amount that was lost: the final sum implied by the acknowledged requests, minus the actual sum at the first live replica.
-fn missing_sum(run: &RunView<'_, Replica>, report: &Report) -> Option<f64> {
+fn lost_amount(run: &RunView<'_, Replica>, report: &Report) -> Option<f64> {
     let (_, replica) = run.live().next()?;
     let types::Value::Number(final_sum) = replica.state.value(&run.options.config) else { return None };
     let requested_amount = |request: &Request| match *request {
@@ -119,7 +119,7 @@ fn value_to_json(value: &types::Value) -> Value {
     }
 }
 
-/// The JSON field `elements`: the live tags of each element of an add-wins set. Only tombstones make removed elements appear.
+/// Builds the JSON field `elements`: each element's live tags (addition ids). A set with tombstones also lists removed elements.
 fn element_tags_json(state: &AnyCrdt) -> Option<Value> {
     // `(element, tag)` pairs, with `None` for a removed tag.
     let tags: Vec<(u32, Option<Dot>)> = match state {
@@ -137,12 +137,12 @@ fn element_tags_json(state: &AnyCrdt) -> Option<Value> {
     Some(tags_by_element.into_iter().map(describe_element).collect())
 }
 
-/// The JSON field `vector_clock`: each origin's contribution for a counter, and the replica's version vector otherwise.
+/// Builds the JSON field `vector_clock`: each replica's contribution to a counter or, for other types, the version vector.
 fn vector_clock_json(replica: &Replica) -> Value {
     match &replica.state {
         AnyCrdt::Counter(counter) => {
             let tallies = counter.tallies().take(ITEMS_SHOWN_MAX);
-            tallies.map(|(origin, tally)| (origin.to_string(), tally.value_clamped())).collect()
+            tallies.map(|(origin, tally)| (origin.to_string(), tally.saturating_value())).collect()
         }
         _ => replica.version_vector.iter().take(ITEMS_SHOWN_MAX).map(|(origin, count)| (origin.to_string(), count)).collect(),
     }
@@ -153,16 +153,16 @@ struct RequestedOperation<'a> {
     /// When the client sent the request, in seconds.
     invoked_at: f64,
     envelope: &'a Envelope,
-    /// The index of the client's request in `RunView::exchanges` and in the operation outcomes.
-    index: usize,
+    /// The index of the client's request in `RunView::exchanges` (requests and responses) and in the operation outcomes.
+    request_index: usize,
 }
 
 /// The operations that clients requested and that took effect, in the order of the requests.
 fn requested_operations<'a>(run: &'a RunView<'_, Replica>, report: &Report) -> Vec<RequestedOperation<'a>> {
     let applied = run.monitor.applied_operations().filter_map(|(envelope, request_id)| {
-        let index = request_id?.index();
-        let invoked_at = report.outcome.operations.get(index)?.invoked().map_or(0.0, |at| at.seconds());
-        Some(RequestedOperation { invoked_at, envelope, index })
+        let request_index = request_id?.index();
+        let invoked_at = report.outcome.operations.get(request_index)?.invoked().map_or(0.0, |at| at.seconds());
+        Some(RequestedOperation { invoked_at, envelope, request_index })
     });
     let mut operations: Vec<RequestedOperation<'_>> = applied.collect();
     operations.sort_by(|a, b| a.invoked_at.total_cmp(&b.invoked_at));
@@ -172,7 +172,7 @@ fn requested_operations<'a>(run: &'a RunView<'_, Replica>, report: &Report) -> V
 /// Builds the JSON field `local_operations`: the first acknowledged operations.
 fn local_operations_json(run: &RunView<'_, Replica>, report: &Report) -> Vec<Value> {
     let is_acknowledged =
-        |requested: &RequestedOperation<'_>| report.outcome.operations[requested.index].status == OperationStatus::Ok;
+        |requested: &RequestedOperation<'_>| report.outcome.operations[requested.request_index].status == OperationStatus::Ok;
     let describe_operation = |RequestedOperation { invoked_at, envelope, .. }: RequestedOperation<'_>| {
         let mut entry = json!({ "timestamp": invoked_at, "node_id": envelope.dot.origin.node.to_string() });
         match envelope.operation {
@@ -187,13 +187,13 @@ fn local_operations_json(run: &RunView<'_, Replica>, report: &Report) -> Vec<Val
 }
 
 /// Tests commutativity by executing the run's first operations in every order. Each order is executed twice: once on a single
-/// replica, and once with each operation on its original replica and a final merge of all replicas.
+/// replica, and once with each operation on the replica that issued it, followed by a merge of all replicas.
 fn test_commutativity(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let (config, initial_state) = (&run.options.config, AnyCrdt::new(run.options.kind));
     let mut first_operations = requested_operations(run, report);
     first_operations.truncate(PERMUTED_OPERATIONS_MAX);
-    let to_request = |RequestedOperation { envelope, index, .. }: &RequestedOperation<'_>| {
-        (envelope.dot.origin.node.0, run.exchanges[*index].0.data_request.clone())
+    let to_request = |RequestedOperation { envelope, request_index, .. }: &RequestedOperation<'_>| {
+        (envelope.dot.origin.node.0, run.exchanges[*request_index].0.data_request.clone())
     };
     let requests: Vec<ReplicaRequest> = first_operations.iter().map(to_request).collect();
     let single_replica_requests: Vec<ReplicaRequest> = requests.iter().map(|(_, request)| (0, request.clone())).collect();
@@ -246,15 +246,15 @@ fn merge_operations_json(run: &RunView<'_, Replica>) -> Vec<Value> {
 }
 
 /// Tests the merge laws on the run's final states. Converged states are all equal and would prove little, so the sample also
-/// includes states with a single operation. The JSON field `deterministic` is true if the merge order is irrelevant and no
-/// convergence check failed.
+/// includes states that contain a single operation. The JSON field `deterministic` is true if merging the sample forwards and
+/// backwards gives the same state, and no convergence check failed.
 fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let config = &run.options.config;
-    let mut samples: Vec<AnyCrdt> = run.live().take(STATES_MERGED_MAX).map(|(_, replica)| replica.state.clone()).collect();
+    let mut samples: Vec<AnyCrdt> = run.live().take(SAMPLE_STATES_MAX).map(|(_, replica)| replica.state.clone()).collect();
     let initial_state = AnyCrdt::new(run.options.kind);
     // Only operations without causal dependencies can be applied to the empty state.
     let independent_operations = run.monitor.applied_operations().filter(|(envelope, _)| envelope.causal_past.is_empty());
-    samples.extend(independent_operations.take(STATES_MERGED_MAX).map(|(envelope, _)| {
+    samples.extend(independent_operations.take(SAMPLE_STATES_MAX).map(|(envelope, _)| {
         let mut state = initial_state.clone();
         state.apply(config, envelope.dot, &envelope.operation);
         state
@@ -264,7 +264,7 @@ fn test_merge_laws(run: &RunView<'_, Replica>, report: &Report) -> Value {
     let is_idempotent = samples.iter().all(|a| absorbs(a, a) && samples.iter().all(|b| absorbs(&a.merged(config, b), b)));
     let merged_forwards = samples.iter().fold(initial_state.clone(), |joined, state| joined.merged(config, state));
     let merged_backwards = samples.iter().rev().fold(initial_state, |joined, state| joined.merged(config, state));
-    // Edits of a recorded session do not count: they wait for other replicas only to reproduce the recording.
+    // Ignore the edits of a recorded editing session, which wait for other replicas only to reproduce the recording.
     let mut operations = run.exchanges.iter().zip(&report.outcome.operations);
     let needed_coordination = operations.any(|((request, _), outcome)| request.seen_counts.is_none() && needed_others(outcome));
     json!({

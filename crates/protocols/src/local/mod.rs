@@ -38,7 +38,7 @@ impl Declaration for LocalProtocol {
     const SCENARIOS: &'static [&'static str] =
         &["local/baseline.toml", "world/overload.toml", "world/retries.toml", "course/silent.toml"];
 
-    /// The protocol has no options and no planted mistakes, so only the variant `right` is valid.
+    /// The protocol has no options and no deliberately buggy variants, so only the correct variant, `right`, is valid.
     fn options(job: &Job<'_>) -> Result<(), OptionError> {
         if job.variant == "right" { Ok(()) } else { Err(unknown_variant(job.variant)) }
     }
@@ -50,8 +50,8 @@ impl Declaration for LocalProtocol {
             _ => Verdict::Violation(format!("replicas sent each other {message_count} messages")),
         };
         report.checks.push(Check { name: NO_MESSAGES_CHECK, verdict });
-        let with_writes = run.live().filter(|(_, replica)| !replica.values.is_empty());
-        let mut verdicts = with_writes.map(|(node, replica)| check_registers(run, report, node, replica));
+        let replicas_with_writes = run.live().filter(|(_, replica)| !replica.values.is_empty());
+        let mut verdicts = replicas_with_writes.map(|(node, replica)| check_registers(run, report, node, replica));
         let verdict = verdicts.find(|verdict| *verdict != Verdict::Ok).unwrap_or(Verdict::Ok);
         report.checks.push(Check { name: REGISTER_CHECK, verdict });
         let update_counts = run.replicas.iter().map(|replica| replica.as_ref().map_or(0, |replica| replica.applied_count));
@@ -59,7 +59,7 @@ impl Declaration for LocalProtocol {
             serde_json::json!({
                 "coordination_required": message_count > 0,
                 "messages_between_replicas": message_count,
-                "different_states": report.outcome.convergence.states,
+                "different_states": report.outcome.convergence.states, // the number of distinct replica states
                 "updates_by_node": update_counts.take(NODES_SHOWN_MAX).collect::<Vec<_>>(),
             })
         });
@@ -86,7 +86,7 @@ pub struct Write {
 }
 
 impl Replica {
-    /// Applies a write. Returns the id of the overwritten update, if any, and the id of the new update.
+    /// Applies a write. Returns the id of the overwritten write, if any, and the id of the new write.
     fn apply(&mut self, ctx: &mut Context<'_, Replica>, write: &Write) -> (Option<Update>, Update) {
         self.applied_count += 1;
         let update = Update { origin: ctx.node(), number: self.applied_count };
@@ -117,7 +117,7 @@ impl Actor for Replica {
     fn recover(&mut self, ctx: &mut Context<'_, Replica>, records: &[Write]) {
         for write in records {
             let (_, update) = self.apply(ctx, write);
-            // Tell the convergence tracker that this replica has the update.
+            // Tell the simulator's convergence tracker that this replica has the write.
             ctx.report_applied(update);
         }
         ctx.report_digest(self.values.wire_digest());
@@ -131,28 +131,28 @@ impl Actor for Replica {
         match timer {}
     }
 
-    fn request(&mut self, ctx: &mut Context<'_, Replica>, operation: OpId, request: Request) {
+    fn request(&mut self, ctx: &mut Context<'_, Replica>, request_id: OpId, request: Request) {
         match request {
-            Request::Read(key) => ctx.reply(operation, Response::Value(self.values.get(key).map(|(value, _)| *value))),
+            Request::Read(key) => ctx.reply(request_id, Response::Value(self.values.get(key).map(|(value, _)| *value))),
             Request::Write(key, value) => {
                 let write = Write { key, value };
                 ctx.append(write);
                 ctx.sync();
-                self.unsynced_writes.push_back((operation, write));
+                self.unsynced_writes.push_back((request_id, write));
             }
         }
     }
 
     fn synced(&mut self, ctx: &mut Context<'_, Replica>, durable_count: u64) {
         while u64::from(self.applied_count) < durable_count {
-            let Some((operation, write)) = self.unsynced_writes.pop_front() else { return };
+            let Some((request_id, write)) = self.unsynced_writes.pop_front() else { return };
             let (overwritten, update) = self.apply(ctx, &write);
-            ctx.report_accepted(operation, update);
+            ctx.report_accepted(request_id, update);
             if let Some(overwritten) = overwritten {
                 ctx.report_superseded(overwritten, update);
             }
             ctx.report_digest(self.values.wire_digest());
-            ctx.reply(operation, Response::Done);
+            ctx.reply(request_id, Response::Done);
         }
     }
 
@@ -161,24 +161,26 @@ impl Actor for Replica {
     }
 }
 
-/// Checks that a replica ends with the last value written to each of its keys. A write must supersede every write that was
-/// acknowledged before the later write was sent.
+/// Checks that a replica ends with the last value written to each of its keys. If one write was acknowledged before another was
+/// sent, the second write must supersede the first.
 fn check_registers(run: &RunView<'_, Replica>, report: &Report, node: u32, replica: &Replica) -> Verdict {
     let mut acknowledged_writes: Vec<(register::Write, Time)> = Vec::new();
     let mut possible_writes: Vec<register::Write> = Vec::new();
-    for ((request, _), operation) in run.exchanges.iter().zip(&report.outcome.operations) {
+    for ((request, _), outcome) in run.exchanges.iter().zip(&report.outcome.operations) {
         // Replicas do not deduplicate, so a retried write may have taken effect at any replica, and more than once.
-        let is_retried = operation.retries() > 0 && operation.status != OperationStatus::Refused;
-        let acknowledged = operation.status == OperationStatus::Ok && !is_retried;
-        let may_have_reached_replica =
-            operation.to == NodeId(node) && (acknowledged || operation.status == OperationStatus::Unknown);
+        let is_retried = outcome.retries() > 0 && outcome.status != OperationStatus::Refused;
+        let acknowledged = outcome.status == OperationStatus::Ok && !is_retried;
+        let may_have_reached_replica = outcome.to == NodeId(node) && (acknowledged || outcome.status == OperationStatus::Unknown);
         if let Request::Write(key, value) = *request
             && (may_have_reached_replica || is_retried)
         {
-            let is_superseded = |(write, at): &&(register::Write, Time)| write.key == key && operation.invoked() >= Some(*at);
+            let is_superseded = |(write, acknowledged_at): &&(register::Write, Time)| {
+                write.key == key && outcome.invoked() >= Some(*acknowledged_at)
+            };
             let previous = acknowledged_writes.iter().rfind(is_superseded);
             let write = register::Write { key, value, previous: previous.map(|(write, _)| write.value), acknowledged };
-            acknowledged_writes.extend(operation.completed().filter(|_| acknowledged).map(|at| (write, at)));
+            acknowledged_writes
+                .extend(outcome.completed().filter(|_| acknowledged).map(|acknowledged_at| (write, acknowledged_at)));
             possible_writes.push(write);
         }
     }

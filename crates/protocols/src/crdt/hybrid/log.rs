@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 pub(super) struct SharedLog {
     /// Tracks which of the counter's own records are appended and durable.
     pub(super) counter_journal: Journal,
-    pub(super) durable_raft_records: u64,
+    pub(super) durable_raft_count: u64,
     /// The writer of each record that is not durable yet, in order.
     pending_writers: VecDeque<Writer>,
 }
@@ -22,11 +22,11 @@ enum Writer {
 }
 
 impl SharedLog {
-    /// The state after a restart, given how many records of each writer were recovered. All of them are durable.
-    pub(super) fn recovered(counter_records: usize, raft_records: usize) -> SharedLog {
+    /// Creates the log after a restart from the number of records recovered for each writer. All of these records are durable.
+    pub(super) fn recovered(counter_record_count: usize, raft_record_count: usize) -> SharedLog {
         SharedLog {
-            counter_journal: Journal::recovered(counter_records),
-            durable_raft_records: raft_records as u64,
+            counter_journal: Journal::recovered(counter_record_count),
+            durable_raft_count: raft_record_count as u64,
             pending_writers: VecDeque::new(),
         }
     }
@@ -36,20 +36,20 @@ impl SharedLog {
         self.pending_writers.push_back(Writer::Counter);
     }
 
-    pub(super) fn record_raft_appends(&mut self, count: u64) {
+    pub(super) fn note_raft_appends(&mut self, count: u64) {
         self.pending_writers.extend((0..count).map(|_| Writer::Raft));
     }
 
     /// Handles a completed sync: the first `durable_count` records of the shared log are durable.
-    pub(super) fn synced(&mut self, durable_count: u64) {
-        let mut durable_counter_records = self.counter_journal.durable();
-        let newly_durable = durable_count.saturating_sub(durable_counter_records + self.durable_raft_records) as usize;
-        for writer in self.pending_writers.drain(..newly_durable.min(self.pending_writers.len())) {
+    pub(super) fn handle_synced(&mut self, durable_count: u64) {
+        let mut durable_counter_count = self.counter_journal.durable();
+        let newly_durable_count = durable_count.saturating_sub(durable_counter_count + self.durable_raft_count) as usize;
+        for writer in self.pending_writers.drain(..newly_durable_count.min(self.pending_writers.len())) {
             match writer {
-                Writer::Counter => durable_counter_records += 1,
-                Writer::Raft => self.durable_raft_records += 1,
+                Writer::Counter => durable_counter_count += 1,
+                Writer::Raft => self.durable_raft_count += 1,
             }
         }
-        self.counter_journal.synced(durable_counter_records);
+        self.counter_journal.synced(durable_counter_count);
     }
 }

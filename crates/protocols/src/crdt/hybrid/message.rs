@@ -1,5 +1,6 @@
-//! The hybrid counter's client requests and responses, messages between replicas, timers and log records. A *tally* is the
-//! running total of one *origin*. An origin identifies a replica; a replica that loses its disk gets a new one.
+//! The hybrid counter's client requests and responses, messages between replicas, timers and log records. Each replica sums its
+//! increments in a *tally*, which it periodically commits through Raft. Tallies are keyed by *origin*: a node id and a generation
+//! number that changes when the node loses its disk.
 
 use super::tally::{Tallies, register_key};
 use crate::consensus::raft;
@@ -23,8 +24,8 @@ pub enum Response {
 /// A compare-and-set command that raises the committed tally of one origin.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Proposal {
-    /// Identifies this attempt to Raft. A retransmission uses a new number.
-    pub number: OpId,
+    /// The request id under which the leader submits this attempt to Raft. Each retransmission gets a new id.
+    pub request_id: OpId,
     pub origin: Origin,
     /// The committed tally as last known to the proposer. If Raft has since committed another value, the proposal has no effect.
     pub expected_tally: Option<u64>,
@@ -38,10 +39,10 @@ pub enum Message {
     Raft(raft::message::Message),
     /// Asks the leader to submit a proposal to Raft.
     Propose(Proposal),
-    /// Answers a stale proposal with the committed tallies.
+    /// Answers a proposal whose `expected_tally` is out of date. Contains the committed tallies.
     #[kind("agreed", recovery)]
     Committed(Tallies),
-    /// Asks a replica to commit and report its tally, for a linearizable read. Contains the sender's number for the read.
+    /// Asks a replica to commit and report its tally, for a linearizable read. Contains the read's number at the requester.
     #[kind("contribute")]
     TallyRequest(u32),
     /// Answers [`Message::TallyRequest`] once Raft has committed `tally`.
@@ -56,9 +57,9 @@ pub enum Record {
     Increment(OpId, u32),
     /// A snapshot of the committed tallies known to the replica.
     Committed(Tallies),
-    /// The first record on a replacement disk. Contains the number that distinguishes the new origin from earlier ones.
+    /// The first record on a replacement disk. Contains the generation number of the replica's new origin.
     Generation(u8),
-    /// Overwrites the replica's tally. Only the planted mistake `reset-loses` writes this record.
+    /// Overwrites the replica's tally. Only the deliberately buggy variant `reset-loses` writes this record.
     Reset(u64),
 }
 
@@ -66,7 +67,7 @@ pub enum Record {
 pub enum Timer {
     #[timer(embedded)]
     Raft(raft::message::Timer),
-    /// Fires every `sync-interval` to propose the replica's tally to Raft.
+    /// Fires every `sync-interval` to propose the replica's tally to Raft. Unrelated to disk syncs.
     Sync,
     /// Retransmits the pending proposal and the requests of unfinished reads.
     Retry,
@@ -93,8 +94,8 @@ impl Wire for Message {
         let kind = self.kind() as u8;
         match self {
             Message::Raft(inner) => inner.encode(sink),
-            Message::Propose(Proposal { number, origin, expected_tally, new_tally }) => {
-                (kind, ((number, register_key(*origin)), (expected_tally, new_tally))).encode(sink);
+            Message::Propose(Proposal { request_id, origin, expected_tally, new_tally }) => {
+                (kind, ((request_id, register_key(*origin)), (expected_tally, new_tally))).encode(sink);
             }
             Message::Committed(tallies) => (kind, tallies).encode(sink),
             Message::TallyRequest(read_number) => (kind, read_number).encode(sink),

@@ -1,9 +1,9 @@
 //! A hybrid counter: replicas serve increments and reads locally, and periodically agree on a global value by consensus.
 //!
-//! Each replica adds increments to its own *tally*, a running total. A tally belongs to an *origin*, which identifies a replica;
-//! a replica that loses its disk gets a new origin. A tally is *committed* once Raft has committed it.
+//! Each replica adds increments to its own *tally*, a running total. Tallies are keyed by *origin*: a node id and a generation
+//! number that changes when the node loses its disk. A tally counts as *committed* once Raft has committed its value.
 //!
-//! **Fast path.** A replica logs and syncs an increment, adds it to its tally, and responds. A fast read returns the sum of the
+//! **Fast path.** A replica makes an increment durable, adds it to the tally, and responds. A fast read returns the sum of the
 //! committed tallies plus the replica's own later increments, so it misses recent increments at other replicas.
 //!
 //! **Slow path.** Every `sync-interval`, a replica proposes its tally to an embedded Raft cluster. Raft stores one tally per
@@ -13,10 +13,10 @@
 //!
 //! **Linearizable reads** (`reads = "linearizable"`). Replicas acknowledge increments locally, so a linearizable read must
 //! contact all replicas, not just a majority. Each replica commits its tally through Raft and reports the tally to the reader.
-//! The reader responds once it has seen all reported tallies committed. The read therefore blocks while any replica is down.
+//! The reader responds once it knows that all reported tallies are committed. The read thus blocks while any replica is down.
 //!
-//! A replica that lost its disk continues under a new origin and is no longer a Raft member. It can still propose its tally. It
-//! learns the committed tallies because other replicas answer a stale proposal with them.
+//! A replica that lost its disk continues under a new origin. It is no longer a Raft member, but can still propose its tally.
+//! Such a replica learns the committed tallies from the replies to its out-of-date proposals.
 
 mod embedding;
 mod log;
@@ -89,7 +89,7 @@ impl Object for HybridCounter {
     type Response = Response;
 
     const MODEL: Model = Model::Counter;
-    // Empty because only some reads are linearizable; `report` runs the linearizability check if the read mode calls for it.
+    // Empty because linearizability depends on the `reads` option; `report` runs that check when it applies.
     const GUARANTEES: &'static [&'static str] = &[];
 
     fn request(_: u64, operation: &ClientOperation) -> Result<Request, String> {

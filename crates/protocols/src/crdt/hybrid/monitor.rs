@@ -1,5 +1,6 @@
-//! The facts that replicas report about their tallies, and a monitor that checks that consensus neither loses nor
-//! invents increments. A *tally* is the running total of one *origin*, which identifies a replica until it loses its disk.
+//! The facts (events for monitors and traces) that replicas report, and a monitor that checks that consensus neither loses nor
+//! invents increments. A *tally* is a replica's local total. Tallies are keyed by *origin*: a node id and a generation number
+//! that changes when the node loses its disk.
 
 use super::node::HybridReplica;
 use super::options::Options;
@@ -45,19 +46,19 @@ pub const COUNTED_ONCE: &str = "counted-once";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct TallyMonitor {
-    /// The true tally of each origin: the sum of the increments that it has reported.
+    /// The correct tally of each origin: the sum of the increments that the origin has reported.
     reported_tallies: Tallies,
 }
 
 impl TallyMonitor {
-    /// Checks that `tally` includes every increment that the origin has reported. `occasion` goes into the evidence.
-    fn check_increments_kept(&self, origin: Origin, tally: u64, occasion: &str) -> Result<(), PropertyViolation> {
-        let counted = self.reported_tallies.of(origin);
-        if tally >= counted {
+    /// Checks that `tally` includes every increment that the origin has reported. `when` is a phrase such as "after a restart".
+    fn check_increments_kept(&self, origin: Origin, tally: u64, when: &str) -> Result<(), PropertyViolation> {
+        let reported_tally = self.reported_tallies.get_or_zero(origin);
+        if tally >= reported_tally {
             return Ok(());
         }
-        let loss = counted - tally;
-        let evidence = format!("{origin} had counted {counted}, but its total is {tally} {occasion}, a loss of {loss}");
+        let loss = reported_tally - tally;
+        let evidence = format!("{origin} had counted {reported_tally}, but its total is {tally} {when}, a loss of {loss}");
         Err(PropertyViolation { property: INCREMENTS_KEPT, evidence })
     }
 }
@@ -68,7 +69,7 @@ impl Monitor<HybridReplica> for TallyMonitor {
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match *fact {
             Fact::Incremented(origin, amount) => {
-                self.reported_tallies.raise(origin, self.reported_tallies.of(origin).saturating_add(u64::from(amount)));
+                self.reported_tallies.raise(origin, self.reported_tallies.get_or_zero(origin).saturating_add(u64::from(amount)));
             }
             Fact::ProposalCommitted { origin, proposed, tally } => {
                 self.check_increments_kept(origin, tally, &format!("after committing {proposed}"))?;
@@ -80,10 +81,10 @@ impl Monitor<HybridReplica> for TallyMonitor {
                 return result;
             }
             Fact::Learned(ref committed) => {
-                if let Some((origin, tally)) = committed.first_above(&self.reported_tallies) {
-                    let counted = self.reported_tallies.of(origin);
+                if let Some((origin, tally)) = committed.first_exceeding(&self.reported_tallies) {
+                    let reported_tally = self.reported_tallies.get_or_zero(origin);
                     let evidence =
-                        format!("{node} sees a committed total of {tally} for {origin}, which has counted only {counted}");
+                        format!("{node} sees a committed total of {tally} for {origin}, which has counted only {reported_tally}");
                     return Err(PropertyViolation { property: COUNTED_ONCE, evidence });
                 }
             }

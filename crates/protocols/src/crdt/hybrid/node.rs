@@ -1,11 +1,12 @@
-//! A replica of the hybrid counter. It adds increments to its own *tally* (running total), which it periodically commits through
-//! an embedded Raft server (the *slow path*). Raft stores one tally per *origin*: a replica until it loses its disk.
+//! A replica of the hybrid counter. The replica adds increments to its own *tally* (running total), and periodically commits the
+//! tally through an embedded Raft server (the *slow path*). Raft stores one tally per *origin*: a node id and a generation number
+//! that changes when the node loses its disk.
 
 use super::log::SharedLog;
 use super::message::{Message, Proposal, Record, Request, Response, Timer};
 use super::monitor::{Fact, TallyMonitor};
 use super::options::{Mistake, Options, ReadMode};
-use super::tally::{Tallies, origin_of_register, register_key};
+use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::consensus::raft::server::Raft;
 use crate::crdt::types::dot::Origin;
 use crate::replication::journal::SyncQueue;
@@ -23,18 +24,18 @@ pub struct HybridReplica {
     /// The sum of the replica's own durable increments.
     pub(super) tally: u64,
     /// The ids of the client requests in the log, for deduplicating retries.
-    logged_requests: BTreeSet<OpId>,
+    logged_request_ids: BTreeSet<OpId>,
     /// `(request id, amount)` of the increments that are waiting for the log to be synced. The amount is `None` for a duplicate.
     awaiting_sync: SyncQueue<(OpId, Option<u32>)>,
     log: SharedLog,
     raft: Raft,
-    /// The digest of Raft's state machine when the tallies were last read from it. A different digest signals new commits.
+    /// The digest of Raft's state machine when this replica last read the tallies. A changed digest signals new commits.
     raft_digest: u64,
     /// The latest tallies that this replica knows Raft has committed. A copy is kept in the log.
     pub(super) committed: Tallies,
     /// The tally sent in the latest attempt of the in-flight proposal. `None` if no proposal is in flight.
     proposed_tally: Option<u64>,
-    /// The counter from which proposal numbers are derived. It jumps ahead on a restart, so that numbers are not reused.
+    /// The counter from which the request ids of proposals are derived. It jumps ahead on a restart, so that no id is reused.
     proposal_count: u32,
     /// Linearizable reads in progress at this replica, by read number.
     pending_reads: BTreeMap<u32, PendingRead>,
@@ -70,25 +71,25 @@ impl HybridReplica {
     }
 
     fn own_committed_tally(&self) -> u64 {
-        self.committed.of(self.origin)
+        self.committed.get_or_zero(self.origin)
     }
 
     /// Runs a handler of the embedded Raft server, and then picks up any tallies that Raft has newly committed.
     fn run_raft(&mut self, ctx: &mut Ctx<'_>, handler: impl FnOnce(&mut Raft, &mut Context<'_, Raft>)) {
         let records_before = self.raft.records();
         ctx.embed(|ctx| handler(&mut self.raft, ctx));
-        self.log.record_raft_appends(self.raft.records() - records_before);
+        self.log.note_raft_appends(self.raft.records() - records_before);
         let digest = self.raft.machine().digest();
         if digest != self.raft_digest {
             self.raft_digest = digest;
             let mut committed = Tallies::default();
-            self.raft.machine().registers().for_each(|(key, tally)| committed.raise(origin_of_register(key), tally));
+            self.raft.machine().registers().for_each(|(key, tally)| committed.raise(origin_from_register_key(key), tally));
             self.learn_committed(ctx, &committed);
         }
     }
 
-    /// Merges committed tallies into the known ones, and completes the proposal and the reads that were waiting for them. Tallies
-    /// only grow, so a stale message has no effect.
+    /// Merges `committed` into the known tallies, and completes the proposal and the reads that were waiting for the new values.
+    /// Tallies only grow, so a stale message has no effect.
     fn learn_committed(&mut self, ctx: &mut Ctx<'_>, committed: &Tallies) {
         if !self.committed.merge(committed) {
             return;
@@ -119,15 +120,15 @@ impl HybridReplica {
         }
     }
 
-    /// Sends one attempt of a proposal, under a fresh number. All attempts are compare-and-set commands that expect the same
+    /// Sends one attempt of a proposal, under a fresh request id. All attempts are compare-and-set commands that expect the same
     /// committed tally, so at most one of them takes effect.
     fn propose(&mut self, ctx: &mut Ctx<'_>) {
         self.proposed_tally = Some(self.tally);
         self.proposal_count = self.proposal_count.wrapping_add(1);
-        // Nodes use disjoint numbers: each number is the node's id plus a multiple of the cluster size, truncated to 31 bits.
-        let number = self.proposal_count.wrapping_mul(ctx.nodes()).wrapping_add(ctx.node().0) & (u32::MAX >> 1);
+        // Nodes use disjoint request ids: each is the node's id plus a multiple of the cluster size, truncated to 31 bits.
+        let request_id = self.proposal_count.wrapping_mul(ctx.nodes()).wrapping_add(ctx.node().0) & (u32::MAX >> 1);
         let expected_tally = self.committed.get(self.origin);
-        let proposal = Proposal { number: OpId(number), origin: self.origin, expected_tally, new_tally: self.tally };
+        let proposal = Proposal { request_id: OpId(request_id), origin: self.origin, expected_tally, new_tally: self.tally };
         match self.raft.leader() {
             Some(leader) if leader == ctx.node() => self.submit_proposal(ctx, proposal),
             Some(leader) => ctx.send(leader, Message::Propose(proposal)),
@@ -136,12 +137,12 @@ impl HybridReplica {
     }
 
     /// As the leader, submits a proposal to Raft.
-    fn submit_proposal(&mut self, ctx: &mut Ctx<'_>, Proposal { number, origin, expected_tally, new_tally }: Proposal) {
+    fn submit_proposal(&mut self, ctx: &mut Ctx<'_>, Proposal { request_id, origin, expected_tally, new_tally }: Proposal) {
         let command = machine::Request::Cas { key: register_key(origin), expected: expected_tally, value: new_tally };
-        self.run_raft(ctx, |raft, ctx| raft.request(ctx, number, command));
+        self.run_raft(ctx, |raft, ctx| raft.request(ctx, request_id, command));
     }
 
-    /// Answers a stale proposal with the committed tallies. Otherwise submits the proposal if this replica is the leader.
+    /// Answers an out-of-date proposal with the committed tallies. Otherwise submits the proposal if this replica is the leader.
     fn handle_propose(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
         if self.committed.get(proposal.origin) > proposal.expected_tally {
             ctx.send(from, Message::Committed(self.committed.clone()));
@@ -150,7 +151,7 @@ impl HybridReplica {
         }
     }
 
-    /// Reports this replica's tally to each reader for which enough is committed, and starts a proposal for the other readers.
+    /// Answers each waiting reader whose required tally is committed. If any reader is left waiting, proposes the current tally.
     fn notify_readers(&mut self, ctx: &mut Ctx<'_>) {
         let committed_tally = self.own_committed_tally();
         let ready: Vec<_> = self.waiting_readers.extract_if(.., |reader| reader.required_tally <= committed_tally).collect();
@@ -166,7 +167,7 @@ impl HybridReplica {
         }
     }
 
-    /// Handles a linearizable read's request to commit this replica's current tally and report it.
+    /// Handles a request from the coordinator of a linearizable read: commit the current tally, then report it to `reader`.
     fn handle_tally_request(&mut self, ctx: &mut Ctx<'_>, reader: NodeId, read_number: u32) {
         if !self.waiting_readers.iter().any(|waiting| (waiting.node, waiting.read_number) == (reader, read_number)) {
             self.waiting_readers.push(WaitingReader { node: reader, read_number, required_tally: self.tally });
@@ -185,9 +186,9 @@ impl HybridReplica {
     /// Completes each read for which all replicas have reported a tally and all reported tallies are known to be committed. The
     /// committed tallies reflect a prefix of Raft's log, so the results of all reads are totally ordered.
     fn complete_reads(&mut self, ctx: &mut Ctx<'_>) {
-        let (committed, nodes) = (&self.committed, ctx.nodes() as usize);
+        let (committed, node_count) = (&self.committed, ctx.nodes() as usize);
         self.pending_reads.retain(|_, read| {
-            let is_done = read.responders.len() == nodes && read.required_tallies.first_above(committed).is_none();
+            let is_done = read.responders.len() == node_count && read.required_tallies.first_exceeding(committed).is_none();
             if is_done {
                 ctx.reply(read.operation, Response::Value(committed.sum()));
             }
@@ -210,9 +211,9 @@ impl HybridReplica {
     }
 
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
-        for (number, read) in &self.pending_reads {
+        for (read_number, read) in &self.pending_reads {
             let unresponsive = ctx.others().iter().filter(|node| !read.responders.contains(node));
-            ctx.multicast(unresponsive, Message::TallyRequest(*number));
+            ctx.multicast(unresponsive, Message::TallyRequest(*read_number));
         }
         if self.proposed_tally.is_some() {
             self.propose(ctx);
@@ -224,17 +225,17 @@ impl HybridReplica {
 
     /// Logs a client's increment unless it is a duplicate. The client gets its response once the record is durable.
     fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, amount: u32) {
-        let is_new = self.logged_requests.insert(operation);
+        let is_new = self.logged_request_ids.insert(operation);
         if is_new {
             self.log.append_counter_record(ctx, Record::Increment(operation, amount));
         }
         self.awaiting_sync.push(&self.log.counter_journal, (operation, is_new.then_some(amount)));
         self.log.counter_journal.force(ctx);
-        self.apply_durable(ctx);
+        self.apply_durable_increments(ctx);
     }
 
     /// Adds the increments that have become durable to the tally, and responds to their clients.
-    fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
+    fn apply_durable_increments(&mut self, ctx: &mut Ctx<'_>) {
         while let Some((operation, new_amount)) = self.awaiting_sync.pop_durable(&self.log.counter_journal) {
             if let Some(amount) = new_amount {
                 self.tally = self.tally.saturating_add(u64::from(amount));
@@ -244,11 +245,11 @@ impl HybridReplica {
         }
     }
 
-    /// Switches to a new origin after a disk loss. Its tally starts at 0.
+    /// Switches to a new origin, with a tally of 0, after a disk loss.
     fn start_generation(&mut self, generation: u8) {
         self.origin.generation = generation;
         self.tally = 0;
-        self.logged_requests.clear();
+        self.logged_request_ids.clear();
     }
 }
 
@@ -272,7 +273,7 @@ impl Actor for HybridReplica {
         HybridReplica {
             origin: Origin::initial(node),
             tally: 0,
-            logged_requests: BTreeSet::new(),
+            logged_request_ids: BTreeSet::new(),
             awaiting_sync: SyncQueue::default(),
             log: SharedLog::recovered(0, 0),
             raft_digest: raft.machine().digest(),
@@ -292,7 +293,7 @@ impl Actor for HybridReplica {
             match record {
                 Record::Raft(inner) => raft_records.push(inner.clone()),
                 Record::Increment(operation, amount) => {
-                    self.logged_requests.insert(*operation);
+                    self.logged_request_ids.insert(*operation);
                     self.tally = self.tally.saturating_add(u64::from(*amount));
                 }
                 Record::Committed(committed) => _ = self.committed.merge(committed),
@@ -301,7 +302,7 @@ impl Actor for HybridReplica {
             }
         }
         self.log = SharedLog::recovered(records.len() - raft_records.len(), raft_records.len());
-        // Give each restart its own range of numbers, so that a late response cannot match a new request.
+        // Give each restart its own range of request ids and read numbers, so that a late response cannot match a new request.
         (self.proposal_count, self.last_read_number) = (ctx.restarts() << 16, ctx.restarts() << 16);
         if ctx.disk_is_new() {
             let generation = ctx.restarts() as u8;
@@ -311,11 +312,11 @@ impl Actor for HybridReplica {
         if ctx.restarts() > 0 {
             ctx.fact(Fact::Restarted(self.origin, self.tally));
         }
-        let replayed_records = raft_records.len() as u64;
+        let replayed_count = raft_records.len() as u64;
         // Raft may append records during its recovery.
         ctx.embed(|ctx| self.raft.recover(ctx, &raft_records));
-        self.log.record_raft_appends(self.raft.records() - replayed_records);
-        // An empty handler still picks up the tallies in Raft's recovered state machine.
+        self.log.note_raft_appends(self.raft.records() - replayed_count);
+        // The empty handler makes `run_raft` read the tallies from Raft's recovered state machine.
         self.run_raft(ctx, |_, _| {});
         ctx.report_digest(self.committed.wire_digest());
         ctx.set_timer(Timer::Sync, ctx.options().sync_interval);
@@ -354,10 +355,10 @@ impl Actor for HybridReplica {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
-        self.log.synced(durable_count);
-        self.apply_durable(ctx);
-        let durable_raft_records = self.log.durable_raft_records;
-        self.run_raft(ctx, |raft, ctx| raft.synced(ctx, durable_raft_records));
+        self.log.handle_synced(durable_count);
+        self.apply_durable_increments(ctx);
+        let durable_raft_count = self.log.durable_raft_count;
+        self.run_raft(ctx, |raft, ctx| raft.synced(ctx, durable_raft_count));
         self.log.counter_journal.force(ctx);
     }
 

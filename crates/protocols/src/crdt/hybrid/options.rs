@@ -1,4 +1,4 @@
-//! Options of the hybrid counter: how often replicas commit their local counts, how reads are served, and Raft's timeouts.
+//! Options of the hybrid counter: how often replicas commit their local totals, how reads are served, and Raft's timeouts.
 
 use super::monitor::INCREMENTS_KEPT;
 use crate::consensus::raft;
@@ -41,7 +41,7 @@ pub enum Mistake {
     ResetLoses,
 }
 
-/// The options of the embedded Raft cluster. Scenarios can set only its timeouts; all other Raft options keep their defaults.
+/// The options of the embedded Raft cluster. Scenarios can set only the timeouts; all other Raft options keep their defaults.
 #[derive(Clone, Debug)]
 pub struct RaftOptions(pub raft::options::Options);
 
@@ -53,6 +53,7 @@ impl crate::options::Options for RaftOptions {
         for field in Self::FIELDS {
             values.set(field.name, Value::Duration(job.options.duration(field.name)));
         }
+        // The variant "right" is Raft without any planted mistake.
         raft::options::options(&Job { options: &values, variant: "right", ..job.clone() }).map(RaftOptions)
     }
 }

@@ -1,5 +1,5 @@
-//! Builds the report of a hybrid counter run: checks the final value, computes the metrics, and compares the measured speedup of
-//! the fast (local) path over the slow (consensus) path with figures claimed for this design.
+//! Builds the report of a hybrid counter run: checks the final value, computes the metrics, and measures the speedup of the fast
+//! (local) path over the slow (consensus) path. A *tally* is one replica's running total of increments.
 
 use super::message::Request;
 use super::monitor::Fact;
@@ -27,9 +27,9 @@ struct Commit {
     learned_at: Time,
     node: NodeId,
     /// The time from the first attempt until the proposer learned of the commit.
-    duration: Nanos,
+    latency: Nanos,
     proposed_tally: u64,
-    /// The proposer's running total when it learned of the commit, including increments that arrived after the proposal.
+    /// The proposer's tally at `learned_at`, including increments that arrived after the proposal.
     tally_at_commit: u64,
 }
 
@@ -46,16 +46,16 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
             Check { name: LINEARIZABLE.name, verdict: Verdict::NotJudged(reason.to_string()) }
         }
     });
-    let acknowledged: i64 = increments.iter().filter(|increment| increment.acknowledged).map(|increment| increment.amount).sum();
-    let lost = acknowledged.saturating_sub(final_total.cast_signed()).max(0);
+    let acked_sum: i64 = increments.iter().filter(|increment| increment.acknowledged).map(|increment| increment.amount).sum();
+    let lost_sum = acked_sum.saturating_sub(final_total.cast_signed()).max(0);
     let all_replicas_are_up = run.live().count() == run.job.setup.nodes as usize;
     let fast_latencies: Vec<Nanos> =
         fast_path_outcomes(run, report).filter_map(|outcome| Some(outcome.completed()?.0 - outcome.invoked()?.0)).collect();
     let commits = collect_commits(run);
     let fast_latency_mean = mean(fast_latencies.iter().map(|nanos| *nanos as f64));
-    let slow_latency_mean = mean(commits.iter().map(|commit| commit.duration as f64));
+    let slow_latency_mean = mean(commits.iter().map(|commit| commit.latency as f64));
     let speedup = fast_latency_mean.zip(slow_latency_mean).filter(|(fast, _)| *fast > 0.0).map(|(fast, slow)| slow / fast);
-    report.metrics.extend(all_replicas_are_up.then_some((LOST_INCREMENTS_METRIC, lost as f64)));
+    report.metrics.extend(all_replicas_are_up.then_some((LOST_INCREMENTS_METRIC, lost_sum as f64)));
     report.metrics.extend([(FAST_PATH_METRIC, fast_latencies.len() as f64), (SLOW_PATH_METRIC, commits.len() as f64)]);
     report.metrics.extend(slow_latency_mean.map(|mean| (SLOW_LATENCY_METRIC, mean / SECOND as f64)));
     report.metrics.extend(speedup.map(|speedup| (SPEEDUP_METRIC, speedup)));
@@ -70,13 +70,13 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
                 "operations_per_second": fast_latencies.len() as f64 / run_seconds,
                 "latency_mean_ms": fast_latency_mean.map(to_milliseconds),
                 "latency_p99_ms": percentile(&fast_latencies, 99).map(|nanos| to_milliseconds(nanos as f64)),
-                "coordination": fast_path_outcomes(run, report).any(needed_others),
+                "coordination": fast_path_outcomes(run, report).any(needed_others), // true if any waited for a peer
                 "consistency": (!is_refuted(report, &[CONVERGES.name, FINAL_VALUE_CHECK])).then_some("eventual"),
             },
             "slow_path": {
                 "sync_interval_sec": seconds(run.options.sync_interval),
                 "consensus_latency_ms": slow_latency_mean.map(to_milliseconds),
-                "agreements": commits.len(),
+                "agreements": commits.len(), // committed proposals
                 "operations_per_hour": commits.len() as f64 / run_seconds * 3_600.0,
                 "coordination": report.outcome.ledger.between_replicas().delivered > 0 && !commits.is_empty(),
                 "consistency": (!is_refuted(report, &[LINEARIZABLE.name])).then_some("linearizable, for the values that replicas have proposed"),
@@ -86,19 +86,18 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
                 "latency_ratio": speedup,
                 "throughput_ratio": (!commits.is_empty()).then(|| fast_latencies.len() as f64 / commits.len() as f64),
             },
-            // Figures claimed for this design, not measured, and listed for comparison with `performance_gain`. The claimed
-            // speedup is 100x, although the latencies quoted with that claim imply 150x.
+            // Unmeasured figures that are claimed for this design, for comparison with `performance_gain`.
             "s1_claims": {
                 "fast_path_percent": 99.9,
                 "latency_ratio": 100,
-                "latency_ratio_of_its_own_numbers": 150,
+                "latency_ratio_of_its_own_numbers": 150, // the ratio of the latencies that are quoted with the claim
                 "throughput_ratio": 1000,
             },
             "increments": {
-                "acknowledged": acknowledged,
-                "counted": final_total,
-                "lost": all_replicas_are_up.then_some(lost),
-                "fast_reads_now": run.live().map(|(_, replica)| replica.fast_read_value()).collect::<Vec<u64>>(),
+                "acknowledged": acked_sum,
+                "counted": final_total, // the counter's final value
+                "lost": all_replicas_are_up.then_some(lost_sum),
+                "fast_reads_now": run.live().map(|(_, replica)| replica.fast_read_value()).collect::<Vec<u64>>(), // at the end
             },
             "agreements": commits.iter().take(COMMITS_SHOWN_MAX).map(describe_commit).collect::<Vec<Value>>(),
         })
@@ -109,7 +108,7 @@ fn describe_commit(commit: &Commit) -> Value {
     json!({
         "at_sec": commit.learned_at.seconds(),
         "node": commit.node.to_string(),
-        "took_ms": commit.duration as f64 / MILLISECOND as f64,
+        "took_ms": commit.latency as f64 / MILLISECOND as f64,
         "proposed": commit.proposed_tally,
         "tally_then": commit.tally_at_commit,
     })
@@ -170,8 +169,8 @@ fn collect_commits(run: &RunView<'_, HybridReplica>) -> Vec<Commit> {
         } else if let Fact::ProposalCommitted { proposed, tally, .. } = *fact
             && let Some(proposed_at) = proposal_times.remove(&node)
         {
-            let duration = learned_at.0 - proposed_at.0;
-            commits.push(Commit { learned_at, node, duration, proposed_tally: proposed, tally_at_commit: tally });
+            let latency = learned_at.0 - proposed_at.0;
+            commits.push(Commit { learned_at, node, latency, proposed_tally: proposed, tally_at_commit: tally });
         }
     }
     commits

@@ -1,4 +1,5 @@
-//! The hybrid counter's replicated state: one tally (running total) per origin. A node gets a new origin when it loses its disk.
+//! The hybrid counter's replicated state: one *tally* (running total of increments) per origin. An *origin* is a node id and a
+//! generation number that changes when the node loses its disk.
 
 use crate::crdt::types::dot::Origin;
 use crate::sorted::Sorted;
@@ -15,17 +16,16 @@ impl Tallies {
         self.by_origin.get(origin).copied()
     }
 
-    /// The tally of an origin, or 0 if no tally is known.
-    pub fn of(&self, origin: Origin) -> u64 {
+    pub fn get_or_zero(&self, origin: Origin) -> u64 {
         self.by_origin.get_or_default(origin)
     }
 
     /// The first tally that exceeds the tally of the same origin in `other`.
-    pub fn first_above(&self, other: &Tallies) -> Option<(Origin, u64)> {
-        self.iter().find(|(origin, tally)| *tally > other.of(*origin))
+    pub fn first_exceeding(&self, other: &Tallies) -> Option<(Origin, u64)> {
+        self.iter().find(|(origin, tally)| *tally > other.get_or_zero(*origin))
     }
 
-    /// The sum of all tallies, saturating.
+    /// The sum of all tallies, capped at `u64::MAX`.
     pub fn sum(&self) -> u64 {
         self.by_origin.iter().map(|(_, tally)| *tally).fold(0, u64::saturating_add)
     }
@@ -53,7 +53,7 @@ pub(super) fn register_key(origin: Origin) -> u32 {
 }
 
 /// The inverse of [`register_key`].
-pub(super) fn origin_of_register(key: u32) -> Origin {
+pub(super) fn origin_from_register_key(key: u32) -> Origin {
     Origin { node: NodeId(key >> 8), generation: key as u8 }
 }
 

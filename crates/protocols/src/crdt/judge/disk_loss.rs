@@ -1,4 +1,4 @@
-//! Determines from the simulator's own records whether a node can have lost durable data, so that checks need not trust the node.
+//! Uses the simulator's fault records to tell whether a node may have lost durable data, so that checks need not trust the node.
 
 use quorate_engine::NodeId;
 use quorate_engine::fault::Fault;
@@ -8,8 +8,9 @@ use quorate_engine::outcome::FaultRecord;
 pub(super) fn was_disk_destroyed(faults: &[FaultRecord], node: NodeId) -> bool {
     faults.iter().any(|record| match &record.planned.fault {
         Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Join(_) => record.changed_nodes.nodes().contains(node),
-        // `Leave` also replaces the disk of a node that is already down, which `changed_nodes` omits, so check `nodes` instead.
-        // If the target is chosen at run time (`template`), `nodes` holds only the latest choice, so any node may have been hit.
+        // `Leave` also replaces the disk of a node that is already down. `changed_nodes` omits such a node, so check `nodes`.
+        // A fault with a `template` picks its target anew each time it fires, and `nodes` holds only the latest target.
+        // In that case, assume that any node may have been affected.
         Fault::Leave(nodes) => record.was_applied() && (nodes.contains(node) || record.template.is_some()),
         _ => false,
     })
@@ -21,7 +22,7 @@ mod tests {
     use quorate_engine::fault::{ScheduledFault, UnsyncedTail};
     use quorate_engine::{NodeSet, Time};
 
-    /// The record of a fault that was applied once and changed `changed_nodes`.
+    /// The record of a fault that was applied once and affected `changed_nodes`.
     fn applied_fault(fault: Fault, changed_nodes: &NodeSet) -> FaultRecord {
         let mut record = FaultRecord {
             planned: ScheduledFault::new(Time::ZERO, fault),
@@ -41,13 +42,13 @@ mod tests {
 
     #[test]
     fn only_faults_that_destroy_durable_records_count() {
-        let (target, nobody) = (NodeSet::one(NodeId(1)), NodeSet::default());
+        let (target, no_nodes) = (NodeSet::one(NodeId(1)), NodeSet::default());
         for (fault, changed_nodes, expected) in [
             (Fault::Wipe(target.clone()), &target, true),
             (Fault::Corrupt(target.clone(), 1), &target, true),
             (Fault::Join(target.clone()), &target, true),
-            (Fault::Leave(target.clone()), &nobody, true),
-            (Fault::Wipe(target.clone()), &nobody, false),
+            (Fault::Leave(target.clone()), &no_nodes, true),
+            (Fault::Wipe(target.clone()), &no_nodes, false),
             (Fault::Crash(target.clone(), UnsyncedTail::Torn), &target, false),
         ] {
             let faults = [applied_fault(fault, changed_nodes)];

@@ -1,5 +1,5 @@
-//! Checks text CRDTs against the list specification (Attiya et al. 2016), using the edits and the texts that users saw.
-//! A *recorded session* is a real editing trace that the scenario replays. It includes the expected final text.
+//! Checks text CRDTs against the list specification (Attiya et al. 2016), using the edits that users made and the texts that
+//! replicas displayed. A *recorded session* is a real editing trace, with its final text, that the scenario replays.
 
 use super::super::monitor::{TEXTS_KEPT_MAX, TextEvent};
 use super::super::replica::Replica;
@@ -11,7 +11,7 @@ use quorate_check::Verdict;
 use quorate_check::list::{Interleaving, ListMonitor};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Checks that a single total order of all characters explains every text that a replica showed. For a recorded session, also
+/// Checks that a single total order of all characters explains every text that a replica displayed. For a recorded session, also
 /// checks that replicas end with the recorded text. Texts that are too long for the list checker get only the second check.
 pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     let Some((recording, recorded_text)) = run.options.recording.as_deref().zip(run.job.text) else {
@@ -19,14 +19,14 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     };
     let edit_count = recording.edits.len();
     let applied_edits: BTreeSet<Dot> = run.monitor.applied_operations().map(|(envelope, _)| envelope.dot).collect();
-    let first_missing = recording.edits.iter().position(|edit| !applied_edits.contains(&edit.dot));
+    let first_missing_index = recording.edits.iter().position(|edit| !applied_edits.contains(&edit.dot));
     let author_of = |edit_index: usize| recording.edits[edit_index].dot.origin.node;
     if run.monitor.refused_count > 0 {
-        let index = first_missing.unwrap_or(0);
+        let index = first_missing_index.unwrap_or(0);
         let edit = format!("edit {} of the recorded session, at {}", index + 1, author_of(index));
         return Verdict::Violation(format!("{edit}, refers to a position outside that replica's text"));
     }
-    let mut unfinished_reason = first_missing.map(author_of).map(|node| {
+    let mut unfinished_reason = first_missing_index.map(author_of).map(|node| {
         let progress = format!("the run ended after {} of {edit_count} recorded edits", applied_edits.len());
         match run.replicas[node.index()] {
             Some(_) => format!("{progress}; {LONGER_RUN_ADVICE}"),
@@ -36,11 +36,11 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     for (node, replica, text) in live_texts(run) {
         let final_text: String = text.characters().map(|(_, character)| character).collect();
         let Some(difference) = describe_difference(recorded_text, &final_text) else { continue };
-        let count = replica.missing_edit_count(recording);
-        if count == 0 {
+        let missing_count = replica.missing_edit_count(recording);
+        if missing_count == 0 {
             return Verdict::Violation(format!("n{node} ends with a different text: {difference}"));
         }
-        let reason = format!("n{node} is still missing {count} of the {edit_count} recorded edits; {LONGER_RUN_ADVICE}");
+        let reason = format!("n{node} is still missing {missing_count} of the {edit_count} recorded edits; {LONGER_RUN_ADVICE}");
         unfinished_reason.get_or_insert(reason);
     }
     match (build_checker(run).map_or(Verdict::Ok, |checker| checker.judge()), unfinished_reason) {
@@ -49,7 +49,7 @@ pub(super) fn check_texts(run: &RunView<'_, Replica>) -> Verdict {
     }
 }
 
-/// Each live replica with its node number and its text.
+/// Yields `(node id, replica, current text)` for each live replica.
 fn live_texts<'a>(run: &'a RunView<'_, Replica>) -> impl Iterator<Item = (u32, &'a Replica, &'a Text)> {
     run.live().filter_map(|(node, replica)| Some((node, replica, replica.text()?)))
 }
@@ -73,20 +73,20 @@ pub(in crate::crdt) fn count_interleaving(run: &RunView<'_, Replica>) -> Option<
     build_checker(run).ok().map(|checker| checker.count_interleaving(&character_ids(text)))
 }
 
-/// Builds a list checker from the run's edits, deliveries and texts. Returns the reason as an error if the run cannot be checked.
+/// Builds a list checker from the run's edits, deliveries and texts. An error explains why the run cannot be checked.
 fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
     let too_long_reason =
         || format!("texts of more than {CHECKED_TEXT_LENGTH_MAX} characters are not checked against the list specification");
     if live_texts(run).any(|(_, _, text)| text.length() > CHECKED_TEXT_LENGTH_MAX) {
         return Err(too_long_reason());
     }
-    let mut checker = match run.options.recording.as_deref().filter(|recording| recording.is_prepared()) {
+    let mut checker = match run.options.recording.as_deref().filter(|recording| recording.is_prepared_in_advance()) {
         Some(recording) => checker_for_recording(recording, &run.options.config).ok_or_else(too_long_reason)?,
         None => ListMonitor::default(),
     };
     let mut text_count = 0;
     let mut delivered_by_replica: BTreeMap<u32, VersionVector> = BTreeMap::new();
-    // Records the operations that a replica has received since its previous text.
+    // Records the operations that a replica has received since it last displayed a text.
     let mut record_deliveries = |checker: &mut ListMonitor, replica: u32, version_vector: &VersionVector| {
         let previous = delivered_by_replica.entry(replica).or_default();
         for (origin, count) in version_vector.iter() {
@@ -100,17 +100,17 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
                 checker.record_edit(node.0, dot.to_u64(), changes.as_ref().ok_or_else(too_long_reason)?)
             }
             TextEvent::Started(node, version_vector) => {
-                // After a restart the replica has only the operations on its disk, so clear its history and redeliver those.
+                // A restarted replica has only the operations on its disk: reset it in the checker, then redeliver them.
                 checker.record_restart(node.0, []);
                 record_deliveries(&mut checker, node.0, &VersionVector::default());
                 record_deliveries(&mut checker, node.0, version_vector);
             }
-            TextEvent::Shown(node, version_vector, list) => {
+            TextEvent::Shown(node, version_vector, displayed_ids) => {
                 record_deliveries(&mut checker, node.0, version_vector);
-                checker.record_list(node.0, list);
+                checker.record_list(node.0, displayed_ids);
                 text_count += 1;
-                // The monitor kept no texts after this one. The final texts therefore do not directly follow the texts recorded
-                // so far, and must not be compared with them.
+                // The monitor stops collecting texts at this limit, so there is a gap before the final texts. Make the checker
+                // forget the earlier texts, so that it does not treat a final text as their direct successor.
                 if text_count == TEXTS_KEPT_MAX {
                     checker.forget_lists();
                 }
@@ -126,8 +126,8 @@ fn build_checker(run: &RunView<'_, Replica>) -> Result<ListMonitor, String> {
 
 /// Builds a list checker from the edits and texts that the authors of a recorded session saw. `None` if a text is too long.
 ///
-/// In the simulation, a replica may receive edits earlier than its author did in the recording. So after the replay, the checker
-/// resets every replica, and treats the simulated edits as deliveries.
+/// In the simulation, a replica may receive edits earlier than its author did in the recording. This function therefore resets
+/// every replica in the checker after the replay, so that the caller can record the simulated edits as plain deliveries.
 fn checker_for_recording(recording: &Recording, config: &CrdtConfig) -> Option<ListMonitor> {
     let (mut checker, mut text_count, mut is_checkable) = (ListMonitor::default(), 0, true);
     recording.replay_offline(config, &mut |author, step, text| {

@@ -1,5 +1,5 @@
-//! The messages between the payment gateways and the ledger node, and the ledger's log records. A payment is identified by the id
-//! of the client's request, which stays the same across retries.
+//! The messages between the payment gateways and the ledger node, and the ledger's log records. A payment's id is the id of the
+//! client's request, and stays the same across retries.
 
 use crate::patterns::sums::{Request, Response};
 use quorate_derive::{Message, Timer, Wire};
@@ -8,11 +8,11 @@ use quorate_engine::OpId;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::forged)]
 pub enum Message {
-    /// Forwards a client's request to the ledger.
+    /// Forwards a client's request from a gateway to the ledger.
     #[kind("ask", is_retry: false)]
     #[kind("ask-again", retry)]
     Forward {
-        operation: OpId,
+        request_id: OpId,
         request: Request,
         /// Whether the gateway has forwarded the request before.
         #[wire(skip)]
@@ -20,18 +20,17 @@ pub enum Message {
     },
     /// The ledger's response to a forwarded request.
     #[kind("tell")]
-    Answer(OpId, Response<()>),
+    Reply(OpId, Response<()>),
 }
 
 /// A ledger entry: one charge of a payment to an account.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Charge {
-    /// The payment's id.
-    pub operation: OpId,
+    pub payment_id: OpId,
     pub account: u32,
     pub amount: u32,
-    /// When the ledger recorded the charge, in ns on its monotonic clock. The ledger remembers the id for a fixed time from then.
-    pub at: u64,
+    /// When the ledger recorded the charge, in ns on its monotonic clock. The payment id expires a fixed time after this.
+    pub charged_at: u64,
 }
 
 /// The timer on which a gateway resends its unanswered requests.
@@ -46,7 +45,7 @@ impl Message {
             Message::Forward { request: Request::Add { amount, .. }, .. } => {
                 *amount = amount.saturating_add(1 + (random % 1024) as u32)
             }
-            Message::Answer(_, Response::Sum(sum)) => *sum = sum.wrapping_add(1 + random % 1024),
+            Message::Reply(_, Response::Sum(sum)) => *sum = sum.wrapping_add(1 + random % 1024),
             _ => return None,
         }
         Some(forged)

@@ -1,9 +1,9 @@
 //! Idempotent payments. Node 0 keeps the ledger, and clients may contact any node. Every other node is a gateway, which forwards
-//! a payment to the ledger and retries if it gets no response, so delivery is at-least-once. To charge each payment exactly once,
+//! payments to the ledger and retries after a timeout, so delivery is at-least-once. To charge each payment exactly once,
 //! the ledger stores the payment's id with its charge, and acknowledges a known id without charging again (the "call identifier"
 //! of Birrell and Nelson, "Implementing remote procedure calls", 1984; Helland, "Idempotence is not a medical condition", 2012).
 //!
-//! The ledger cannot keep ids forever. Their lifetime (the option `remember`) must exceed the whole retry period.
+//! The ledger cannot keep payment ids forever. Their lifetime, set by the option `remember`, must exceed the whole retry period.
 //!
 //! For a ledger that survives the loss of a disk, see `primary-backup`. For accounts that must not be overdrawn, see
 //! `two-phase-commit` with `object = "bank"`.
@@ -25,16 +25,16 @@ use quorate_harness::objects::Object;
 
 pub const PROTOCOL: Protocol = Protocol::erased::<Payments>();
 
-const PAID_IS_CHARGED_CHECK: &str = "paid-is-charged";
+const LEDGER_MATCHES_PAYMENTS_CHECK: &str = "paid-is-charged";
 const DOUBLE_CHARGED_METRIC: &str = "payments.double_charged";
 const OVERCHARGED_METRIC: &str = "payments.overcharged";
-const DUPLICATES_METRIC: &str = "payments.turned_away";
+const DUPLICATES_IGNORED_METRIC: &str = "payments.turned_away";
 
 struct Payments;
 
 impl Declaration for Payments {
     type Actor = PaymentNode;
-    /// Each key is an account, and its value is the sum of the account's charges.
+    /// The client interface: each key is an account, whose value is the sum of its charges.
     type Object = Sums<()>;
 
     const NAME: &'static str = "payments";
@@ -46,14 +46,14 @@ impl Declaration for Payments {
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(CHARGED_ONCE, "no payment is charged more than once, however often it is delivered"),
         CheckInfo::new(
-            PAID_IS_CHARGED_CHECK,
+            LEDGER_MATCHES_PAYMENTS_CHECK,
             "at the end every acknowledged payment is in the ledger, and every charge belongs to a requested payment",
         ),
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(DOUBLE_CHARGED_METRIC, "charges beyond the first of each payment"),
         MetricInfo::count(OVERCHARGED_METRIC, "total amount of the charges beyond the first of each payment"),
-        MetricInfo::count(DUPLICATES_METRIC, "duplicate deliveries that the ledger recognised by id and did not charge"),
+        MetricInfo::count(DUPLICATES_IGNORED_METRIC, "duplicate deliveries that the ledger recognised by id and did not charge"),
     ];
     const SCENARIOS: &'static [&'static str] =
         &["crdt/payments.toml", "crdt/payments-swarm.toml", "museum/idempotency-expiry.toml"];

@@ -1,4 +1,4 @@
-//! The facts that the node with the payment ledger reports, and a monitor that checks that no payment is charged twice.
+//! The events (*facts*) that the ledger node reports, and a monitor that checks that no payment is charged twice.
 
 use super::message::Charge;
 use super::node::PaymentNode;
@@ -33,13 +33,13 @@ pub struct ChargeMonitor {
 impl ChargeMonitor {
     /// Counts a charge, and reports a violation if the payment was already charged.
     fn count_charge(&mut self, charge: &Charge) -> Result<(), PropertyViolation> {
-        let charge_count = self.charge_counts.entry(charge.operation).or_default();
+        let charge_count = self.charge_counts.entry(charge.payment_id).or_default();
         *charge_count += 1;
         if *charge_count < 2 {
             return Ok(());
         }
-        let Charge { operation, account, amount, .. } = charge;
-        let evidence = format!("payment {} (amount {amount}, account {account}) was charged {charge_count} times", operation.0);
+        let Charge { payment_id, account, amount, .. } = charge;
+        let evidence = format!("payment {} (amount {amount}, account {account}) was charged {charge_count} times", payment_id.0);
         Err(PropertyViolation { property: CHARGED_ONCE, evidence })
     }
 }
@@ -51,7 +51,7 @@ impl Monitor<PaymentNode> for ChargeMonitor {
         match fact {
             Fact::Charged(charge) => self.count_charge(charge)?,
             Fact::Duplicate(_) => self.duplicate_count += 1,
-            // Count again from the recovered ledger: a charge may have become durable just before a crash, without being reported.
+            // Recount from the recovered ledger, because a crash may have prevented a durable charge from being reported.
             Fact::Recovered(charges) => {
                 self.charge_counts.clear();
                 charges.iter().try_for_each(|charge| self.count_charge(charge))?;

@@ -14,7 +14,7 @@ type Ctx<'a> = Context<'a, PaymentNode>;
 
 pub const LEDGER_NODE: NodeId = NodeId(0);
 
-/// A gateway, or the ledger node. Only the ledger node uses the journal, the ledger and the deduplication table.
+/// A gateway or the ledger node. Only the ledger node uses the journal (write-ahead log), the ledger and the deduplication table.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct PaymentNode {
     journal: Journal,
@@ -29,9 +29,10 @@ pub struct PaymentNode {
     pending_requests: BTreeMap<OpId, PendingRequest>,
 }
 
+/// A payment whose response is waiting for the log to be synced.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct LoggedPayment {
-    operation: OpId,
+    payment_id: OpId,
     requester: Requester,
     /// `None` for a duplicate.
     new_charge: Option<Charge>,
@@ -61,70 +62,70 @@ struct DeduplicationTable {
 
 impl DeduplicationTable {
     fn insert(&mut self, charge: &Charge) {
-        self.ids.insert(charge.operation);
-        self.expiry_queue.push_back((charge.at, charge.operation));
+        self.ids.insert(charge.payment_id);
+        self.expiry_queue.push_back((charge.charged_at, charge.payment_id));
     }
 
     /// Forgets the ids of payments that were charged more than `lifetime` before `now`.
     fn expire(&mut self, now: u64, lifetime: Nanos) {
-        while let Some((charged_at, operation)) = self.expiry_queue.front().copied()
+        while let Some((charged_at, payment_id)) = self.expiry_queue.front().copied()
             && now.saturating_sub(charged_at) > lifetime
         {
             self.expiry_queue.pop_front();
-            self.ids.remove(&operation);
+            self.ids.remove(&payment_id);
         }
     }
 }
 
 impl PaymentNode {
-    /// Logs a charge unless the payment's id is known, and responds once the log is durable.
-    fn handle_payment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, account: u32, amount: u32, requester: Requester) {
+    /// Logs a charge unless the payment is a duplicate. The response is sent once the log is durable.
+    fn handle_payment(&mut self, ctx: &mut Ctx<'_>, payment_id: OpId, account: u32, amount: u32, requester: Requester) {
         let now = ctx.elapsed_clock();
         let is_duplicate = ctx.options().effective_id_lifetime().is_some_and(|lifetime| {
             self.recent_payments.expire(now, lifetime);
-            self.recent_payments.ids.contains(&operation)
+            self.recent_payments.ids.contains(&payment_id)
         });
-        let new_charge = (!is_duplicate).then_some(Charge { operation, account, amount, at: now });
+        let new_charge = (!is_duplicate).then_some(Charge { payment_id, account, amount, charged_at: now });
         match new_charge {
-            None => ctx.fact(Fact::Duplicate(operation)),
+            None => ctx.fact(Fact::Duplicate(payment_id)),
             Some(charge) => {
                 self.journal.append(ctx, charge);
                 self.recent_payments.insert(&charge);
             }
         }
-        self.awaiting_sync.push(&self.journal, LoggedPayment { operation, requester, new_charge });
+        self.awaiting_sync.push(&self.journal, LoggedPayment { payment_id, requester, new_charge });
         self.journal.force(ctx);
-        self.apply_durable(ctx);
+        self.apply_durable_charges(ctx);
     }
 
     /// Applies the charges that have become durable, and responds to the payments that were waiting for them.
-    fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
+    fn apply_durable_charges(&mut self, ctx: &mut Ctx<'_>) {
         let mut completed = Vec::new();
-        while let Some(LoggedPayment { operation, requester, new_charge }) = self.awaiting_sync.pop_durable(&self.journal) {
+        while let Some(LoggedPayment { payment_id, requester, new_charge }) = self.awaiting_sync.pop_durable(&self.journal) {
             if let Some(charge) = new_charge {
                 self.append_to_ledger(ctx, charge);
                 ctx.fact(Fact::Charged(charge));
                 ctx.report_digest(self.digest);
             }
-            completed.push((operation, requester));
+            completed.push((payment_id, requester));
         }
-        completed.into_iter().for_each(|(operation, requester)| send_response(ctx, operation, Response::Added(()), requester));
+        completed.into_iter().for_each(|(payment_id, requester)| send_response(ctx, payment_id, Response::Added(()), requester));
     }
 
     fn append_to_ledger(&mut self, ctx: &mut Ctx<'_>, charge: Charge) {
         self.ledger.push(charge);
         self.digest = extend_digest(self.digest, &charge);
         // Tell the simulator which update this request produced, so that it can track convergence.
-        ctx.report_accepted(charge.operation, Update { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
+        ctx.report_accepted(charge.payment_id, Update { origin: LEDGER_NODE, number: self.ledger.len() as u32 });
     }
 
-    fn handle_request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request, requester: Requester) {
+    fn handle_request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request, requester: Requester) {
         match request {
-            Request::Add { key: account, amount } => self.handle_payment(ctx, operation, account, amount, requester),
+            Request::Add { key: account, amount } => self.handle_payment(ctx, request_id, account, amount, requester),
             Request::Read(account) => {
                 let charges = self.ledger.iter().filter(|charge| charge.account == account);
                 let balance = charges.map(|charge| u64::from(charge.amount)).sum();
-                send_response(ctx, operation, Response::Sum(balance), requester);
+                send_response(ctx, request_id, Response::Sum(balance), requester);
             }
         }
     }
@@ -135,10 +136,10 @@ fn extend_digest(digest: u64, charge: &Charge) -> u64 {
 }
 
 /// Sends the ledger's response to the client, through the gateway that forwarded the request, if any.
-fn send_response(ctx: &mut Ctx<'_>, operation: OpId, response: Response<()>, requester: Requester) {
+fn send_response(ctx: &mut Ctx<'_>, request_id: OpId, response: Response<()>, requester: Requester) {
     match requester {
-        Requester::Client => ctx.reply(operation, response),
-        Requester::Gateway(gateway) => ctx.send(gateway, Message::Answer(operation, response)),
+        Requester::Client => ctx.reply(request_id, response),
+        Requester::Gateway(gateway) => ctx.send(gateway, Message::Reply(request_id, response)),
     }
 }
 
@@ -172,7 +173,7 @@ impl Actor for PaymentNode {
         }
     }
 
-    /// Restores the ledger and the known ids from the log. A gateway restores nothing, because clients repeat their requests.
+    /// Restores the ledger and the deduplication table from the log. A gateway restores nothing, because clients retry.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Charge]) {
         if !self.is_ledger_node {
             return;
@@ -188,10 +189,12 @@ impl Actor for PaymentNode {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Forward { operation, request, .. } => self.handle_request(ctx, operation, request, Requester::Gateway(from)),
-            Message::Answer(operation, response) => {
-                if self.pending_requests.remove(&operation).is_some() {
-                    ctx.reply(operation, response);
+            Message::Forward { request_id, request, .. } => {
+                self.handle_request(ctx, request_id, request, Requester::Gateway(from))
+            }
+            Message::Reply(request_id, response) => {
+                if self.pending_requests.remove(&request_id).is_some() {
+                    ctx.reply(request_id, response);
                 }
             }
         }
@@ -200,12 +203,12 @@ impl Actor for PaymentNode {
     /// Resends a gateway's unanswered requests with exponential backoff.
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         let options = ctx.options();
-        self.pending_requests.retain(|operation, pending| {
+        self.pending_requests.retain(|request_id, pending| {
             pending.timer_ticks += 1;
-            // Attempt n is sent after 2^(n-1) - 1 ticks: 0, 1, 3, 7, ... The gateway gives up when one attempt too many is due.
+            // Attempt n is sent after 2^(n-1) - 1 ticks: 0, 1, 3, 7, ... Drop the request when attempt `attempts_max + 1` is due.
             let has_attempts_left = (pending.timer_ticks + 1) >> options.attempts_max == 0;
             if has_attempts_left && (pending.timer_ticks + 1).is_power_of_two() {
-                ctx.send(LEDGER_NODE, Message::Forward { operation: *operation, request: pending.request, is_retry: true });
+                ctx.send(LEDGER_NODE, Message::Forward { request_id: *request_id, request: pending.request, is_retry: true });
             }
             has_attempts_left
         });
@@ -214,21 +217,21 @@ impl Actor for PaymentNode {
         }
     }
 
-    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+    fn request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request) {
         if self.is_ledger_node {
-            return self.handle_request(ctx, operation, request, Requester::Client);
+            return self.handle_request(ctx, request_id, request, Requester::Client);
         }
         if self.pending_requests.is_empty() {
             ctx.set_timer(Resend, ctx.options().resend_interval);
         }
-        let is_retry = self.pending_requests.contains_key(&operation);
-        self.pending_requests.entry(operation).or_insert(PendingRequest { request, timer_ticks: 0 });
-        ctx.send(LEDGER_NODE, Message::Forward { operation, request, is_retry });
+        let is_retry = self.pending_requests.contains_key(&request_id);
+        self.pending_requests.entry(request_id).or_insert(PendingRequest { request, timer_ticks: 0 });
+        ctx.send(LEDGER_NODE, Message::Forward { request_id, request, is_retry });
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
         self.journal.synced(durable_count);
-        self.apply_durable(ctx);
+        self.apply_durable_charges(ctx);
         self.journal.force(ctx);
     }
 

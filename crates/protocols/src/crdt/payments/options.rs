@@ -25,8 +25,8 @@ pub enum Mistake {
     #[variant(caught_by = CHARGED_ONCE)]
     WithoutIds,
     /// The ledger forgets payment ids after half of the `resend` interval, so it charges retries again.
-    #[variant(caught_by = CHARGED_ONCE)]
-    IdempotencyExpiry,
+    #[variant("idempotency-expiry", caught_by = CHARGED_ONCE)]
+    ForgetsIdsEarly,
 }
 
 impl Options {
@@ -35,7 +35,7 @@ impl Options {
         match self.mistake {
             None => Some(self.id_lifetime),
             Some(Mistake::WithoutIds) => None,
-            Some(Mistake::IdempotencyExpiry) => Some(self.resend_interval / 2),
+            Some(Mistake::ForgetsIdsEarly) => Some(self.resend_interval / 2),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Delta-state replication with acknowledgements (Almeida, Shoker and Baquero 2018, algorithm 2), with both optimisations of
-//! Enes, Almeida, Baquero and Leitão 2019: a replica never sends a delta back to its sender, and forwards only the part of a
-//! delta that was new to it.
+//! Enes, Almeida, Baquero and Leitão 2019: a replica never sends a delta back to the neighbour that it came from, and forwards
+//! only the part of a delta that changed the local state.
 //!
 //! The 2018 paper keeps the state and the sequence numbers on stable storage. Here a crash can lose records that were not synced,
 //! so sequence numbers are valid only within a *session*, which lasts from one start of the replica to its next crash. After a
@@ -25,19 +25,19 @@ pub(super) struct DeltaBuffer {
     pub(super) session: u32,
     /// The paper's `c`: the sequence number of the latest delta.
     last_sequence_number: u64,
-    /// The paper's `D`: recent deltas, oldest first, each with the node and session from which it came.
-    deltas: VecDeque<(NodeSession, SharedData)>,
+    /// The paper's `D`: recent deltas, oldest first, each with its source.
+    entries: VecDeque<(NodeSession, SharedData)>,
     /// The paper's `A`. For each neighbour: `(its session, highest of our sequence numbers that it has acknowledged)`.
     acknowledged: Sorted<NodeId, (u32, u64)>,
     /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
     received: Sorted<NodeId, (u32, u64)>,
-    /// Neighbours whose full state has not arrived since this replica restarted. They may wrongly assume that this replica still
-    /// has data that it lost in the crash.
+    /// Neighbours whose full state has not arrived since this replica restarted. They may not resend on their own the deltas that
+    /// this replica acknowledged and then lost in the crash.
     awaiting_full_state: Vec<NodeId>,
 }
 
 impl DeltaBuffer {
-    /// After a restart, the replica must fetch every neighbour's state, because it may have lost deltas that it had acknowledged.
+    /// Creates the buffer for a new session. After a restart, marks every neighbour as `awaiting_full_state`.
     pub(super) fn start_session(ctx: &Ctx<'_>) -> DeltaBuffer {
         let awaiting_full_state = if ctx.restarts() > 0 { ctx.neighbours().iter().collect() } else { Vec::new() };
         // The state recovered from disk counts as sequence number 1.
@@ -47,22 +47,22 @@ impl DeltaBuffer {
     /// Buffers a delta under the next sequence number, and evicts the oldest delta if the buffer is full.
     pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedData) {
         self.last_sequence_number += 1;
-        self.deltas.push_back((source, delta));
-        if self.deltas.len() > options.delta_buffer {
-            self.deltas.pop_front();
+        self.entries.push_back((source, delta));
+        if self.entries.len() > options.delta_buffer_capacity {
+            self.entries.pop_front();
         }
     }
 
     /// The highest sequence number that is no longer in the buffer.
     fn highest_discarded(&self) -> u64 {
-        self.last_sequence_number - self.deltas.len() as u64
+        self.last_sequence_number - self.entries.len() as u64
     }
 
     /// Joins the buffered deltas after sequence number `acknowledged_up_to` into one delta, leaving out the deltas that came from
     /// `recipient`. Returns `None` if no delta remains.
     fn deltas_since(&self, options: &Options, acknowledged_up_to: u64, recipient: NodeSession) -> Option<SharedData> {
         let first_index = (acknowledged_up_to - self.highest_discarded()) as usize;
-        let mut missing = self.deltas.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
+        let mut missing = self.entries.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
         let first_delta = missing.next()?;
         // Share a single delta instead of copying it.
         let Some(second_delta) = missing.next() else { return Some(first_delta.clone()) };
@@ -75,18 +75,18 @@ impl DeltaBuffer {
     }
 
     fn discard_acknowledged(&mut self, ctx: &Ctx<'_>) {
-        // A neighbour without an entry has not acknowledged anything yet.
+        // A neighbour without an entry in `acknowledged` has acknowledged nothing, so no delta can be removed.
         let neighbours = ctx.neighbours();
         if self.acknowledged.len() < neighbours.len() as usize {
             return;
         }
         let acknowledged_by_all = neighbours.iter().map(|peer| self.acknowledged.get_or_default(peer).1).min().unwrap_or(0);
-        while self.highest_discarded() < acknowledged_by_all && self.deltas.pop_front().is_some() {}
+        while self.highest_discarded() < acknowledged_by_all && self.entries.pop_front().is_some() {}
     }
 }
 
 impl Replica {
-    /// Sends a neighbour the deltas that it has not acknowledged, joined into one message.
+    /// Sends a neighbour all deltas that the neighbour has not acknowledged, joined into one message.
     pub(super) fn send_delta(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let options = ctx.options();
         let (their_session, acknowledged) = self.deltas.acknowledged.get_or_default(to);
@@ -131,15 +131,15 @@ impl Replica {
         up_to: u64,
         delta: Option<SharedData>,
     ) {
-        let Sessions { sender: their_session, receiver: our_assumed_session } = sessions;
+        let Sessions { sender: their_session, receiver: addressed_session } = sessions;
         let reply_sessions = Sessions { sender: self.deltas.session, receiver: their_session };
-        let received = self.deltas.received.get(peer).filter(|(session, _)| *session == their_session);
-        let received_up_to = received.map_or(0, |(_, up_to)| *up_to);
-        // The sender omits deltas that came from this replica. If this replica has since restarted, it may have lost them, so a
-        // delta addressed to an earlier session also counts as a gap.
-        let has_gap = after > received_up_to || (after > 0 && our_assumed_session != reply_sessions.sender);
+        let last_received = self.deltas.received.get(peer).filter(|(session, _)| *session == their_session);
+        let received_up_to = last_received.map_or(0, |(_, up_to)| *up_to);
+        // The peer omits deltas that came from this replica, but this replica may have lost those deltas in a restart. A message
+        // addressed to an earlier session therefore also counts as a gap.
+        let has_gap = after > received_up_to || (after > 0 && addressed_session != self.deltas.session);
         if has_gap && ctx.options().config.mistake != Some(Mistake::DeltaGap) {
-            let up_to = if our_assumed_session == reply_sessions.sender { received_up_to } else { 0 };
+            let up_to = if addressed_session == self.deltas.session { received_up_to } else { 0 };
             return ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, up_to });
         }
         if after == 0 {

@@ -1,5 +1,5 @@
-//! Anti-entropy with Merkle trees (Merkle 1987; DeCandia et al. 2007, §4.7). A state consists of *pieces*, such as one per key,
-//! and the most significant bits of a piece's id select its leaf. Two replicas take turns descending into the subtrees whose
+//! Anti-entropy with Merkle trees (Merkle 1987; DeCandia et al. 2007, §4.7). A state is split into *pieces*, for example one per
+//! key. The most significant bits of a piece's id select its leaf. Two replicas take turns descending into the subtrees whose
 //! digests differ, and finally exchange the pieces in the differing leaves. The tree has a fanout of 16: the children of node n
 //! are nodes 16n to 16n + 15 of the next level.
 
@@ -11,12 +11,12 @@ use quorate_engine::{NodeId, Wire};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// For each level, root first: the digests of the level's nodes, by node index. Empty subtrees are omitted and have the digest 0.
+/// For each level, root first: a map from node index to digest. An empty subtree has no entry, and its digest counts as 0.
 type MerkleTree = Vec<BTreeMap<u32, u64>>;
 
 impl MerkleProgress {
-    /// The comparison state for a reply at `level`, with the roles of sender and receiver swapped.
-    fn reply(self, level: u32) -> MerkleProgress {
+    /// The progress to send in a reply at `level`: the sender's and the receiver's digests are swapped.
+    fn for_reply(self, level: u32) -> MerkleProgress {
         MerkleProgress { sender_digest: self.receiver_digest, receiver_digest: self.sender_digest, level }
     }
 }
@@ -56,7 +56,7 @@ impl Replica {
         let differs = |(child, digest): &(u32, &u64)| tree[level as usize].get(child).copied().unwrap_or(0) != **digest;
         let their_children = nodes.iter().flat_map(|node| (node.index * 16..).zip(&node.children));
         let differing_children: Vec<u32> = their_children.filter(differs).map(|(child, _)| child).collect();
-        let progress = progress.reply(level);
+        let progress = progress.for_reply(level);
         if level == depth || differing_children.is_empty() {
             let leaves = if level == depth { differing_children } else { Vec::new() };
             let pieces = self.pieces_of_leaves(ctx, &leaves);
@@ -76,16 +76,16 @@ impl Replica {
         wants_reply: bool,
     ) {
         if self.state.digest() != progress.receiver_digest {
-            return; // the state changed during the comparison
+            return; // the state changed during the comparison; a later round starts over
         }
         if wants_reply {
             let pieces = self.pieces_of_leaves(ctx, leaves);
-            let progress = progress.reply(progress.level);
+            let progress = progress.for_reply(progress.level);
             ctx.send(from, Message::Pieces { progress, leaves: Rc::clone(leaves), pieces, wants_reply: false });
         }
         let (config, depth) = (&ctx.options().config, ctx.options().merkle_depth);
         let state_before = self.state.clone();
-        self.state.merge_pieces(config, &their_pieces.data, &is_in_leaves(leaves, depth));
+        self.state.merge_pieces(config, &their_pieces.data, &leaf_filter(leaves, depth));
         let new_data = self.state.minimal_delta(config, &state_before);
         if new_data.is_some() || !self.version_vector.covers(&their_pieces.version_vector) {
             self.finish_merge(ctx, new_data, &their_pieces.version_vector);
@@ -94,7 +94,7 @@ impl Replica {
 
     /// Extracts the pieces of the local state that belong to `leaves`.
     fn pieces_of_leaves(&self, ctx: &Ctx<'_>, leaves: &[u32]) -> SharedData {
-        self.with_version(self.state.extract_pieces(&is_in_leaves(leaves, ctx.options().merkle_depth)))
+        self.with_version_vector(self.state.extract_pieces(&leaf_filter(leaves, ctx.options().merkle_depth)))
     }
 
     /// Builds the tree of the current state. A leaf's digest is the sum of its pieces' hashes. A parent's digest is the sum of
@@ -119,7 +119,7 @@ impl Replica {
     }
 }
 
-/// For each node in `parents`, which are on `level`, returns the node's index and the digests of its children.
+/// Returns the nodes at `level` whose indices are in `parents`, each with the digests of its children.
 fn nodes_with_child_digests(tree: &MerkleTree, level: u32, parents: &[u32]) -> Rc<Vec<MerkleNode>> {
     let next_level = &tree[level as usize + 1];
     let child_digests =
@@ -127,8 +127,8 @@ fn nodes_with_child_digests(tree: &MerkleTree, level: u32, parents: &[u32]) -> R
     Rc::new(parents.iter().map(|index| MerkleNode { index: *index, children: child_digests(*index) }).collect())
 }
 
-/// Returns a test of whether a piece belongs to one of `leaves`, which must be sorted.
-fn is_in_leaves(leaves: &[u32], depth: u32) -> impl Fn(u64) -> bool {
+/// Returns a predicate that tests whether a piece id belongs to one of `leaves`. `leaves` must be sorted.
+fn leaf_filter(leaves: &[u32], depth: u32) -> impl Fn(u64) -> bool {
     move |piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok()
 }
 

@@ -1,4 +1,5 @@
-//! The messages that CRDT replicas exchange, the records that they log, and the facts that they report to the monitor.
+//! The messages that CRDT replicas exchange, the records that they log, and the events (*facts*) that they report to the monitor.
+//! A *dot* is an operation's id: the issuing replica (its *origin*) and a sequence number.
 
 use super::super::data::{AnyCrdt, AnyOperation};
 use super::super::types;
@@ -8,8 +9,8 @@ use quorate_derive::{Fact, Message, Wire};
 use quorate_engine::{NodeId, OpId, SharedContent, Sink, Wire};
 use std::rc::Rc;
 
-/// A full or partial state, with the version vector of the operations that it includes. The version vector exists for the
-/// monitor: state-based and delta-based replication do not rely on it, so it is not encoded and does not count towards sizes.
+/// A full or partial state, with a version vector for the monitor. State-based and delta-based replication do not rely on the
+/// version vector, so it is not encoded and does not count towards message sizes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct VersionedData {
     pub data: AnyCrdt,
@@ -25,7 +26,7 @@ pub type SharedData = SharedContent<VersionedData>;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Envelope {
     pub dot: Dot,
-    /// The operations that the source replica had already applied. Every replica must apply them before this operation.
+    /// The operations that the issuing replica had already applied. Every replica must apply them before this operation.
     pub causal_past: VersionVector,
     pub operation: AnyOperation,
 }
@@ -62,7 +63,7 @@ pub enum Message {
     #[kind("have")]
     VersionVector {
         vector: Rc<VersionVector>,
-        /// Whether the receiver also answers with its own version vector if it lacks some of the operations.
+        /// If true, the receiver also answers with its own version vector when it lacks some of the sender's operations.
         wants_reply: bool,
     },
     /// The digest of the sender's state, for anti-entropy.
@@ -76,7 +77,7 @@ pub enum Message {
         progress: MerkleProgress,
         leaves: Rc<Vec<u32>>,
         pieces: SharedData,
-        /// Whether the receiver answers with its own pieces.
+        /// If true, the receiver answers with its own pieces.
         wants_reply: bool,
     },
 }
@@ -86,12 +87,12 @@ pub enum Message {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Sessions {
     pub sender: u32,
-    /// The receiver's session as last known to the sender. A stale number means that the receiver has restarted, and may have
-    /// lost deltas that the sender omits because they came from the receiver.
+    /// The receiver's session as last known to the sender. If this number is stale, the receiver has restarted and must
+    /// reject a partial delta: the sender omits data that came from the receiver, and the restart may have lost that data.
     pub receiver: u32,
 }
 
-/// The progress of a level-by-level comparison of two Merkle trees. A change of state aborts it, as it could miss differences.
+/// The progress of a descent through two Merkle trees. A state change could hide differences, so it aborts the comparison.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct MerkleProgress {
     pub sender_digest: u64,
@@ -117,8 +118,8 @@ pub enum Record {
     ReceivedOperation(Rc<Envelope>),
     /// The new part of a state or delta received from another replica.
     MergedState(SharedData),
-    /// Starts a *generation*: the replica takes a new id, under which it numbers its operations from 1 again. Every intact log
-    /// begins with this record. If it is missing, the start of the log was lost and recovery ignores all records.
+    /// Starts a *generation*: the replica takes a new origin and numbers its operations from 1 again. Every intact log begins
+    /// with this record. If the record is missing, the start of the log was lost, and recovery ignores all records.
     Generation {
         number: u8,
         /// Whether the records before this one are still valid.
@@ -126,12 +127,12 @@ pub enum Record {
     },
 }
 
-/// A client request: an operation on the data type, and the edits that it must wait for.
+/// A client request: an operation on the data type and, for a recorded text edit, its causal dependencies.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Request {
     pub data_request: types::Request,
     /// For each author, the number of that author's edits that causally precede this edit. The replica delays the request until
-    /// it has those edits. Set only when replaying a recorded editing session.
+    /// those edits have arrived. Set only when the scenario replays a recorded editing session.
     #[wire(skip)]
     pub seen_counts: Option<Rc<Vec<u32>>>,
 }
@@ -143,6 +144,7 @@ pub enum Response {
     Value(types::Value),
 }
 
+/// `unkept` facts reach the monitor but are not stored for the report. Fault triggers cannot refer to `unnamed` facts.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Fact)]
 pub enum Fact {
     /// A replica applied a local operation after it became durable.
@@ -163,7 +165,7 @@ pub enum Fact {
         /// The operations that the state included.
         version_vector: Rc<VersionVector>,
     },
-    /// A replica merged a peer's state or delta, which changed its counter.
+    /// A replica's counter changed because the replica merged a peer's state or delta.
     Merged {
         from: NodeId,
         /// The first few changed entries of the counter, as `(origin, old value, new value)`.
@@ -172,7 +174,7 @@ pub enum Fact {
     /// A replica refused a request.
     #[fact(unkept)]
     Refused(&'static str),
-    /// A replica prepared a text edit, which is not durable yet. The changes by position are `None` if the text is too long.
+    /// A replica prepared a text edit, which is not durable yet. The list of changes is `None` if the text is too long to check.
     #[fact(unnamed, unkept)]
     EditPrepared(Dot, Option<Rc<Vec<Change>>>),
     /// The text that a replica displays after a change or a restart.
@@ -180,7 +182,7 @@ pub enum Fact {
     TextShown {
         /// The operations that the text includes.
         version_vector: Rc<VersionVector>,
-        /// Hashed ids in document order. `None` if the text is too long to be checked.
+        /// The hashed ids of the characters, in document order. `None` if the text is too long to be checked.
         character_ids: Option<Rc<Vec<u64>>>,
         /// Whether the replica has just restarted, and has only what was on its disk.
         has_restarted: bool,

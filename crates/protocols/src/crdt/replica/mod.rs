@@ -1,7 +1,7 @@
 //! The actor that replicates any data type of [`super::types`]. A replica serves its clients without coordination, and exchanges
 //! states, deltas or operations with other replicas.
 //!
-//! | papers | here |
+//! | algorithm | implementation |
 //! |---|---|
 //! | Shapiro et al. 2011, §2.1: update, then send the state; on receipt, merge | `states.rs` |
 //! | Almeida et al. 2018, algorithm 2: delta-intervals, acknowledgements, causal delta-merging | `deltas.rs` |
@@ -10,7 +10,7 @@
 //! | Demers et al. 1987, §1.3: anti-entropy by state or checksum | [`options::Dissemination::AntiEntropy`] |
 //! | DeCandia et al. 2007, §4.7: anti-entropy with Merkle trees, as in Dynamo | `merkle.rs` |
 //!
-//! A replica executes client operations one at a time, and propagates an operation only after it is durable. Data received from
+//! A replica executes client operations one at a time, and propagates each operation only once it is durable. Data received from
 //! peers is logged without an fsync. That is safe because the fsync of the next local operation also makes that operation's
 //! causal dependencies durable.
 
@@ -20,9 +20,9 @@ pub mod message;
 mod node;
 mod operations;
 pub mod options;
-pub mod recording;
+pub mod recording; // replays recorded sessions of collaborative text editing
 mod states;
-pub(super) mod texts;
-mod writes;
+pub(super) mod texts; // reports the text CRDT's edits and contents to the monitor
+mod writes; // executes client updates
 
 pub use node::Replica;

@@ -1,5 +1,6 @@
 //! The replica actor: serves client requests, recovers from its log, and contacts peers in periodic gossip rounds. The sibling
-//! modules implement the replication styles. A *recorded session* is a real trace of text edits that a scenario replays.
+//! modules implement the replication styles. A *recorded session* is a real trace of text edits that a scenario replays; each of
+//! its *authors* works at one replica.
 
 use super::super::data::{AnyCrdt, CrdtKind};
 use super::super::mistakes::Mistake;
@@ -9,7 +10,7 @@ use super::deltas::DeltaBuffer;
 use super::message::{Fact, Message, Record, Request, Response, SharedData};
 use super::operations::OperationBuffer;
 use super::options::{Comparison, Dissemination, Options, Replication};
-use super::texts::ShownAfter;
+use super::texts::TextReportCause;
 use super::writes::PendingWrite;
 use crate::epidemic::gossip::message::Tick;
 use crate::epidemic::gossip::options::{Mode, Reply};
@@ -24,12 +25,13 @@ pub(super) type Ctx<'a> = Context<'a, Replica>;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
     pub(in crate::crdt) state: AnyCrdt,
-    /// The operations that `state` includes. State-based and delta-based replication need this mainly for the monitor.
+    /// The operations that `state` includes. With state-based or delta-based replication, this mainly serves the monitor.
     pub(in crate::crdt) version_vector: VersionVector,
-    /// The id under which this replica numbers its operations: its node and its generation, which changes when the log is lost.
+    /// The id under which this replica numbers its operations: the node id and a generation, which changes when the log is lost.
     pub(in crate::crdt) origin: Origin,
+    /// The number of records in the log, durable or not.
     pub(super) record_count: u64,
-    /// A cached snapshot of the current state that outgoing messages share. Every change of the state invalidates it.
+    /// A cached snapshot of the current state, shared by outgoing messages. Every state change invalidates the snapshot.
     pub(super) snapshot: Option<SharedData>,
     /// The snapshot taken at the start of the latest round. Kept only with [`Reply::RoundStart`].
     pub(super) round_start_snapshot: Option<SharedData>,
@@ -37,11 +39,11 @@ pub struct Replica {
     pub(super) pending_write: Option<Box<PendingWrite>>,
     /// Client requests that have not started yet. When replaying a recorded editing session, they are sorted in recording order.
     pub(super) waiting_requests: VecDeque<(OpId, Request)>,
-    /// Recorded sessions only: the client request for the next edit had not arrived by the previous round.
+    /// Recorded sessions only: whether the client request for the next edit was missing in the previous round.
     was_request_missing: bool,
     /// Recorded sessions only: for each author, the number of edits that `state` is known to include.
     pub(super) included_edit_counts: Vec<u32>,
-    /// Messages that wait for `pending_write`, so that the operation is applied to the same state on which it was prepared.
+    /// Messages that are deferred until `pending_write` completes, so that the state does not change between prepare and apply.
     deferred_messages: VecDeque<(NodeId, Message)>,
     pub(super) deltas: DeltaBuffer,
     pub(super) operations: OperationBuffer,
@@ -73,7 +75,7 @@ impl Replica {
     }
 
     /// Reports a changed state to the simulator and the monitor, and invalidates the cached snapshot.
-    pub(super) fn publish_state(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn handle_state_change(&mut self, ctx: &mut Ctx<'_>) {
         self.snapshot = None;
         let digest = self.state.digest();
         ctx.report_digest(digest);
@@ -82,10 +84,10 @@ impl Replica {
             operation_count: self.version_vector.operation_count(),
             digest,
         });
-        self.report_shown_text(ctx, ShownAfter::Change);
+        self.report_shown_text(ctx, TextReportCause::Change);
     }
 
-    pub(super) fn shared_vector(&self) -> Rc<VersionVector> {
+    pub(super) fn shared_version_vector(&self) -> Rc<VersionVector> {
         Rc::new(self.version_vector.clone())
     }
 
@@ -94,7 +96,7 @@ impl Replica {
         let options = ctx.options();
         match (options.replication, options.dissemination) {
             (Replication::Operation, _) => {
-                ctx.send(peer, Message::VersionVector { vector: self.shared_vector(), wants_reply: true })
+                ctx.send(peer, Message::VersionVector { vector: self.shared_version_vector(), wants_reply: true })
             }
             (Replication::Delta, _) => self.send_delta(ctx, peer),
             (Replication::State, Dissemination::AntiEntropy) if options.comparison != Comparison::Full => {
@@ -207,15 +209,15 @@ impl Actor for Replica {
         replayed_records.iter().for_each(|record| self.replay_record(ctx, record));
         let is_log_complete = !replayed_records.is_empty() && ctx.damage().is_none() && !ctx.disk_is_new();
         if !is_log_complete {
-            // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. When replaying a
-            // recorded editing session it stays in generation 0, because recorded edits have fixed ids.
+            // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. In a recorded
+            // session, the replica stays in generation 0, because recorded edits have fixed ids.
             let keeps_generation = options.recording.is_some() || options.config.mistake == Some(Mistake::ActorIdReuse);
             self.origin.generation = if keeps_generation { 0 } else { ctx.restarts() as u8 };
             let (number, continues_log) = (self.origin.generation, !replayed_records.is_empty());
             self.append(ctx, Record::Generation { number, continues_log });
         }
-        self.report_shown_text(ctx, ShownAfter::Restart);
-        self.publish_state(ctx);
+        self.report_shown_text(ctx, TextReportCause::Restart);
+        self.handle_state_change(ctx);
         if options.replication == Replication::Delta {
             self.deltas = DeltaBuffer::start_session(ctx);
         }
@@ -238,7 +240,7 @@ impl Actor for Replica {
             self.request_missing_state(ctx);
         }
         if options.kind == CrdtKind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
-            // Rebalance the rights of a bounded counter. No client is waiting for this operation, so a refusal can be ignored.
+            // Share a bounded counter's decrement rights with other replicas. No client is waiting, so ignore a refusal.
             let _ = self.start_write(ctx, None, &types::Request::TransferRights);
         }
         if let Some(recording) = &options.recording {
@@ -274,7 +276,7 @@ impl Actor for Replica {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
-        let Some(write) = self.pending_write.take_if(|write| write.required_records <= durable_count) else { return };
+        let Some(write) = self.pending_write.take_if(|write| write.required_durable_count <= durable_count) else { return };
         self.complete_write(ctx, write.request_id, write.envelope);
         while self.pending_write.is_none() {
             let Some((from, message)) = self.deferred_messages.pop_front() else { break };
@@ -286,7 +288,7 @@ impl Actor for Replica {
     fn request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request) {
         if let types::Request::Read { key } = request.data_request {
             let value = self.state.read(&ctx.options().config, key);
-            ctx.fact(Fact::Read { key, value: value.clone(), version_vector: self.shared_vector() });
+            ctx.fact(Fact::Read { key, value: value.clone(), version_vector: self.shared_version_vector() });
             return ctx.reply(request_id, Response::Value(value));
         }
         let is_recorded_edit = request.seen_counts.is_some();

@@ -2,7 +2,8 @@
 //! delivered exactly once, after all of its causal dependencies. Replicas detect lost operations by exchanging version vectors in
 //! every round, so they need no per-peer state.
 //!
-//! Operations are kept forever, because a replica that lost its disk needs all of them.
+//! A *dot* is an operation's id: the issuing replica (its *origin*) and a sequence number. Operations are kept forever, because a
+//! replica that lost its disk needs all of them.
 
 use super::super::mistakes::Mistake;
 use super::super::types::{Crdt, Dot, VersionVector};
@@ -29,7 +30,7 @@ impl Replica {
                 self.operations.pending.insert(envelope.dot, Rc::clone(envelope));
             } else if ctx.options().config.mistake == Some(Mistake::ApplyTwice) {
                 self.state.apply(&ctx.options().config, envelope.dot, &envelope.operation);
-                self.publish_state(ctx);
+                self.handle_state_change(ctx);
             }
         }
         self.make_progress(ctx);
@@ -38,7 +39,7 @@ impl Replica {
     /// Delivers all pending operations that are causally ready. Returns whether it delivered any.
     pub(super) fn deliver_pending(&mut self, ctx: &mut Ctx<'_>) -> bool {
         let mut has_delivered = false;
-        // When replaying a recorded session, hold back operations that the author had not seen at the time of the next edit.
+        // When replaying a recorded editing session, hold back the operations that the next edit's author had not seen.
         let next_edit = self.next_recorded_edit(ctx);
         while let Some(envelope) = self.next_deliverable(next_edit) {
             self.operations.pending.remove(&envelope.dot);
@@ -49,17 +50,17 @@ impl Replica {
             has_delivered = true;
         }
         if has_delivered {
-            self.publish_state(ctx);
+            self.handle_state_change(ctx);
         }
         has_delivered
     }
 
-    /// Finds a pending operation whose causal dependencies have all been delivered. Each origin (issuing replica) numbers its
-    /// operations consecutively, so only the next operation of each origin is a candidate.
+    /// Finds a pending operation whose causal dependencies have all been delivered. Each origin numbers its operations
+    /// consecutively, so only the next operation of each origin is a candidate.
     fn next_deliverable(&self, next_edit: Option<&RecordedEdit>) -> Option<Rc<Envelope>> {
         let pending = &self.operations.pending;
-        let mut first_of_origin = pending.keys().next().copied();
-        while let Some(Dot { origin, .. }) = first_of_origin {
+        let mut cursor = pending.keys().next().copied();
+        while let Some(Dot { origin, .. }) = cursor {
             let dot = origin.dot(self.version_vector.count(origin) + 1);
             if let Some(envelope) = pending.get(&dot)
                 && self.version_vector.covers(&envelope.causal_past)
@@ -68,25 +69,25 @@ impl Replica {
                 return Some(Rc::clone(envelope));
             }
             // Skip to the next origin.
-            first_of_origin = pending.range(origin.dot(u32::MAX)..).next().map(|(dot, _)| *dot);
+            cursor = pending.range(origin.dot(u32::MAX)..).next().map(|(dot, _)| *dot);
         }
         None
     }
 
-    /// Sends a peer the operations that its version vector lacks. If `wants_reply` is set and the peer has operations that we
-    /// lack, also sends our version vector, so that the peer responds in the same way.
-    pub(super) fn handle_version_vector(&self, ctx: &mut Ctx<'_>, from: NodeId, theirs: &VersionVector, wants_reply: bool) {
+    /// Sends a peer the operations that the peer lacks. If `wants_reply` is set and this replica lacks some of the peer's
+    /// operations, also sends the local version vector, so that the peer sends those operations.
+    pub(super) fn handle_version_vector(&self, ctx: &mut Ctx<'_>, from: NodeId, their_vector: &VersionVector, wants_reply: bool) {
         let delivered = &self.operations.delivered;
         let missing = self.version_vector.iter().flat_map(|(origin, count)| {
-            let first_missing = theirs.count(origin) + 1;
+            let first_missing = their_vector.count(origin) + 1;
             (first_missing <= count).then(|| delivered.range(origin.dot(first_missing)..=origin.dot(count))).into_iter().flatten()
         });
         let missing: Vec<Rc<Envelope>> = missing.map(|(_, envelope)| Rc::clone(envelope)).collect();
         if !missing.is_empty() {
             ctx.send(from, Message::Operations(Rc::new(missing)));
         }
-        if wants_reply && !self.version_vector.covers(theirs) {
-            ctx.send(from, Message::VersionVector { vector: self.shared_vector(), wants_reply: false });
+        if wants_reply && !self.version_vector.covers(their_vector) {
+            ctx.send(from, Message::VersionVector { vector: self.shared_version_vector(), wants_reply: false });
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The options that select what CRDT replicas send each other, when, and to whom.
+//! The options that select what CRDT replicas send each other, when, and to whom. A *round* is one firing of the gossip timer.
 
 use super::super::data::CrdtKind;
 use super::super::types::CrdtConfig;
@@ -27,13 +27,14 @@ pub struct Options {
     #[option(default = 2, range = 1..=4)]
     pub merkle_depth: u32,
     /// Number of deltas that a replica buffers for its peers. A peer that is further behind receives the whole state.
-    #[option(default = 1_000, range = 1..=1_000_000)]
-    pub delta_buffer: usize,
+    #[option(name = "delta-buffer", default = 1_000, range = 1..=1_000_000)]
+    pub delta_buffer_capacity: usize,
     #[option(group)]
     pub config: CrdtConfig,
+    /// The data type. Set by [`Options::for_type`], not by the scenario.
     #[option(computed, default = CrdtKind::Counter)]
     pub kind: CrdtKind,
-    /// Text only: the recorded session that the clients replay.
+    /// Text CRDT only: the recorded editing session that the clients replay.
     #[option(computed)]
     pub recording: Option<Rc<Recording>>,
 }
@@ -89,6 +90,7 @@ impl Options {
         if self.kind == CrdtKind::Bounded { self.config.initial_sum() } else { 0 }
     }
 
+    /// Rejects combinations of `replication`, `spread`, `summary` and `mode` that do not work together.
     fn check_combination(&mut self, _: &Job<'_>) -> Result<(), OptionError> {
         let (field, message) = match (self.replication, self.dissemination) {
             (Replication::Delta, Dissemination::AntiEntropy) => (

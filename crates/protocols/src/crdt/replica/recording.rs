@@ -1,9 +1,10 @@
-//! Replays a recorded editing session. Each author works at one replica, and each edit must apply to the text its author saw.
+//! Replays a recorded session of collaborative text editing. Each author (user) works at one replica, and each edit must be
+//! applied to the text that its author saw. To *prepare* an edit is to turn its positions into an operation on character ids.
 //!
 //! - With operation-based replication, a replica holds back the operations that its author had not yet seen. The replica's text
-//!   then equals the recorded one, so each edit can be prepared (turned into an operation) during the run.
-//! - With state or delta replication, a replica cannot hold back part of a merge, so its text may be ahead of the recording. All
-//!   edits are therefore prepared before the run, on a separate text per author.
+//!   then equals the text that the author saw, so each edit can be prepared during the run.
+//! - With state-based or delta-based replication, a replica cannot hold back part of a merge, so its text may be ahead of the
+//!   recording. All edits are therefore prepared before the run, on a separate text per author.
 //!
 //! Edits depend only on the recording, so a replica that lost its disk repeats the same edits with the same ids (dots).
 
@@ -31,9 +32,9 @@ pub struct RecordedEdit {
     pub dot: Dot,
     /// The insertions and deletions that make up the edit, in order.
     pub(in crate::crdt) text_edits: Vec<TextEdit>,
-    /// A version vector indexed by author: how many edits of each author this edit's author had seen.
+    /// A version vector indexed by author: the number of edits of each author that causally precede this edit.
     seen_counts: Rc<Vec<u32>>,
-    /// The operation prepared before the run, or the reason why the edit is invalid. `None` if it is prepared during the run.
+    /// The operation that was prepared before the run, or why the edit is invalid. `None` if the edit is prepared during the run.
     prepared: Option<PrepareResult<Rc<Envelope>>>,
 }
 
@@ -81,8 +82,7 @@ impl Recording {
         self.edits_by_author.len() as u32
     }
 
-    /// Whether the edits were prepared before the run.
-    pub fn is_prepared(&self) -> bool {
+    pub fn is_prepared_in_advance(&self) -> bool {
         self.edits.iter().any(|edit| edit.prepared.is_some())
     }
 
@@ -148,8 +148,8 @@ impl RecordedEdit {
         self.seen_counts.get(dot.origin.node.index()).is_some_and(|count| dot.number <= *count)
     }
 
-    /// Whether `state` includes all effects of this edit, which must have been prepared before the run. Inspects the text instead
-    /// of the version vector, which may lack an operation that did not change the text.
+    /// Whether `state` includes all effects of this edit. The edit must have been prepared before the run. Inspects the text,
+    /// because a version vector may lack an operation that did not change the text.
     fn is_included_in(&self, state: &AnyCrdt) -> bool {
         let (Some(Ok(envelope)), AnyCrdt::Text(text)) = (&self.prepared, state) else { return false };
         matches!(&envelope.operation, AnyOperation::Text(change) if text.includes(self.dot, change))
@@ -196,7 +196,7 @@ impl Replica {
         let Some(&(request_id, _)) = self.waiting_requests.front() else { return false };
         let next_edit = self.next_recorded_edit(ctx);
         if next_edit.is_none_or(|edit| request_id < edit.request_id) {
-            // This replica made the edit before a crash and has since received it back from a peer.
+            // This replica made the edit before a crash, and a peer has since sent the edit back. Only the reply is missing.
             self.waiting_requests.pop_front();
             ctx.reply(request_id, Response::Done);
             return true;
@@ -214,7 +214,7 @@ impl Replica {
         true
     }
 
-    /// Inserts a request for a recorded edit into the sorted queue. Requests may be reordered or duplicated.
+    /// Inserts a request for a recorded edit into the queue, sorted by id. Ignores a duplicate.
     pub(super) fn queue_recorded_request(&mut self, request_id: OpId, request: Request) {
         let queue_index = self.waiting_requests.partition_point(|(queued, _)| *queued < request_id);
         if self.waiting_requests.get(queue_index).is_none_or(|(queued, _)| *queued != request_id) {
@@ -226,7 +226,7 @@ impl Replica {
     pub(super) fn requeue_remaining_edits(&mut self, ctx: &mut Ctx<'_>, recording: &Recording) {
         let (author, applied_count) = (self.origin.node, self.version_vector.count(self.origin));
         if let Some(last_edit) = applied_count.checked_sub(1).and_then(|last| recording.remaining_edits(author, last).next()) {
-            // The replica may have crashed after the edit became durable but before it replied.
+            // Repeat the reply to the last edit: the replica may have crashed after the edit became durable but before replying.
             ctx.reply(last_edit.request_id, Response::Done);
         }
         for edit in recording.remaining_edits(author, applied_count) {

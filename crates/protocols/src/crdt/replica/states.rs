@@ -8,23 +8,24 @@ use super::options::Options;
 use crate::epidemic::gossip::options::Reply;
 use quorate_engine::{NodeId, SharedContent};
 
+/// The maximum number of changed entries that one [`Fact::Merged`] lists.
 const CHANGES_REPORTED_MAX: usize = 8;
-/// The maximum number of a counter's per-replica totals (tallies) that are compared to find the changes for a [`Fact::Merged`].
-const TALLIES_SEARCHED_MAX: usize = 64;
+/// The maximum number of tallies (a counter's per-replica totals) that are compared to find the changes for a [`Fact::Merged`].
+const TALLIES_COMPARED_MAX: usize = 64;
 
 impl Replica {
-    /// Labels a full or partial state with this replica's version vector.
-    pub(super) fn with_version(&self, data: AnyCrdt) -> SharedData {
+    /// Attaches this replica's version vector to a full or partial state.
+    pub(super) fn with_version_vector(&self, data: AnyCrdt) -> SharedData {
         SharedContent::new(VersionedData { data, version_vector: self.version_vector.clone() })
     }
 
     /// A shared snapshot of the current state, cached until the state changes.
     pub(super) fn snapshot(&mut self) -> SharedData {
-        let snapshot = self.snapshot.take().unwrap_or_else(|| self.with_version(self.state.clone()));
+        let snapshot = self.snapshot.take().unwrap_or_else(|| self.with_version_vector(self.state.clone()));
         self.snapshot.insert(snapshot).clone()
     }
 
-    /// The state to send in reply to a pull: the current one, or with [`Reply::RoundStart`] the one from the start of the round.
+    /// The reply to a pull: the current state or, with [`Reply::RoundStart`], the state at the start of the gossip round.
     pub(super) fn snapshot_for_reply(&mut self, options: &Options) -> SharedData {
         match (options.rounds.reply, &self.round_start_snapshot) {
             (Reply::RoundStart, Some(state)) => state.clone(),
@@ -44,22 +45,22 @@ impl Replica {
         Some(self.finish_merge(ctx, new_data, &received.version_vector))
     }
 
-    /// Completes a merge: logs the newly merged data and operations, and reports the resulting state. Returns what was logged.
-    pub(super) fn finish_merge(&mut self, ctx: &mut Ctx<'_>, new_data: Option<AnyCrdt>, merged: &VersionVector) -> SharedData {
+    /// Completes a merge: logs `new_data` with the peer's version vector, and reports the new state. Returns the logged data.
+    pub(super) fn finish_merge(&mut self, ctx: &mut Ctx<'_>, new_data: Option<AnyCrdt>, vector: &VersionVector) -> SharedData {
         let data = new_data.unwrap_or_else(|| AnyCrdt::new(ctx.options().kind));
-        let new_part = SharedContent::new(VersionedData { data, version_vector: merged.clone() });
+        let new_part = SharedContent::new(VersionedData { data, version_vector: vector.clone() });
         self.append(ctx, Record::MergedState(new_part.clone()));
-        self.mark_all_applied(ctx, merged);
-        self.publish_state(ctx);
+        self.mark_all_applied(ctx, vector);
+        self.handle_state_change(ctx);
         new_part
     }
 
-    /// For counters, reports to the monitor which tallies merging `their_state` will change. Must be called before the merge.
+    /// Counters only: reports the tallies that will change when `their_state` is merged. Must be called before the merge.
     fn report_counter_changes(&self, ctx: &mut Ctx<'_>, from: NodeId, their_state: &AnyCrdt) {
         let (AnyCrdt::Counter(ours), AnyCrdt::Counter(theirs)) = (&self.state, their_state) else { return };
-        let changes = theirs.tallies().take(TALLIES_SEARCHED_MAX).filter_map(|(origin, their_tally)| {
+        let changes = theirs.tallies().take(TALLIES_COMPARED_MAX).filter_map(|(origin, their_tally)| {
             let (before, after) = (ours.tally(origin), ours.tally(origin).join(their_tally));
-            (before != after).then(|| (origin, before.value_clamped(), after.value_clamped()))
+            (before != after).then(|| (origin, before.saturating_value(), after.saturating_value()))
         });
         let changes: Vec<(Origin, i64, i64)> = changes.take(CHANGES_REPORTED_MAX).collect();
         if !changes.is_empty() {

@@ -13,14 +13,15 @@ use std::rc::Rc;
 /// Texts with more characters than this are not checked against the list specification.
 pub(crate) const CHECKED_TEXT_LENGTH_MAX: u32 = 500;
 
+/// The event after which a replica reports its text.
 #[derive(PartialEq)]
-pub(super) enum ShownAfter {
+pub(super) enum TextReportCause {
     Change,
     Restart,
 }
 
 impl Replica {
-    /// `None` for other data types.
+    /// The replica's text, or `None` if the replica holds another data type.
     pub(crate) fn text(&self) -> Option<&Text> {
         if let AnyCrdt::Text(text) = &self.state { Some(text) } else { None }
     }
@@ -34,26 +35,26 @@ impl Replica {
     }
 
     /// Reports the current text. Does nothing for other data types.
-    pub(super) fn report_shown_text(&self, ctx: &mut Ctx<'_>, occasion: ShownAfter) {
+    pub(super) fn report_shown_text(&self, ctx: &mut Ctx<'_>, cause: TextReportCause) {
         let Some(text) = self.text() else { return };
         let character_ids = (text.length() <= CHECKED_TEXT_LENGTH_MAX).then(|| Rc::new(character_ids(text)));
-        let has_restarted = occasion == ShownAfter::Restart;
-        ctx.fact(Fact::TextShown { version_vector: self.shared_vector(), character_ids, has_restarted });
+        let has_restarted = cause == TextReportCause::Restart;
+        ctx.fact(Fact::TextShown { version_vector: self.shared_version_vector(), character_ids, has_restarted });
     }
 }
 
-/// The positional changes that a request makes. If the replica chose the position at random, finds it by diffing the texts.
+/// The positional changes that a request makes. If the replica picked the position at random, diffs the text before and after.
 fn positional_changes(config: &CrdtConfig, text: &Text, envelope: &Envelope, request: &Request) -> Vec<Change> {
-    let mut list = character_ids(text);
+    let mut ids_before = character_ids(text);
     if let Request::Edit(edits) = request
         && edits.iter().all(|edit| edit.place.is_some())
     {
-        return apply_edits(&mut list, envelope.dot, edits);
+        return apply_edits(&mut ids_before, envelope.dot, edits);
     }
     let AnyOperation::Text(change) = &envelope.operation else { unreachable!("a text replica prepares only text operations") };
     let mut edited_text = text.clone();
     edited_text.apply(config, envelope.dot, change);
-    vec![diff_lists(&list, &character_ids(&edited_text))]
+    vec![diff_lists(&ids_before, &character_ids(&edited_text))]
 }
 
 /// The hashed ids of the visible characters, in document order.
@@ -61,20 +62,20 @@ pub(crate) fn character_ids(text: &Text) -> Vec<u64> {
     text.characters().map(|(id, _)| id.wire_digest()).collect()
 }
 
-/// Applies edits to `list`, the character ids of a text, and returns the resulting changes. All edits must have explicit
+/// Applies `edits` to `ids`, the character ids of a text, and returns the positional changes. All edits must have explicit
 /// positions. `dot` is the id of the operation that inserts the new characters.
-pub(crate) fn apply_edits(list: &mut Vec<u64>, dot: Dot, edits: &[TextEdit]) -> Vec<Change> {
+pub(crate) fn apply_edits(ids: &mut Vec<u64>, dot: Dot, edits: &[TextEdit]) -> Vec<Change> {
     let mut inserted_count = 0;
     let mut changes = Vec::new();
-    for TextEdit { place, deleted, inserted } in edits {
-        let index = place.unwrap_or(0);
+    for TextEdit { place: position, deleted, inserted } in edits {
+        let index = position.unwrap_or(0);
         let (start, end) = (index as usize, (index + deleted) as usize);
         let inserted_length = inserted.chars().count() as u32;
         let inserted: Vec<u64> =
             (inserted_count..inserted_count + inserted_length).map(|offset| CharacterId { dot, offset }.wire_digest()).collect();
         inserted_count += inserted_length;
-        let (previous, next) = (start.checked_sub(1).map(|previous| list[previous]), list.get(start).copied());
-        let deleted = list.splice(start..end, inserted.iter().copied()).collect();
+        let (previous, next) = (start.checked_sub(1).map(|previous| ids[previous]), ids.get(start).copied());
+        let deleted = ids.splice(start..end, inserted.iter().copied()).collect();
         changes.push(Change { index, previous, next, deleted, inserted });
     }
     changes

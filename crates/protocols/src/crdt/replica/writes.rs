@@ -1,5 +1,5 @@
-//! The write path for local operations: prepare the operation, log it, sync the log, and only then apply the operation, reply to
-//! the client and propagate the operation to peers.
+//! The write path for local operations. A replica prepares the operation, logs it, and syncs the log. Only then does the replica
+//! apply the operation, reply to the client and propagate the operation to peers.
 
 use super::super::types::dot::SEQUENCE_NUMBER_MAX;
 use super::super::types::{Clock, Crdt, PrepareContext, PrepareResult, Request};
@@ -9,14 +9,14 @@ use super::options::{Dissemination, Replication};
 use quorate_engine::OpId;
 use std::rc::Rc;
 
-/// An operation that is in the log and not yet durable.
+/// An operation that has been logged but is not durable yet.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct PendingWrite {
     /// The client request that caused the operation. `None` if the replica issued the operation on its own.
     pub(super) request_id: Option<OpId>,
     pub(super) envelope: Rc<Envelope>,
     /// The operation is durable once this many log records are synced.
-    pub(super) required_records: u64,
+    pub(super) required_durable_count: u64,
 }
 
 impl Replica {
@@ -49,13 +49,13 @@ impl Replica {
         ctx.refuse(request_id);
     }
 
-    /// Prepares an operation and starts syncing it to disk. The operation takes effect only once it is durable.
+    /// Prepares an operation, logs it, and starts a sync. The operation takes effect later, in [`Replica::complete_write`].
     pub(super) fn start_write(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, request: &Request) -> PrepareResult<()> {
-        let number = self.version_vector.count(self.origin) + 1;
-        if number > SEQUENCE_NUMBER_MAX {
+        let sequence_number = self.version_vector.count(self.origin) + 1;
+        if sequence_number > SEQUENCE_NUMBER_MAX {
             return Err("the replica has run out of operation ids");
         }
-        let (dot, config) = (self.origin.dot(number), &ctx.options().config);
+        let (dot, config) = (self.origin.dot(sequence_number), &ctx.options().config);
         let wall_clock = if config.clock == Clock::Lamport { 0 } else { ctx.wall_clock() };
         let mut context = PrepareContext { dot, wall_clock, draw_below: &mut |bound| ctx.choose(bound) };
         let prepared = self.state.prepare(config, request, &mut context)?;
@@ -68,7 +68,7 @@ impl Replica {
     pub(super) fn log_and_sync_write(&mut self, ctx: &mut Ctx<'_>, request_id: Option<OpId>, envelope: Rc<Envelope>) {
         self.append(ctx, Record::OwnOperation(request_id, Rc::clone(&envelope)));
         ctx.sync();
-        self.pending_write = Some(Box::new(PendingWrite { request_id, envelope, required_records: self.record_count }));
+        self.pending_write = Some(Box::new(PendingWrite { request_id, envelope, required_durable_count: self.record_count }));
     }
 
     /// Applies a local operation that has become durable, replies to the client, and propagates the operation.
@@ -82,9 +82,9 @@ impl Replica {
             .then(|| self.state.delta(&options.config, envelope.dot, &envelope.operation));
         self.state.apply(&options.config, envelope.dot, &envelope.operation);
         self.version_vector.extend_to(envelope.dot);
-        self.publish_state(ctx);
+        self.handle_state_change(ctx);
         if let Some(data) = delta {
-            self.deltas.push(options, (ctx.node(), self.deltas.session), self.with_version(data));
+            self.deltas.push(options, (ctx.node(), self.deltas.session), self.with_version_vector(data));
         }
         if options.replication == Replication::Operation {
             self.operations.delivered.insert(envelope.dot, Rc::clone(&envelope));

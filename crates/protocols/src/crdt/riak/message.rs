@@ -1,12 +1,12 @@
 //! Client requests and responses, messages between nodes, and log records of the Riak-style counters. A *vnode* is a replica of a
-//! key, and the key's *preference list* names the nodes that host its vnodes. A node starts a new *generation*, and so gets a new
-//! actor id, whenever it loses its disk.
+//! key, and the key's *preference list* names the nodes that host those vnodes. A counter has one entry per *actor id*, which
+//! consists of a node id and a *generation*. A node starts a new generation whenever it loses its disk.
 
 use crate::crdt::types::PnCounter;
 use quorate_derive::{Message, Timer, Wire};
 use quorate_engine::OpId;
 
-/// A negative amount subtracts.
+/// A client request. `Add` with a negative `amount` decrements the counter.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
     Add { key: u32, amount: i64 },
@@ -26,20 +26,21 @@ pub enum Response {
 pub enum Message {
     /// Forwards an increment to a vnode of the key's preference list.
     Forward {
-        operation: OpId,
+        request_id: OpId,
         key: u32,
         amount: i64,
-        /// The receiver's generation, as last known to the sender. The receiver rejects the message if its generation has
-        /// changed, because it may have counted the increment before it lost its disk.
+        /// The receiver's generation, as last known to the sender. If the generation has changed, the receiver rejects the
+        /// message, because the increment may already have been counted before the disk loss.
         generation: u8,
     },
     /// Answers [`Message::Forward`]: a write quorum of vnodes has stored the increment.
-    Done(OpId),
-    /// Rejects a [`Message::Forward`] that names an outdated generation. Carries the rejecting node's current generation.
+    #[kind("done")]
+    ForwardReply(OpId),
+    /// Rejects a [`Message::Forward`] with a stale generation. Contains the rejecting node's current generation.
     #[kind("life")]
-    Outdated(u8),
+    StaleGeneration(u8),
     /// `(key, counter, request id)`: asks the receiver to merge the counter. If a request id is given, the receiver answers with
-    /// [`Message::Stored`] once the counter is on its disk.
+    /// [`Message::Stored`] once the counter is durable.
     Store(u32, PnCounter, Option<OpId>),
     /// Acknowledges [`Message::Store`].
     Stored(OpId),
@@ -48,9 +49,9 @@ pub enum Message {
     #[kind("got")]
     GetReply { read_number: u32, counter: PnCounter },
     /// Starts anti-entropy: `(key, digest of the sender's counter)` for each key that both nodes store.
-    #[kind(recovery)]
-    Summary(Vec<(u32, u64)>),
-    /// `(key, counter)`: asks the receiver to merge the counter, and to send back the result if the sender is missing updates.
+    #[kind("summary", recovery)]
+    Digests(Vec<(u32, u64)>),
+    /// `(key, counter)`: asks the receiver to merge the counter, and to send back the merged counter if the sender lacks updates.
     #[kind(recovery)]
     Exchange(u32, PnCounter),
 }
@@ -58,7 +59,7 @@ pub enum Message {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Record {
     /// The node applied a client's increment to its own entry of the counter.
-    Increment { operation: OpId, key: u32, amount: i64, generation: u8 },
+    Increment { request_id: OpId, key: u32, amount: i64, generation: u8 },
     /// The node merged a received counter into its own counter for this key.
     Merged(u32, PnCounter),
     /// The first record on a replacement disk: the generation that makes the node's new actor id unique.
@@ -72,7 +73,7 @@ pub struct Tick;
 impl Message {
     /// Falsifies this message for a Byzantine sender: adds `1..=1024` to the amount of a forwarded increment.
     fn forged(&self, random: u64) -> Option<Message> {
-        let Message::Forward { operation, key, amount, generation } = *self else { return None };
-        Some(Message::Forward { operation, key, amount: amount.wrapping_add(1 + (random % 1024) as i64), generation })
+        let Message::Forward { request_id, key, amount, generation } = *self else { return None };
+        Some(Message::Forward { request_id, key, amount: amount.wrapping_add(1 + (random % 1024) as i64), generation })
     }
 }

@@ -1,7 +1,7 @@
 //! PN-Counters replicated as in Riak (Basho's riak_core and riak_kv). Keys are hashed onto a ring of partitions, each served by a
-//! virtual node (*vnode*). A key's counter is stored by the `n-val` vnodes that follow the key's position on the ring, its
-//! *preference list* (Karger et al., "Consistent hashing and random trees", 1997; DeCandia et al., "Dynamo", 2007, §4.2 and
-//! §4.3).
+//! virtual node (*vnode*). A key's counter is stored by the `n-val` vnodes that follow the key's position on the ring. These
+//! vnodes form the key's *preference list* (Karger et al., "Consistent hashing and random trees", 1997; DeCandia et al.,
+//! "Dynamo", 2007, §4.2 and §4.3). The options `w` and `r` are the write quorum and the read quorum.
 //!
 //! **Increments.** If the contacted node is in the key's preference list, it handles the increment itself; otherwise it forwards
 //! the increment to a node in the list. That vnode durably updates its own entry of the counter, sends the counter to the other
@@ -11,17 +11,17 @@
 //!
 //! **Anti-entropy.** Every `interval`, a node compares digests with a random peer, and the two exchange the counters that differ.
 //!
-//! **Actor ids.** A merge takes the maximum of each actor's entry. A vnode that lost its disk therefore needs a new actor id: if
-//! it counted from zero under its old id, other vnodes would drop its new increments. Riak had this bug (riak_kv issue 679, pull
-//! requests 1094 and 1643), which the variant `actor-id-reuse` reproduces.
+//! **Actor ids.** A counter has one entry per writer (*actor*), and a merge takes the maximum of each entry. A vnode that lost
+//! its disk therefore needs a new actor id. If the vnode counted from zero under its old id, merges would discard its new
+//! increments. Riak had this bug (riak_kv issue 679, pull requests 1094 and 1643), which the variant `actor-id-reuse` reproduces.
 //!
 //! **Lost increments.** With `w = 1`, an acknowledged increment may exist on only one disk, and is lost if that disk fails before
 //! the increment is replicated. This is not a violation; the metric `riak.lost_with_disks` counts such increments.
 //!
 //! | Riak | here |
 //! |---|---|
-//! | `riak_kv:update_counter` | `put` of [`node::RiakNode`] |
-//! | `riak_kv:read_counter` | `get` of [`node::RiakNode`] |
+//! | `riak_kv:update_counter` | `start_put` of [`node::RiakNode`] |
+//! | `riak_kv:read_counter` | `start_get` of [`node::RiakNode`] |
 //! | preference list (`riak_core_apl`) | [`options::Options::preference_list`] |
 //! | read repair, active anti-entropy | `try_complete_get`, `timer` of [`node::RiakNode`] |
 //! | vnode id and epoch | [`crate::crdt::types::dot::Origin`] |
@@ -47,7 +47,7 @@ use quorate_harness::objects::Object;
 pub const PROTOCOL: Protocol = Protocol::erased::<RiakCounters>();
 
 const FINAL_VALUE_CHECK: &str = "bucket-value";
-const SURVIVORS_KEPT_CHECK: &str = "survivors-kept";
+const DURABILITY_CHECK: &str = "survivors-kept";
 const LOST_WITH_DISKS_METRIC: &str = "riak.lost_with_disks";
 const READ_REPAIRS_METRIC: &str = "riak.read_repairs";
 const STALE_READS_METRIC: &str = "riak.stale_reads";
@@ -69,7 +69,7 @@ impl Declaration for RiakCounters {
             FINAL_VALUE_CHECK,
             "at the end each vnode of a key has the sum of all acknowledged increments, except those lost with disks",
         ),
-        CheckInfo::new(SURVIVORS_KEPT_CHECK, "at the end each vnode of a key has every increment that survived on any disk"),
+        CheckInfo::new(DURABILITY_CHECK, "at the end each vnode of a key has every increment that survived on any disk"),
     ];
     const METRICS: &'static [MetricInfo] = &[
         MetricInfo::count(

@@ -1,5 +1,5 @@
-//! The facts that vnodes report, and a monitor that detects reused actor ids and tracks each disk's contents. A *vnode* is a
-//! replica of a key. A *tally* is one actor's entry in a counter: its total increments and total decrements.
+//! The events (*facts*) that vnodes report, and a monitor that detects reused actor ids and tracks each disk's contents. A
+//! *vnode* is a replica of a key. A counter has one entry, or *tally*, per *actor* (writer): the actor's running totals.
 
 use super::node::RiakNode;
 use super::options::Options;
@@ -13,12 +13,12 @@ pub enum Fact {
     /// A vnode durably applied a client's increment.
     #[fact("counted")]
     Incremented {
-        operation: OpId,
+        request_id: OpId,
         key: u32,
         amount: i64,
         /// The actor id under which the vnode records its increments.
         actor: Origin,
-        /// The actor's new entry in the counter.
+        /// The actor's tally after the increment.
         tally: Tally,
     },
     /// A vnode merged the counts of other vnodes.
@@ -29,7 +29,7 @@ pub enum Fact {
     LostDisk,
 }
 
-/// The property that an actor id's total never goes back, as it would if a vnode reused the id after losing its data.
+/// The property that an actor's total never decreases. It would decrease if a vnode reused its actor id after a disk loss.
 pub const UNIQUE_ACTORS: &str = "unique-actors";
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -43,14 +43,14 @@ pub struct CounterMonitor {
     pub(super) read_repair_count: u64,
 }
 
-/// An event that the final check uses to decide which increments may have been lost with a disk.
+/// An event from which the check after the run infers which increments may have been lost with a disk.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Event {
     Incremented(OpId, NodeId),
     LostDisk(NodeId),
 }
 
-/// The sum of a tally's increments and decrements. Unlike the tally's value, this total never decreases.
+/// The sum of a tally's increments and decrements. Unlike their difference, this sum never decreases.
 pub(super) fn gross_total(tally: &Tally) -> u64 {
     tally.added.saturating_add(tally.removed)
 }
@@ -60,8 +60,8 @@ impl Monitor<RiakNode> for CounterMonitor {
 
     fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
-            Fact::Incremented { operation, key, amount, actor, tally } => {
-                self.events.push(Event::Incremented(*operation, node));
+            Fact::Incremented { request_id, key, amount, actor, tally } => {
+                self.events.push(Event::Incremented(*request_id, node));
                 self.tallies_on_disk.insert((*key, *actor, node), *tally);
                 let previous_total = self.latest_tallies.insert((*key, *actor), *tally).map_or(0, |before| gross_total(&before));
                 let expected_total = previous_total.saturating_add(amount.unsigned_abs());
@@ -80,7 +80,7 @@ impl Monitor<RiakNode> for CounterMonitor {
             Fact::Repaired { .. } => self.read_repair_count += 1,
             Fact::LostDisk => {
                 self.events.push(Event::LostDisk(node));
-                self.tallies_on_disk.retain(|(_, _, holder), _| *holder != node);
+                self.tallies_on_disk.retain(|(_, _, disk_owner), _| *disk_owner != node);
             }
         }
         Ok(())

@@ -1,5 +1,5 @@
-//! The Riak node actor. It coordinates client requests and stores the counters of its *vnodes* (virtual nodes, each a replica of
-//! some keys). A key's *preference list* names the nodes that store the key.
+//! A Riak node, which coordinates client requests and stores the counters of its *vnodes* (virtual nodes, each a replica
+//! of some keys). A key's *preference list* names the nodes that store the key. A *put* is an increment, and a *get* is a read.
 
 use super::message::{Message, Record, Request, Response, Tick};
 use super::monitor::{CounterMonitor, Fact};
@@ -15,12 +15,12 @@ type Ctx<'a> = Context<'a, RiakNode>;
 /// A physical node. The counters of all its vnodes share one map.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct RiakNode {
-    /// The actor id: the counter entry that this node's vnodes increment. It changes when the node loses its disk.
+    /// Identifies this node's entry in every counter. The id includes a generation, which changes when the node loses its disk.
     actor_id: Origin,
-    /// The counters by key. They reflect only changes that are durable.
+    /// The counters by key. Only durable changes are applied to these counters.
     pub(super) counters: BTreeMap<u32, PnCounter>,
     /// The ids of the client requests in the log, for deduplicating retries.
-    logged_requests: BTreeSet<OpId>,
+    logged_request_ids: BTreeSet<OpId>,
     journal: Journal,
     /// Changes that take effect when their records are durable.
     awaiting_sync: SyncQueue<LoggedChange>,
@@ -31,7 +31,7 @@ pub struct RiakNode {
     last_read_number: u32,
     /// Increments forwarded to another node and not yet acknowledged, as `(key, amount)`.
     pending_forwards: BTreeMap<OpId, (u32, i64)>,
-    /// The latest generation (part of the actor id) that each peer has reported. A missing entry means generation 0.
+    /// The latest generation that each peer has reported. A missing entry means generation 0.
     peer_generations: BTreeMap<NodeId, u8>,
 }
 
@@ -39,8 +39,8 @@ pub struct RiakNode {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum LoggedChange {
     /// A client's increment. `is_new` is false for a retry, which is acknowledged but not applied again.
-    Increment { operation: OpId, key: u32, amount: i64, is_new: bool, requester: Requester },
-    /// A counter from another vnode. `reply_to` is the node and request to acknowledge, if any.
+    Increment { request_id: OpId, key: u32, amount: i64, is_new: bool, requester: Requester },
+    /// A counter from another vnode. `reply_to` holds the sender and the request id if the sender expects an acknowledgement.
     Merged { key: u32, counter: PnCounter, reply_to: Option<(NodeId, OpId)> },
 }
 
@@ -59,10 +59,10 @@ struct PendingPut {
     requester: Requester,
 }
 
-/// A read in progress. It outlives the response to the client, because read repair needs the states of all vnodes.
+/// A read in progress. The entry outlives the response to the client, because read repair needs the states of all vnodes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct PendingGet {
-    operation: OpId,
+    request_id: OpId,
     key: u32,
     /// The counters received so far, by vnode, including the coordinator's own counter if it is in the preference list.
     replies: BTreeMap<NodeId, PnCounter>,
@@ -75,27 +75,27 @@ impl RiakNode {
     }
 
     /// Handles a client's increment locally if this node is in the key's preference list, and forwards it otherwise.
-    fn put(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64) {
+    fn start_put(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32, amount: i64) {
         if ctx.options().preference_list(key).contains(&ctx.node()) {
-            return self.log_increment(ctx, operation, key, amount, Requester::Client);
+            return self.log_increment(ctx, request_id, key, amount, Requester::Client);
         }
-        self.pending_forwards.insert(operation, (key, amount));
-        self.forward(ctx, operation, key, amount);
+        self.pending_forwards.insert(request_id, (key, amount));
+        self.forward(ctx, request_id, key, amount);
     }
 
-    fn forward(&self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64) {
-        let target = ctx.options().forward_target(operation, key);
+    fn forward(&self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32, amount: i64) {
+        let target = ctx.options().forward_target(request_id, key);
         let generation = self.peer_generations.get(&target).copied().unwrap_or(0);
-        ctx.send(target, Message::Forward { operation, key, amount, generation });
+        ctx.send(target, Message::Forward { request_id, key, amount, generation });
     }
 
     /// Logs an increment unless it is a duplicate. The increment is applied and replicated once it is durable.
-    fn log_increment(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, amount: i64, requester: Requester) {
-        let is_new = self.logged_requests.insert(operation);
+    fn log_increment(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32, amount: i64, requester: Requester) {
+        let is_new = self.logged_request_ids.insert(request_id);
         if is_new {
-            self.journal.append(ctx, Record::Increment { operation, key, amount, generation: self.actor_id.generation });
+            self.journal.append(ctx, Record::Increment { request_id, key, amount, generation: self.actor_id.generation });
         }
-        self.apply_once_durable(ctx, LoggedChange::Increment { operation, key, amount, is_new, requester });
+        self.apply_once_durable(ctx, LoggedChange::Increment { request_id, key, amount, is_new, requester });
     }
 
     /// Logs a received counter. Once the record is durable, merges the counter and acknowledges the request in `reply_to`.
@@ -110,25 +110,25 @@ impl RiakNode {
     fn apply_once_durable(&mut self, ctx: &mut Ctx<'_>, change: LoggedChange) {
         self.awaiting_sync.push(&self.journal, change);
         self.journal.force(ctx);
-        self.apply_durable(ctx);
+        self.apply_durable_changes(ctx);
     }
 
     /// Applies and acknowledges the changes whose log records have become durable.
-    fn apply_durable(&mut self, ctx: &mut Ctx<'_>) {
+    fn apply_durable_changes(&mut self, ctx: &mut Ctx<'_>) {
         while let Some(change) = self.awaiting_sync.pop_durable(&self.journal) {
             match change {
-                LoggedChange::Increment { operation, key, amount, is_new, requester } => {
+                LoggedChange::Increment { request_id, key, amount, is_new, requester } => {
                     if is_new {
                         self.add_to_own_entry(key, amount);
                         let tally = self.counter(key).tally(self.actor_id);
-                        ctx.fact(Fact::Incremented { operation, key, amount, actor: self.actor_id, tally });
+                        ctx.fact(Fact::Incremented { request_id, key, amount, actor: self.actor_id, tally });
                     }
-                    self.replicate(ctx, operation, key, requester);
+                    self.replicate(ctx, request_id, key, requester);
                 }
                 LoggedChange::Merged { key, counter, reply_to } => {
                     self.apply_merge(ctx, key, &counter);
-                    if let Some((from, operation)) = reply_to {
-                        ctx.send(from, Message::Stored(operation));
+                    if let Some((from, request_id)) = reply_to {
+                        ctx.send(from, Message::Stored(request_id));
                     }
                 }
             }
@@ -136,7 +136,7 @@ impl RiakNode {
     }
 
     fn add_to_own_entry(&mut self, key: u32, amount: i64) {
-        // A counter uses only the dot's origin, so the sequence number is a dummy.
+        // `apply` takes an operation id (dot), but a counter uses only the id's actor, so the sequence number 0 is a dummy.
         self.counters.entry(key).or_default().apply(&CrdtConfig::default(), self.actor_id.dot(0), &amount);
     }
 
@@ -153,34 +153,34 @@ impl RiakNode {
     }
 
     /// Sends the counter to the other vnodes of the preference list, and starts waiting for the write quorum.
-    fn replicate(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32, requester: Requester) {
+    fn replicate(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32, requester: Requester) {
         let (this_node, options) = (ctx.node(), ctx.options());
         let needs_acknowledgements = options.write_quorum > 1;
-        let message = Message::Store(key, self.counter(key), needs_acknowledgements.then_some(operation));
+        let message = Message::Store(key, self.counter(key), needs_acknowledgements.then_some(request_id));
         ctx.multicast(options.preference_list(key).into_iter().filter(|node| *node != this_node), message);
-        self.pending_puts.insert(operation, PendingPut { key, stored_on: BTreeSet::from([this_node]), requester });
-        self.try_complete_put(ctx, operation);
+        self.pending_puts.insert(request_id, PendingPut { key, stored_on: BTreeSet::from([this_node]), requester });
+        self.try_complete_put(ctx, request_id);
     }
 
     /// Acknowledges an increment if a write quorum of vnodes has stored it.
-    fn try_complete_put(&mut self, ctx: &mut Ctx<'_>, operation: OpId) {
-        let Entry::Occupied(put) = self.pending_puts.entry(operation) else { return };
+    fn try_complete_put(&mut self, ctx: &mut Ctx<'_>, request_id: OpId) {
+        let Entry::Occupied(put) = self.pending_puts.entry(request_id) else { return };
         if put.get().stored_on.len() >= ctx.options().write_quorum as usize {
             match put.remove().requester {
-                Requester::Client => ctx.reply(operation, Response::Done),
-                Requester::Node(node) => ctx.send(node, Message::Done(operation)),
+                Requester::Client => ctx.reply(request_id, Response::Done),
+                Requester::Node(node) => ctx.send(node, Message::ForwardReply(request_id)),
             }
         }
     }
 
-    /// Asks all vnodes of the preference list for their state of a counter.
-    fn get(&mut self, ctx: &mut Ctx<'_>, operation: OpId, key: u32) {
+    /// Starts a read by requesting the counter from all vnodes of the preference list.
+    fn start_get(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32) {
         self.last_read_number = self.last_read_number.wrapping_add(1);
         let (this_node, read_number) = (ctx.node(), self.last_read_number);
         let preference_list = ctx.options().preference_list(key);
         let replies = preference_list.contains(&this_node).then(|| (this_node, self.counter(key))).into_iter().collect();
         ctx.multicast(preference_list.into_iter().filter(|node| *node != this_node), Message::Get { read_number, key });
-        self.pending_gets.insert(read_number, PendingGet { operation, key, replies, has_responded: false });
+        self.pending_gets.insert(read_number, PendingGet { request_id, key, replies, has_responded: false });
         self.try_complete_get(ctx, read_number);
     }
 
@@ -191,7 +191,7 @@ impl RiakNode {
         let joined = get.replies.values().fold(PnCounter::default(), |all, counter| join_counters(&all, counter));
         if !get.has_responded && get.replies.len() >= options.read_quorum as usize {
             get.has_responded = true;
-            ctx.reply(get.operation, Response::Value(joined.sum()));
+            ctx.reply(get.request_id, Response::Value(joined.sum()));
         }
         if get.replies.len() < options.preference_list(get.key).len() {
             return;
@@ -213,8 +213,8 @@ impl RiakNode {
         shared.map(|(key, counter)| (*key, counter.wire_digest())).collect()
     }
 
-    /// Anti-entropy: compares a peer's digests with ours, and sends the peer each counter that differs.
-    fn handle_summary(&mut self, ctx: &mut Ctx<'_>, from: NodeId, theirs: Vec<(u32, u64)>) {
+    /// Anti-entropy: compares a peer's digests with the local digests, and sends the peer each counter that differs.
+    fn handle_digests(&mut self, ctx: &mut Ctx<'_>, from: NodeId, theirs: Vec<(u32, u64)>) {
         let (ours, theirs) = (BTreeSet::from_iter(self.shared_digests(ctx, from)), BTreeSet::from_iter(theirs));
         let differing: BTreeSet<u32> = ours.symmetric_difference(&theirs).map(|(key, _)| *key).collect();
         for key in differing {
@@ -222,7 +222,7 @@ impl RiakNode {
         }
     }
 
-    /// Retransmits unanswered requests. Reads that have already responded to their client are dropped, without read repair.
+    /// Retransmits unanswered requests. A read whose client already has a response is dropped instead, and skips read repair.
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
         let (this_node, options) = (ctx.node(), ctx.options());
         self.pending_gets.retain(|_, get| !get.has_responded);
@@ -230,12 +230,12 @@ impl RiakNode {
             let unanswered = options.preference_list(get.key).into_iter().filter(|node| !get.replies.contains_key(node));
             ctx.multicast(unanswered.filter(|node| *node != this_node), Message::Get { read_number: *read_number, key: get.key });
         }
-        for (operation, put) in &self.pending_puts {
+        for (request_id, put) in &self.pending_puts {
             let missing = options.preference_list(put.key).into_iter().filter(|node| !put.stored_on.contains(node));
-            ctx.multicast(missing, Message::Store(put.key, self.counter(put.key), Some(*operation)));
+            ctx.multicast(missing, Message::Store(put.key, self.counter(put.key), Some(*request_id)));
         }
-        for (operation, (key, amount)) in &self.pending_forwards {
-            self.forward(ctx, *operation, *key, *amount);
+        for (request_id, (key, amount)) in &self.pending_forwards {
+            self.forward(ctx, *request_id, *key, *amount);
         }
     }
 }
@@ -255,7 +255,8 @@ impl Actor for RiakNode {
     type Monitor = CounterMonitor;
 
     fn summary(&self) -> StateSummary {
-        let values = [("increments", self.logged_requests.len() as u64), ("unfinished", self.pending_puts.len() as u64), ("", 0)];
+        let values =
+            [("increments", self.logged_request_ids.len() as u64), ("unfinished", self.pending_puts.len() as u64), ("", 0)];
         StateSummary { role: "", is_highlighted: false, values }
     }
 
@@ -263,7 +264,7 @@ impl Actor for RiakNode {
         RiakNode {
             actor_id: Origin::initial(node),
             counters: BTreeMap::new(),
-            logged_requests: BTreeSet::new(),
+            logged_request_ids: BTreeSet::new(),
             journal: Journal::recovered(0),
             awaiting_sync: SyncQueue::default(),
             pending_puts: BTreeMap::new(),
@@ -280,10 +281,10 @@ impl Actor for RiakNode {
         self.journal = Journal::recovered(records.len());
         for record in records {
             match record {
-                Record::Increment { operation, key, amount, generation } => {
+                Record::Increment { request_id, key, amount, generation } => {
                     // The `Generation` record may have been lost, so every increment also records its generation.
                     self.actor_id.generation = *generation;
-                    self.logged_requests.insert(*operation);
+                    self.logged_request_ids.insert(*request_id);
                     self.add_to_own_entry(*key, *amount);
                 }
                 Record::Merged(key, counter) => self.counters.entry(*key).or_default().merge(&CrdtConfig::default(), counter),
@@ -305,28 +306,28 @@ impl Actor for RiakNode {
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
         match message {
-            Message::Forward { operation, key, amount, generation } if generation == self.actor_id.generation => {
-                self.log_increment(ctx, operation, key, amount, Requester::Node(from));
+            Message::Forward { request_id, key, amount, generation } if generation == self.actor_id.generation => {
+                self.log_increment(ctx, request_id, key, amount, Requester::Node(from));
             }
-            Message::Forward { .. } => ctx.send(from, Message::Outdated(self.actor_id.generation)),
-            Message::Done(operation) => {
-                if self.pending_forwards.remove(&operation).is_some() {
-                    ctx.reply(operation, Response::Done);
+            Message::Forward { .. } => ctx.send(from, Message::StaleGeneration(self.actor_id.generation)),
+            Message::ForwardReply(request_id) => {
+                if self.pending_forwards.remove(&request_id).is_some() {
+                    ctx.reply(request_id, Response::Done);
                 }
             }
-            Message::Outdated(generation) => {
-                // The peer may have counted the forwarded increments before it lost its disk. Their outcome is unknown, so they
-                // are neither retried nor acknowledged.
+            Message::StaleGeneration(generation) => {
+                // The peer may have counted the forwarded increments before losing its disk, so a retry could count them twice.
+                // Drop them without replying to the clients.
                 self.peer_generations.insert(from, generation);
                 let options = ctx.options();
-                self.pending_forwards.retain(|operation, (key, _)| options.forward_target(*operation, *key) != from);
+                self.pending_forwards.retain(|request_id, (key, _)| options.forward_target(*request_id, *key) != from);
             }
-            Message::Store(key, counter, operation) => self.log_merge(ctx, key, counter, Some(from).zip(operation)),
-            Message::Stored(operation) => {
-                if let Some(put) = self.pending_puts.get_mut(&operation) {
+            Message::Store(key, counter, request_id) => self.log_merge(ctx, key, counter, Some(from).zip(request_id)),
+            Message::Stored(request_id) => {
+                if let Some(put) = self.pending_puts.get_mut(&request_id) {
                     put.stored_on.insert(from);
                 }
-                self.try_complete_put(ctx, operation);
+                self.try_complete_put(ctx, request_id);
             }
             Message::Get { read_number, key } => ctx.send(from, Message::GetReply { read_number, counter: self.counter(key) }),
             Message::GetReply { read_number, counter } => {
@@ -335,7 +336,7 @@ impl Actor for RiakNode {
                 }
                 self.try_complete_get(ctx, read_number);
             }
-            Message::Summary(theirs) => self.handle_summary(ctx, from, theirs),
+            Message::Digests(theirs) => self.handle_digests(ctx, from, theirs),
             Message::Exchange(key, theirs) => {
                 let joined = join_counters(&self.counter(key), &theirs);
                 if joined != theirs {
@@ -351,22 +352,22 @@ impl Actor for RiakNode {
         let others = ctx.others();
         if !others.is_empty() {
             let peer = others.get(ctx.choose(u64::from(others.len())) as u32);
-            ctx.send(peer, Message::Summary(self.shared_digests(ctx, peer)));
+            ctx.send(peer, Message::Digests(self.shared_digests(ctx, peer)));
         }
         self.retransmit(ctx);
         ctx.set_timer(Tick, ctx.options().anti_entropy_interval);
     }
 
-    fn request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, request: Request) {
+    fn request(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, request: Request) {
         match request {
-            Request::Add { key, amount } => self.put(ctx, operation, key, amount),
-            Request::Read(key) => self.get(ctx, operation, key),
+            Request::Add { key, amount } => self.start_put(ctx, request_id, key, amount),
+            Request::Read(key) => self.start_get(ctx, request_id, key),
         }
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
         self.journal.synced(durable_count);
-        self.apply_durable(ctx);
+        self.apply_durable_changes(ctx);
         self.journal.force(ctx);
     }
 }

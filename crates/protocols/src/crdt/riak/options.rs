@@ -59,7 +59,7 @@ impl Options {
         let first_partition = (mix(0, u64::from(key)) % u64::from(self.ring_size)) as u32;
         let mut preference_list = Vec::with_capacity(self.replication_factor as usize);
         for step in 0..self.ring_size {
-            // An owner can repeat, for example where the ring wraps around, so skip duplicates.
+            // A node owns several partitions, so skip an owner that is already in the list.
             let owner = NodeId((first_partition + step) % self.ring_size % self.node_count);
             if preference_list.len() < self.replication_factor as usize && !preference_list.contains(&owner) {
                 preference_list.push(owner);
@@ -68,10 +68,10 @@ impl Options {
         preference_list
     }
 
-    /// The node to which an increment is forwarded. It depends only on the operation, so that retries reach the same vnode.
-    pub(super) fn forward_target(&self, operation: OpId, key: u32) -> NodeId {
+    /// The node to which an increment is forwarded. The choice is deterministic, so that retries reach the same vnode.
+    pub(super) fn forward_target(&self, request_id: OpId, key: u32) -> NodeId {
         let preference_list = self.preference_list(key);
-        preference_list[operation.index() % preference_list.len()]
+        preference_list[request_id.index() % preference_list.len()]
     }
 }
 

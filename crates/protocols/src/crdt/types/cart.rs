@@ -7,12 +7,12 @@ use quorate_engine::NodeId;
 
 pub type Cart = LatticeMap<CartSemantics>;
 
-/// Marker type for [`Cart`]. A map entry holds the units of one item that one replica has added and removed.
+/// Marker type for [`Cart`]. Each map entry is a [`Tally`]: the units of one item that one replica has added and removed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct CartSemantics;
 
 impl MapSemantics for CartSemantics {
-    /// `(item, replica)`. The replica's id is stored as a dot (an operation id) with sequence number 0.
+    /// `(item, replica)`. The replica is stored as a dot (operation id) with sequence number 0, to fit the map's key type.
     type Key = (u32, Dot);
     type Payload = Tally;
     /// `(item, units to add)`. The number of units is negative for a removal.
@@ -30,7 +30,7 @@ impl MapSemantics for CartSemantics {
         if config.mistake == Some(Mistake::DropEarlyRemoval) && amount < 0 && cart.entries.entries_of(item).next().is_none() {
             return Vec::new();
         }
-        // With the mistake, all replicas use the same id.
+        // The deliberate bug `SharedCartId` makes all replicas use the id of node 0.
         let origin = if config.mistake == Some(Mistake::SharedCartId) { Origin::initial(NodeId(0)) } else { dot.origin };
         let key = (item, origin.dot(0));
         let current = cart.entries.get(key).copied().unwrap_or_default();
@@ -73,11 +73,11 @@ mod tests {
         assert_mistake_breaks::<Cart>(Mistake::SharedCartId, &ADD_REMOVE, &broken_laws[1..]);
     }
 
-    /// One replica adds 2 and then removes 1, another adds 3.
+    /// One replica adds 2 books and then removes 1. Another replica adds 3.
     #[test]
-    fn every_order_of_requests_gives_the_same_count() {
+    fn every_order_of_requests_gives_the_same_quantity() {
         let requests = [(0, add(BOOK, 2)), (1, add(BOOK, 3)), (0, remove(BOOK, 1))];
-        for (mistake, expected_counts, should_converge) in [
+        for (mistake, expected_quantities, should_converge) in [
             (None, [4; 6], true),
             (Some(Mistake::SharedCartId), [2; 6], true),
             // With the requests numbered from 1, the orders are 123, 132, 213, 231, 312 and 321. In the last three orders,
@@ -87,13 +87,13 @@ mod tests {
             let results = execute_in_all_orders(&Cart::default(), &config_with(mistake), &requests);
             // Merge is commutative, so both replicas end with the same value and checking the first is enough.
             let values: Vec<Value> = results.iter().map(|result| result.values[0].clone()).collect();
-            assert_eq!(values, expected_counts.map(cart_with_books), "{mistake:?}");
+            assert_eq!(values, expected_quantities.map(cart_with_books), "{mistake:?}");
             assert_eq!(results_converge(&results), should_converge, "{mistake:?}");
         }
     }
 
     #[test]
-    fn clamping_hides_a_negative_count() {
+    fn clamping_hides_a_negative_quantity() {
         for (mistake, shown_quantity) in [(None, -1), (Some(Mistake::ClampNegative), 0)] {
             let steps =
                 [OnReplica(0, add(BOOK, 1)), Exchange, OnReplica(0, remove(BOOK, 1)), OnReplica(1, remove(BOOK, 1)), Exchange];

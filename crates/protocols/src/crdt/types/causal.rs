@@ -29,7 +29,7 @@ pub trait CausalSemantics: Copy + Eq + Hash + Debug + 'static {
     }
 }
 
-/// An operation on one key: removes the dots that the source replica had observed, and optionally adds a new dot.
+/// An operation on one key: removes the dots that the issuing replica had observed, and optionally adds a new dot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct Change<P> {
     pub key: u32,
@@ -47,7 +47,7 @@ pub struct CausalStore<S: CausalSemantics> {
     /// Reverse index of `payloads`: the key of each live dot.
     #[wire(skip)]
     key_of_dot: BTreeMap<Dot, u32>,
-    /// All dots ever seen, live or removed. Invariant: with an operation's dot, it contains every dot that the operation removed.
+    /// All dots ever seen, live or removed. Invariant: if an operation's dot is here, so are the dots that the operation removed.
     context: CausalContext,
 }
 
@@ -63,7 +63,7 @@ impl<S: CausalSemantics> CausalStore<S> {
         self.payloads.entries_of(key)
     }
 
-    /// All dots with their keys, ascending by key.
+    /// `(key, dot)` for all live dots, in ascending order of keys.
     pub fn dots(&self) -> impl Iterator<Item = (u32, Dot)> {
         self.payloads.iter().map(|((key, dot), _)| (key, dot))
     }
@@ -80,7 +80,7 @@ impl<S: CausalSemantics> CausalStore<S> {
 
     /// Yields `(dot, key)` for each dot that is live in this store, but that `other` has seen and removed.
     fn dots_removed_by(&self, other: &CausalStore<S>) -> impl Iterator<Item = (Dot, u32)> {
-        // Walk the two sorted stores in step, over each range that the version vector of `other` covers.
+        // For each range of dots that the version vector of `other` covers, walk both sorted stores in step.
         let removed_in_vector = other.context.vector.iter().flat_map(|(origin, count)| {
             let covered_range = origin.dot(0)..=origin.dot(count);
             let mut their_dots = other.key_of_dot.range(covered_range.clone()).map(|(dot, _)| dot).peekable();
@@ -117,7 +117,7 @@ impl<S: CausalSemantics> CausalStore<S> {
     }
 }
 
-/// The id of the Merkle tree piece that holds the causal context (see [`Crdt::for_each_piece`]).
+/// The id of the piece that holds the causal context. A *piece* is a part of the state that Merkle trees compare as a unit.
 const CONTEXT_PIECE_ID: u64 = u64::MAX;
 
 impl<S: CausalSemantics> Crdt for CausalStore<S> {
@@ -155,7 +155,7 @@ impl<S: CausalSemantics> Crdt for CausalStore<S> {
             }
             delta.context.insert(dot);
         }
-        // To propagate a removal, the delta carries the dot in its context but not in its store.
+        // To propagate a removal, the delta has the removed dot in its context but not in its store.
         known.dots_removed_by(self).for_each(|(dot, _)| delta.context.insert(dot));
         Some(delta)
     }

@@ -35,11 +35,11 @@ pub enum Clock {
     /// The local wall clock.
     Wall,
     /// A Lamport clock: one more than the highest timestamp that the replica has seen.
-    // Lamport 1978.
+    // See Lamport 1978.
     #[default]
     Lamport,
     /// A hybrid logical clock: the wall clock, but always above the highest timestamp that the replica has seen.
-    // The hybrid logical clock of Kulkarni et al. 2014, except that the logical counter is added to the nanoseconds.
+    // See Kulkarni et al. 2014. This version has no separate logical counter: it increments the nanoseconds instead.
     Hybrid,
 }
 
@@ -64,16 +64,16 @@ pub enum SetForm {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Choice)]
 pub enum TextOrder {
     /// Replicated growable array. Passages that two users type backwards at the same position can be interleaved.
-    // Roh et al. 2011.
+    // See Roh et al. 2011.
     #[default]
     Rga,
     /// Fugue, a tree with left and right children. Passages that two users type at the same position are not interleaved.
-    // Weidner and Kleppmann 2023.
+    // See Weidner and Kleppmann 2023.
     Fugue,
 }
 
 impl CrdtConfig {
-    /// The initial value of a bounded counter, which equals the initial rights of all replicas together.
+    /// The initial value of a bounded counter: the sum of `initial_rights` over all replicas.
     pub fn initial_sum(&self) -> i128 {
         i128::from(self.initial_rights) * i128::from(self.replica_count)
     }

@@ -1,11 +1,10 @@
 //! The observed-remove map (Almeida, Shoker and Baquero 2018, §7.4). Updating an entry creates the entry, and removing an entry
 //! undoes only the updates that the removing replica had observed. The nested values must support this partial undo. Otherwise an
 //! entry that is concurrently updated and removed reappears with its old value (Baquero, Almeida and Lerche 2016). The nested
-//! values are therefore causal CRDTs that share the map's causal context.
+//! values therefore tag each update with a *dot* (operation id), and share the map's causal context (the set of all dots seen).
 //!
-//! Here the nested values are resettable counters. Every addition since the last removal is stored under its own dot (operation
-//! id), because summing a replica's additions under one dot would make removed amounts reappear. To nest another type, implement
-//! [`CausalSemantics`] for it.
+//! Here the nested values are resettable counters. Every addition is stored under its own dot. If a replica summed its additions
+//! under one dot, a concurrent addition would bring removed amounts back. To nest another type, implement [`CausalSemantics`].
 
 use super::causal::{CausalSemantics, CausalStore, Change};
 use super::numbers::saturate_to_i64;

@@ -1,4 +1,4 @@
-//! A sorted map that maintains its digest incrementally, so that a large state need not be rehashed after every change.
+//! A sorted map that updates its digest (hash) incrementally, so that a large state need not be rehashed after every change.
 
 use super::dot::Dot;
 use quorate_derive::Wire;
@@ -10,7 +10,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::RangeBounds;
 
-/// A map from `K` to `V`. Its digest is the sum of the entries' digests, so the digest does not depend on the order of updates.
+/// A map from `K` to `V`. The map's digest is the sum of the entries' digests, and so does not depend on the order of updates.
 #[derive(Clone, Wire)]
 pub struct DigestedMap<K, V> {
     entries: BTreeMap<K, V>,
@@ -109,14 +109,14 @@ impl<K: Ord + Copy + Wire, V: Wire> DigestedMap<K, V> {
     }
 }
 
-/// Accessors for maps that store several entries per client key, each under the dot (operation id) that created the entry.
+/// Accessors for maps whose keys are `(client-visible key, dot)`. The dot is the id of the operation that created the entry.
 impl<V: Wire> DigestedMap<(u32, Dot), V> {
-    /// The entries under a key, in ascending order of their dots.
+    /// The entries under a client-visible key, in ascending order of their dots.
     pub fn entries_of(&self, key: u32) -> impl DoubleEndedIterator<Item = (Dot, &V)> {
         self.range((key, Dot::MIN)..=(key, Dot::MAX)).map(|((_, dot), value)| (dot, value))
     }
 
-    /// The distinct client keys, in ascending order.
+    /// The distinct client-visible keys, in ascending order.
     pub fn keys(&self) -> Vec<u32> {
         let mut keys: Vec<u32> = self.iter().map(|((key, _), _)| key).collect();
         keys.dedup();

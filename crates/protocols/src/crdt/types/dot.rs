@@ -1,4 +1,4 @@
-//! Operation ids (dots) and sets of them (version vectors and causal contexts) after Almeida, Shoker and Baquero 2018, §7.1.
+//! Operation ids (*dots*) and sets of dots (version vectors and causal contexts), as in Almeida, Shoker and Baquero 2018, §7.1.
 
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
@@ -6,8 +6,8 @@ use quorate_engine::{NodeId, Sink, Update, Wire};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// The actor id under which a replica numbers its operations: a node and its generation. A node that loses its disk starts a new
-/// generation, because it no longer knows which sequence numbers it has used.
+/// The actor id under which a replica numbers its operations: a node id and a generation. A node that loses its disk starts a new
+/// generation, because the node no longer knows which sequence numbers it has used.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
     pub node: NodeId,
@@ -19,7 +19,7 @@ pub struct Origin {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Dot {
     pub origin: Origin,
-    /// Starts at 1 for each origin and is at most [`SEQUENCE_NUMBER_MAX`].
+    /// The sequence number. Starts at 1 for each origin, and is at most [`SEQUENCE_NUMBER_MAX`].
     pub number: u32,
 }
 
@@ -38,7 +38,7 @@ impl Origin {
 }
 
 impl Dot {
-    // The bounds of all dots, for range queries.
+    // The lowest and the highest possible dot, for range queries.
     pub const MIN: Dot = Dot { origin: Origin::initial(NodeId(0)), number: 0 };
     pub const MAX: Dot = Dot { origin: Origin { node: NodeId(u32::MAX), generation: u8::MAX }, number: u32::MAX };
 
@@ -108,7 +108,7 @@ impl VersionVector {
 pub struct CausalContext {
     /// The contiguous part: for each origin, the operations up to its first gap.
     pub(super) vector: VersionVector,
-    /// The dots that follow a gap. Invariant: no dot here directly follows its origin's count in `vector`.
+    /// The dots that follow a gap. Invariant: no dot in the cloud directly follows its origin's count in `vector`.
     pub(super) cloud: BTreeSet<Dot>,
 }
 
@@ -136,11 +136,11 @@ impl CausalContext {
 
     /// Whether this set is a superset of `other`.
     pub fn covers(&self, other: &CausalContext) -> bool {
-        // No dot of the cloud directly follows our vector, so the cloud cannot make up for a lower count.
+        // Compare the vectors directly: a gap follows each count in our vector, so our cloud cannot make up for a lower count.
         self.vector.covers(&other.vector) && other.cloud.iter().all(|dot| self.contains(*dot))
     }
 
-    /// The set difference `self - other`. Skips the prefix that both version vectors cover, so the cost depends only on the rest.
+    /// The set difference `self - other`. Dots that both version vectors contain are skipped without being enumerated.
     pub fn difference(&self, other: &CausalContext) -> impl Iterator<Item = Dot> {
         let after_prefix = |(origin, count)| (other.vector.count(origin) + 1..=count).map(move |number| Dot { origin, number });
         let from_vector = self.vector.iter().flat_map(after_prefix).filter(|dot| !other.cloud.contains(dot));
@@ -196,7 +196,7 @@ impl fmt::Debug for CausalContext {
     }
 }
 
-/// An origin is encoded like a dot with the number 0, in eight bytes.
+/// An origin is encoded like a dot with the sequence number 0, in eight bytes.
 impl Wire for Origin {
     fn encode(&self, sink: &mut impl Sink) {
         self.dot(0).encode(sink);

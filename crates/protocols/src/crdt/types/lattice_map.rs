@@ -1,5 +1,6 @@
 //! A map lattice: two maps merge entry by entry, and a missing entry is the bottom element. Grow-only and two-phase sets, sets
 //! with tombstones, last-writer-wins registers, carts and event logs are built on this map by implementing [`MapSemantics`].
+//! A *dot* is an operation's id. A *piece* is a group of entries that Merkle trees compare and transfer as a unit.
 
 use super::digested_map::DigestedMap;
 use super::{Crdt, CrdtConfig, Dot, PrepareContext, PrepareResult, Request, Value};
@@ -9,7 +10,7 @@ use quorate_engine::random::mix;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
-/// Defines a data type on top of [`LatticeMap`]. Items without a comment are as in [`Crdt`].
+/// Defines a data type on top of [`LatticeMap`]. See [`Crdt`] for `Operation`, `prepare`, `value` and `read`.
 pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
     /// The key of a map entry. Entries that belong to the same client-visible key must be adjacent in the sort order.
     type Key: MapKey;
@@ -25,7 +26,7 @@ pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
     /// Joins two versions of the same entry. Must be commutative, associative and idempotent.
     fn join(config: &CrdtConfig, ours: &Self::Payload, theirs: &Self::Payload) -> Self::Payload;
 
-    /// A hook that runs after each operation is applied. Only types with a planted mistake override it.
+    /// A hook that runs after each operation is applied. Overridden only to implement deliberate bugs.
     fn after_apply(_map: &mut LatticeMap<Self>, _config: &CrdtConfig, _dot: Dot, _operation: &Self::Operation) {}
 
     fn value(map: &LatticeMap<Self>, config: &CrdtConfig) -> Value;
@@ -36,7 +37,7 @@ pub trait MapSemantics: Copy + Eq + Hash + Debug + 'static {
 }
 
 pub trait MapKey: Copy + Ord + Hash + Debug + Wire + 'static {
-    /// Groups entries for the Merkle tree: entries with the same number form one piece (see [`Crdt::for_each_piece`]).
+    /// Selects the entry's piece: entries with the same number form one piece (see [`Crdt::for_each_piece`]).
     fn piece_number(self) -> u64;
 }
 
@@ -90,7 +91,7 @@ impl<S: MapSemantics> LatticeMap<S> {
         self.entries.join(key, theirs, |ours, theirs| S::join(config, ours, theirs));
     }
 
-    fn restricted_to(&self, is_wanted: impl Fn(S::Key, &S::Payload) -> bool) -> LatticeMap<S> {
+    fn filtered(&self, is_wanted: impl Fn(S::Key, &S::Payload) -> bool) -> LatticeMap<S> {
         let wanted = self.entries.iter().filter(|(key, payload)| is_wanted(*key, payload));
         LatticeMap { entries: wanted.map(|(key, payload)| (key, payload.clone())).collect() }
     }
@@ -119,9 +120,9 @@ impl<S: MapSemantics> Crdt for LatticeMap<S> {
     }
 
     fn minimal_delta(&self, config: &CrdtConfig, known: &LatticeMap<S>) -> Option<LatticeMap<S>> {
-        // Keep only the entries that `known` lacks, or that would change its version of the entry.
+        // Keep only the entries that `known` lacks, or that would change the corresponding entry in `known`.
         let delta =
-            self.restricted_to(|key, ours| known.entries.get(key).is_none_or(|theirs| S::join(config, theirs, ours) != *theirs));
+            self.filtered(|key, ours| known.entries.get(key).is_none_or(|theirs| S::join(config, theirs, ours) != *theirs));
         (!delta.is_empty()).then_some(delta)
     }
 
@@ -146,7 +147,7 @@ impl<S: MapSemantics> Crdt for LatticeMap<S> {
     }
 
     fn extract_pieces(&self, is_wanted: &dyn Fn(u64) -> bool) -> LatticeMap<S> {
-        self.restricted_to(|key, _| is_wanted(piece_id(key.piece_number())))
+        self.filtered(|key, _| is_wanted(piece_id(key.piece_number())))
     }
 }
 

@@ -1,8 +1,8 @@
-//! The CRDTs as plain values, independent of messages, disks and clocks. Each has a state, operations and a merge function.
+//! The CRDTs as plain values, independent of messages, disks and clocks. Each type has a state, operations and a merge function.
 //!
 //! [`Crdt`] supports the three equivalent replication styles of the literature:
 //!
-//! - **operation-based** (Shapiro et al. 2011, §2.2): the source replica *prepares* an operation from a client request. Every
+//! - **operation-based** (Shapiro et al. 2011, §2.2): the *source* replica *prepares* an operation from a client request. Every
 //!   replica *applies* the operation exactly once, in causal order. Concurrent operations commute.
 //! - **state-based** (Shapiro et al. 2011, §2.1): states form a semilattice, and *merge* is its join.
 //! - **delta-based** (Almeida, Shoker and Baquero 2018, §4): a *delta* is a small state of the same lattice. Merging an
@@ -18,7 +18,7 @@
 //! | [`Tree`] | a tree with concurrent moves |
 //!
 //! Most types are built on one of two stores. In a [`lattice_map::LatticeMap`], entries merge independently of each other. In a
-//! [`causal::CausalStore`], a removed entry leaves only its operation id (its *dot*) in the causal context.
+//! [`causal::CausalStore`], a removed entry leaves only its operation id (its *dot*) in the set of all dots seen.
 //!
 //! [`laws`] tests the algebraic laws on every type.
 
@@ -71,7 +71,7 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
         self.merge(config, &self.delta(config, dot, operation));
     }
 
-    /// The operation's delta: a small state whose merge into this state has the same effect as applying the operation.
+    /// The operation's delta: a small state. Merging the delta into this state has the same effect as applying the operation.
     fn delta(&self, config: &CrdtConfig, dot: Dot, operation: &Self::Operation) -> Self;
 
     /// Joins another state into this one. The join is commutative, associative and idempotent.
@@ -96,7 +96,7 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
         self.value(config)
     }
 
-    /// A hash of the state. Types with large states maintain it incrementally.
+    /// A hash of the state. Types with large states update the hash incrementally.
     fn digest(&self) -> u64 {
         self.wire_digest()
     }
@@ -106,8 +106,8 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
         self.wire_digest()
     }
 
-    /// Calls `visit(id, hash)` for each *piece*: a part of the state that Merkle trees compare and transfer as a unit. Ids are
-    /// stable across states and uniformly distributed over `u64`. By default the whole state is one piece.
+    /// Calls `visit(id, hash)` for each *piece*: a part of the state that Merkle trees compare and transfer as a unit. A piece
+    /// has the same id in every state, and ids are uniformly distributed over `u64`. By default the whole state is one piece.
     fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
         visit(0, self.digest());
     }
@@ -127,7 +127,7 @@ pub trait Crdt: Wire + Clone + Eq + Hash + Debug + 'static {
 pub struct PrepareContext<'a> {
     /// The id of the new operation.
     pub dot: Dot,
-    /// The source replica's wall clock in ns. It may be skewed.
+    /// The source replica's wall clock in ns, which may be skewed.
     pub wall_clock: i64,
     /// Given `bound`, draws a uniformly random number in `0..bound`.
     pub draw_below: &'a mut dyn FnMut(u64) -> u64,

@@ -4,7 +4,7 @@ use super::TextEdit;
 use quorate_derive::Wire;
 use std::fmt;
 
-/// A client request. [`super::Crdt::prepare`] turns it into a type-specific operation.
+/// A client request. [`super::Crdt::prepare`] turns a request into a type-specific operation.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
 pub enum Request {
     /// The generic update, whose meaning depends on the data type:
@@ -16,7 +16,7 @@ pub enum Request {
         key: u32,
         /// Negative only for types that can decrease.
         amount: i64,
-        /// The value to write to a register. It is unique to this request.
+        /// The value to write to a register. No other request has the same value.
         value: u64,
     },
     /// Subtracts `amount` (at least 1) from a counter or an entry, removes the element `key` from a set, or deletes a character.
@@ -26,14 +26,14 @@ pub enum Request {
     /// Applies a sequence of edits to a text.
     Edit(Vec<TextEdit>),
     /// Moves a tree node other than the root (node 0) and its subtree to a new parent. Creates the node if it does not exist.
-    /// If `parent` is `None`, the replica picks one at random.
+    /// If `parent` is `None`, the replica picks a parent at random.
     Move { node: u32, parent: Option<u32> },
     /// Reads the value. Types without keys ignore the key.
     Read { key: u32 },
     /// Writes `value`, which is unique to this request, to a multi-value register. The write supersedes the values in `replaced`,
     /// which the client has read; concurrent values remain as siblings.
     Write { key: u32, value: u64, replaced: Vec<u64> },
-    /// Asks a replica of a bounded counter to give half of its rights to the replica that appears to have the fewest.
+    /// Asks a replica of a bounded counter to give half of its decrement rights to the replica with the fewest known rights.
     TransferRights,
 }
 
@@ -45,6 +45,7 @@ pub enum Value {
     Register(Option<u64>),
     /// The siblings (concurrent values) of a multi-value register, in ascending order.
     Siblings(Vec<u64>),
+    /// Whether a set contains the element that was read.
     IsPresent(bool),
     /// The elements of a set, in ascending order.
     Elements(Vec<u32>),

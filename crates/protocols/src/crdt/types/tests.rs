@@ -1,4 +1,4 @@
-//! An in-memory replica and request builders, shared by the unit tests of the data types.
+//! An in-memory replica, scripted two-replica tests and request builders, shared by the unit tests of the data types.
 
 use super::{Crdt, CrdtConfig, Dot, Mistake, Origin, PrepareContext, PrepareResult, Request, Value};
 use quorate_engine::NodeId;
@@ -8,6 +8,7 @@ use quorate_engine::NodeId;
 pub(super) struct TestReplica<T: Crdt> {
     pub(super) state: T,
     config: CrdtConfig,
+    /// The id of the replica's next operation.
     next_dot: Dot,
     /// The wall clock reading in ns.
     pub(super) wall_clock: i64,
@@ -19,7 +20,7 @@ impl<T: Crdt + Default> TestReplica<T> {
         TestReplica { state: T::default(), config: config.clone(), next_dot, wall_clock: 1 }
     }
 
-    /// Executes a request that must not be refused.
+    /// Executes a request, and panics if the replica refuses it.
     #[track_caller]
     pub(super) fn execute(&mut self, request: Request) {
         let result = self.try_execute(request.clone());
@@ -96,7 +97,7 @@ pub(super) fn remove(key: u32, amount: i64) -> Request {
     Request::Remove { key, amount }
 }
 
-/// Writes a register. Registers treat [`Request::Add`] as a write.
+/// Writes a register. Registers treat the generic update [`Request::Add`] as a write.
 pub(super) fn write(key: u32, value: u64) -> Request {
     Request::Add { key, amount: 1, value }
 }

@@ -212,10 +212,10 @@ mod tests {
 
     /// The example in the paper's figure 5.
     #[test]
-    fn a_late_move_is_applied_in_timestamp_order() {
-        let late_move = OnReplica(0, move_below(1, 2));
+    fn a_delayed_move_is_applied_in_timestamp_order() {
+        let delayed_move = OnReplica(0, move_below(1, 2));
         let later_moves = [1, ROOT, 1, ROOT, 1].map(|parent| OnReplica(1, move_below(2, parent)));
-        let [replica, _] = replicas_with_two_nodes(None, [late_move].into_iter().chain(later_moves).chain([Exchange]));
+        let [replica, _] = replicas_with_two_nodes(None, [delayed_move].into_iter().chain(later_moves).chain([Exchange]));
         // In timestamp order, node 1 first moves below node 2. The later moves of node 2 below node 1 would create a cycle and
         // are skipped, so node 2 stays below the root.
         assert_eq!(replica.value(), Value::Tree(vec![(1, 2), (2, ROOT)]));

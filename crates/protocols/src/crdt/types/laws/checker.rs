@@ -1,4 +1,5 @@
-//! Checks the CRDT laws against one generated history of operations.
+//! Checks the CRDT laws, such as commutativity and idempotence, against one generated history of operations. A *dot* is an
+//! operation's id, and an operation's *causal past* is the set of operations that its replica had already applied.
 
 use super::LawId::*;
 use super::history::{AppliedOperation, History, set_bits};
@@ -8,9 +9,9 @@ use crate::crdt::types::Crdt;
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 
-/// The maximum number of operation orders tested per short history.
+/// The maximum number of operation orders tested for a short history (up to 4 operations).
 const ORDERS_MAX: usize = 24;
-/// How many random samples to draw per history, both of operation orders (for long histories) and of states to merge.
+/// The number of random samples per history: of states to merge and, for a long history, of operation orders.
 const SAMPLE_COUNT: usize = 6;
 
 /// Checks one history and accumulates the results in `laws`.
@@ -23,15 +24,15 @@ pub(super) struct LawChecker<'a, T: Crdt> {
 impl<T: Crdt> LawChecker<'_, T> {
     /// Checks the per-operation laws on every operation, and the merge laws on randomly sampled states.
     pub(super) fn test_all_laws(&mut self, choose: &mut ChoiceSource<'_>) {
-        let trials_before: Vec<u64> = self.laws.iter().map(|law| law.tried).collect();
+        let trial_counts_before: Vec<u64> = self.laws.iter().map(|law| law.tried).collect();
         let History { config, operations, states } = self.history;
         let causal_pasts: Vec<u64> = operations.iter().map(|applied| applied.causal_past).collect();
         self.check_orders(OperationsCommute, &causal_pasts, choose);
         // With empty causal pasts, every permutation is allowed.
         self.check_orders(OperationsInAnyOrder, &vec![0; operations.len()], choose);
         (0..operations.len()).for_each(|index| self.check_operation(index));
-        // Deltas are elements of the lattice too, although no sequence of operations produces them.
-        let deltas = operations.iter().map(|applied| applied.source_state.delta(config, applied.dot, &applied.operation));
+        // Deltas are elements of the lattice too, even those that no replica could have as its state.
+        let deltas = operations.iter().map(|applied| applied.state_before.delta(config, applied.dot, &applied.operation));
         let states_and_deltas: Vec<T> = states.iter().map(|(state, _)| state.clone()).chain(deltas).collect();
         for _ in 0..SAMPLE_COUNT {
             let mut sample_state = || &states_and_deltas[choose(states_and_deltas.len() as u64) as usize];
@@ -41,8 +42,9 @@ impl<T: Crdt> LawChecker<'_, T> {
             let (x, y) = (sample_state(), sample_state());
             self.check_replica_merge(x, y);
         }
-        for (law, trials_before) in self.laws.iter_mut().zip(trials_before) {
-            law.histories += u64::from(law.tried > trials_before);
+        // Count this history for each law that it exercised.
+        for (law, trial_count_before) in self.laws.iter_mut().zip(trial_counts_before) {
+            law.histories += u64::from(law.tried > trial_count_before);
         }
     }
 
@@ -62,13 +64,13 @@ impl<T: Crdt> LawChecker<'_, T> {
         }
     }
 
-    /// Checks the laws for the operation `index`, in every recorded state to which the operation could be delivered: the state
+    /// Checks the laws for the operation at `index`, in every recorded state that could receive the operation. Such a state
     /// includes the operation's causal past, but not the operation itself.
     fn check_operation(&mut self, index: usize) {
         let history = self.history;
         let config = history.config;
-        let AppliedOperation { dot, operation, causal_past, source_state, .. } = &history.operations[index];
-        let delta = source_state.delta(config, *dot, operation);
+        let AppliedOperation { dot, operation, causal_past, state_before, .. } = &history.operations[index];
+        let delta = state_before.delta(config, *dot, operation);
         let can_receive = |applied_mask: u64| causal_past & !applied_mask == 0 && applied_mask >> index & 1 == 0;
         for (state, _) in history.states.iter().filter(|(_, applied_mask)| can_receive(*applied_mask)) {
             let mut applied_once = state.clone();
@@ -111,8 +113,8 @@ impl<T: Crdt> LawChecker<'_, T> {
         self.expect_equal(DigestIdentifiesState, x.digest() == y.digest(), x == y, describe);
     }
 
-    /// Checks the merge of two replica states, each paired with the bitmask of its operations. Merging the full state, the
-    /// minimal delta, or only the differing Merkle tree pieces must each equal applying the operations of both replicas.
+    /// Checks the merge of two replica states, each paired with the bitmask of its operations. There are three ways to merge: the
+    /// full state, the minimal delta, or only the differing Merkle tree pieces. Each must equal applying both sets of operations.
     fn check_replica_merge(&mut self, (x, x_operations): &(T, u64), (y, y_operations): &(T, u64)) {
         let config = self.history.config;
         let merged = y.merged(config, x);
@@ -136,12 +138,14 @@ impl<T: Crdt> LawChecker<'_, T> {
         self.expect_equal(PiecewiseMerge, differing.is_empty(), x == y, describe);
     }
 
-    /// Records whether two states are equal. A counterexample prints their values, or the states themselves if only those differ.
+    /// Records whether two states are equal. A counterexample shows the client-visible values or, if those are equal, the states.
     fn expect_same_state(&mut self, law: LawId, actual: &T, expected: &T, describe: impl FnOnce() -> String) {
         let config = self.history.config;
         self.record_trial(law, actual == expected, || match (actual.value(config), expected.value(config)) {
-            (seen, wanted) if seen == wanted => format!("{} gives {actual:?}, not {expected:?}", describe()),
-            (seen, wanted) => format!("{} gives {seen}, not {wanted}", describe()),
+            (got, want) if got == want => {
+                format!("{} gives {actual:?}, not {expected:?}", describe())
+            }
+            (got, want) => format!("{} gives {got}, not {want}", describe()),
         });
     }
 

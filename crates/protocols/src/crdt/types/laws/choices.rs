@@ -18,7 +18,7 @@ pub enum RequestKind {
     Move,
 }
 
-/// Generates a request of one of the given kinds. It uses only two keys and three tree nodes, so that requests often conflict.
+/// Generates a request of one of the given kinds. Uses only two keys and three tree nodes, so that requests often conflict.
 pub(super) fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_>) -> Request {
     let kind = kinds[choose(kinds.len() as u64) as usize];
     let key = match kind {
@@ -35,7 +35,7 @@ pub(super) fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_
         RequestKind::Clear => Request::Clear { key },
         RequestKind::Write => {
             let value = choose_amount() as u64;
-            // Pretend that the client has read up to two of the possible values.
+            // Pretend that the client has read up to two earlier values, which this write replaces.
             let replaced = (0..choose(3)).map(|_| 1 + choose(2)).collect();
             Request::Write { key, value, replaced }
         }
@@ -47,7 +47,7 @@ pub(super) fn choose_request(kinds: &[RequestKind], choose: &mut ChoiceSource<'_
         }
         RequestKind::Move => {
             let (node, parent) = (1 + choose(3) as u32, choose(5) as u32);
-            // Nodes 0 (the root) to 3 are explicit parents. The fifth choice lets the replica pick one.
+            // Choices 0 (the root) to 3 name the new parent. Choice 4 lets the replica pick the parent.
             Request::Move { node, parent: (parent < 4).then_some(parent) }
         }
     }
@@ -63,8 +63,7 @@ pub(in crate::crdt::types) fn random_choices(seed: u64, stream_number: u64) -> i
     }
 }
 
-/// Enumerates all sequences of choices like an odometer: each step increments the last choice that is not at its maximum, and
-/// resets all later choices.
+/// Enumerates all sequences of choices in lexicographic order, like an odometer.
 #[derive(Default)]
 pub(super) struct ChoiceEnumerator {
     /// The current sequence, as `(choice, bound)` pairs.
@@ -82,7 +81,7 @@ impl ChoiceEnumerator {
         self.choices[self.position - 1].0
     }
 
-    /// Advances to the next sequence. Returns `false` after the last one.
+    /// Advances to the next sequence. Returns `false` if all sequences have been enumerated.
     pub(super) fn advance(&mut self) -> bool {
         self.position = 0;
         while let Some((choice, bound)) = self.choices.pop() {

@@ -1,4 +1,5 @@
-//! Generates the operation histories on which the CRDT laws are checked.
+//! Generates the operation histories on which the CRDT laws are checked. A *dot* is an operation's id. A set of operations is a
+//! bitmask, in which bit `k` stands for `History::operations[k]`.
 
 use super::{ChoiceSource, DescribeOperation, RequestKind, choose_request};
 use crate::crdt::types::{Crdt, CrdtConfig, Dot, Origin, PrepareContext, Request};
@@ -16,49 +17,49 @@ pub(super) struct AppliedOperation<T: Crdt> {
     pub(super) dot: Dot,
     request: Request,
     pub(super) operation: T::Operation,
-    /// The operations that the source replica had already applied, as a bitmask of indices into the history.
+    /// The set of operations that the issuing replica had already applied.
     pub(super) causal_past: u64,
-    /// The source replica's state just before the operation.
-    pub(super) source_state: T,
+    /// The issuing replica's state just before the operation.
+    pub(super) state_before: T,
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct HistoryShape<'a> {
+pub(super) struct HistorySpec<'a> {
     pub(super) kinds: &'a [RequestKind],
     pub(super) replica_count: u64,
     pub(super) operation_count: u32,
-    /// If set, wall clock readings are random instead of increasing.
+    /// If true, wall clock readings are random instead of increasing.
     pub(super) has_skewed_clocks: bool,
 }
 
 #[derive(Clone)]
-struct ReplicaProgress<T> {
+struct SimulatedReplica<T> {
     state: T,
     applied_mask: u64,
     issued_count: u32,
 }
 
 impl<'a, T: Crdt> History<'a, T> {
-    /// In each step, one replica receives all operations of one peer, and then executes a generated request.
-    pub(super) fn generate(initial: &T, config: &'a CrdtConfig, shape: HistoryShape<'_>, choose: &mut ChoiceSource<'_>) -> Self {
+    /// Generates a history. In each step, one replica receives all operations of one peer, and then executes a generated request.
+    pub(super) fn generate(initial: &T, config: &'a CrdtConfig, spec: HistorySpec<'_>, choose: &mut ChoiceSource<'_>) -> Self {
         let mut history = History { config, operations: Vec::new(), states: vec![(initial.clone(), 0)] };
-        let fresh_replica = ReplicaProgress { state: initial.clone(), applied_mask: 0, issued_count: 0 };
-        let mut replicas = vec![fresh_replica; shape.replica_count as usize];
-        for _ in 0..shape.operation_count {
-            let (replica, peer) = (choose(shape.replica_count) as usize, choose(shape.replica_count) as usize);
+        let fresh_replica = SimulatedReplica { state: initial.clone(), applied_mask: 0, issued_count: 0 };
+        let mut replicas = vec![fresh_replica; spec.replica_count as usize];
+        for _ in 0..spec.operation_count {
+            let (replica, peer) = (choose(spec.replica_count) as usize, choose(spec.replica_count) as usize);
             let received_mask = replicas[peer].applied_mask;
-            let ReplicaProgress { state, applied_mask, issued_count } = &mut replicas[replica];
+            let SimulatedReplica { state, applied_mask, issued_count } = &mut replicas[replica];
             history.deliver(state, applied_mask, received_mask);
-            let request = choose_request(shape.kinds, choose);
+            let request = choose_request(spec.kinds, choose);
             let dot = Origin::initial(NodeId(replica as u32)).dot(*issued_count + 1);
-            let wall_clock = if shape.has_skewed_clocks { choose(5) as i64 } else { i64::from(dot.number) };
+            let wall_clock = if spec.has_skewed_clocks { choose(5) as i64 } else { i64::from(dot.number) };
             let mut context = PrepareContext { dot, wall_clock, draw_below: choose };
             let Ok(operation) = state.prepare(config, &request, &mut context) else { continue };
-            let source_state = state.clone();
-            history.operations.push(AppliedOperation { dot, request, operation, causal_past: *applied_mask, source_state });
+            let state_before = state.clone();
+            history.operations.push(AppliedOperation { dot, request, operation, causal_past: *applied_mask, state_before });
             *issued_count = dot.number;
             history.deliver(state, applied_mask, *applied_mask | 1 << (history.operations.len() - 1));
-            // `deliver` has already recorded this state. Recording it again doubles its chance of being sampled.
+            // `deliver` has already recorded this state. The second copy makes the law checker sample it twice as often.
             history.states.push((state.clone(), *applied_mask));
         }
         history

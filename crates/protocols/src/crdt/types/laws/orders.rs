@@ -17,7 +17,8 @@ pub struct ExecutionResult {
     pub values: Vec<Value>,
 }
 
-/// Executes the requests in every order, each on the replica that it names, and merges all replicas. Skips refused requests.
+/// Executes the requests in every order. Each request runs on its own replica, and the replicas merge their states at the end.
+/// A request that its replica refuses is skipped.
 pub fn execute_in_all_orders<T: Crdt>(initial: &T, config: &CrdtConfig, requests: &[ReplicaRequest]) -> Vec<ExecutionResult> {
     let execute_in_order = |order: Vec<usize>| {
         // Per replica: its state and the number of operations that it has issued.
@@ -49,9 +50,9 @@ pub fn results_converge(results: &[ExecutionResult]) -> bool {
 }
 
 // The functions below represent a set of operations as a bitmask, in which bit `k` stands for operation `k`. `causal_pasts[k]` is
-// the set of operations that must precede operation `k`.
+// the *causal past* of operation `k`: the set of operations that must precede it.
 
-/// The operations that can run next: they are not in `done_mask`, but their whole causal past is.
+/// The operations that can run next: those that are not done yet, and whose whole causal past is done.
 fn ready_operations(causal_pasts: &[u64], done_mask: u64) -> Vec<usize> {
     (0..causal_pasts.len()).filter(|index| done_mask >> index & 1 == 0 && causal_pasts[*index] & !done_mask == 0).collect()
 }

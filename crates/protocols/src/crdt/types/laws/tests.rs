@@ -8,6 +8,7 @@ use super::*;
 
 pub(in super::super) const ADD_REMOVE: [RequestKind; 2] = [RequestKind::Add, RequestKind::Remove];
 
+/// Tests all laws, and returns those that do not hold. Asserts that every other law was tried more than 1,000 times.
 fn broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind]) -> Vec<Law> {
     let mut laws = test_laws(&T::default(), config, kinds, |request, _| format!("{request:?}"));
     assert!(laws.iter().all(|law| law.tried > 1_000 || !law.holds), "{laws:?}");
@@ -21,7 +22,7 @@ pub(in super::super) fn assert_crdt_laws<T: Crdt + Default>(config: &CrdtConfig,
     assert_broken_laws::<T>(config, kinds, &[]);
 }
 
-/// Asserts that the required laws that `mistake` breaks are exactly those named in `expected`.
+/// Asserts that the deliberate bug `mistake` breaks the required laws named in `expected`, and no other required law.
 #[track_caller]
 pub(in super::super) fn assert_mistake_breaks<T: Crdt + Default>(mistake: Mistake, kinds: &[RequestKind], expected: &[&str]) {
     assert_broken_laws::<T>(&CrdtConfig { mistake: Some(mistake), ..CrdtConfig::default() }, kinds, expected);
@@ -53,8 +54,8 @@ fn rga_and_fugue_obey_the_crdt_laws() {
 
 #[test]
 fn a_summing_merge_breaks_the_merge_laws() {
-    let broken_laws = [MergeIdempotent, MergeMonotone, MergeIsUnion, DeltaEqualsApply, MinimalDeltaSuffices];
-    assert_mistake_breaks::<PnCounter>(Mistake::SumMerge, &ADD_REMOVE, &broken_laws.map(|law| LAWS[law as usize].0));
+    let expected_broken = [MergeIdempotent, MergeMonotone, MergeIsUnion, DeltaEqualsApply, MinimalDeltaSuffices];
+    assert_mistake_breaks::<PnCounter>(Mistake::SumMerge, &ADD_REMOVE, &expected_broken.map(|law| LAWS[law as usize].0));
 }
 
 #[test]

@@ -10,14 +10,14 @@ use quorate_derive::Wire;
 use quorate_engine::NodeId;
 use std::collections::BTreeMap;
 
-/// The counter's state, keyed by origin: a node id plus a generation, which increases when the node loses its disk.
+/// The counter's state, keyed by *origin*: a node id and a generation, which increases when the node loses its disk.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct BoundedCounter {
     /// The paper's matrix `R`: the total rights transferred, keyed by `(from, to)`. The entry `(o, o)` counts the rights that `o`
     /// created by increments. Only `from` increases an entry.
     transferred: Sorted<(Origin, Origin), u64>,
     /// The paper's vector `U`: the rights that each origin has consumed. Only the origin itself increases its entry.
-    used: Sorted<Origin, u64>,
+    consumed: Sorted<Origin, u64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -33,19 +33,19 @@ pub enum Operation {
 impl BoundedCounter {
     /// The rights that `origin` has left (the paper's `localRights`). For a remote origin, the result may be stale.
     pub fn available_rights(&self, config: &CrdtConfig, origin: Origin) -> u64 {
-        // Only a node's first generation gets initial rights: after losing its disk, the node cannot know how many it had used.
+        // Only a node's first generation gets initial rights: after a disk loss, the node cannot know how many it had consumed.
         let has_initial_rights = origin.generation == 0 && origin.node.0 < config.replica_count;
         let mut rights = if has_initial_rights { i128::from(config.initial_rights) } else { 0 };
         for ((from, to), amount) in self.transferred.iter() {
             rights += if to == origin { i128::from(*amount) } else { 0 };
             rights -= if from == origin && to != origin { i128::from(*amount) } else { 0 };
         }
-        u64::try_from(rights - i128::from(self.used.get_or_default(origin))).unwrap_or(0)
+        u64::try_from(rights - i128::from(self.consumed.get_or_default(origin))).unwrap_or(0)
     }
 
     /// The possible recipients of rights: every other replica, in its latest known generation.
     fn recipients(&self, config: &CrdtConfig, own_origin: Origin) -> Vec<Origin> {
-        let known_origins = self.transferred.keys().flat_map(|(from, to)| [from, to]).chain(self.used.keys());
+        let known_origins = self.transferred.keys().flat_map(|(from, to)| [from, to]).chain(self.consumed.keys());
         let mut generations: BTreeMap<NodeId, u8> = (0..config.replica_count).map(|node| (NodeId(node), 0)).collect();
         for origin in known_origins {
             let latest = generations.entry(origin.node).or_default();
@@ -55,7 +55,7 @@ impl BoundedCounter {
         generations.into_iter().map(|(node, generation)| Origin { node, generation }).collect()
     }
 
-    /// Prepares a transfer of half of this replica's rights to the replica that appears to have the fewest. Breaks ties randomly.
+    /// Prepares a transfer of half of this replica's rights to the replica with the fewest known rights. Breaks ties randomly.
     fn prepare_transfer(&self, config: &CrdtConfig, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         let own_origin = context.dot.origin;
         let half_of_own_rights = self.available_rights(config, own_origin) / 2;
@@ -100,7 +100,7 @@ impl Crdt for BoundedCounter {
             Operation::Increment(amount) => transfer(own_origin, amount),
             Operation::Transfer(to, amount) => transfer(to, amount),
             Operation::Decrement(amount) => {
-                delta.used.insert(own_origin, self.used.get_or_default(own_origin).saturating_add(amount))
+                delta.consumed.insert(own_origin, self.consumed.get_or_default(own_origin).saturating_add(amount))
             }
         }
         delta
@@ -108,20 +108,20 @@ impl Crdt for BoundedCounter {
 
     fn merge(&mut self, _: &CrdtConfig, other: &BoundedCounter) {
         self.transferred.merge_in_place(&other.transferred, join_by_max);
-        self.used.merge_in_place(&other.used, join_by_max);
+        self.consumed.merge_in_place(&other.consumed, join_by_max);
     }
 
     fn minimal_delta(&self, _: &CrdtConfig, known: &BoundedCounter) -> Option<BoundedCounter> {
         let transferred = minimal_delta_entries(&known.transferred, &self.transferred, join_by_max);
-        let used = minimal_delta_entries(&known.used, &self.used, join_by_max);
-        (!transferred.is_empty() || !used.is_empty()).then_some(BoundedCounter { transferred, used })
+        let consumed = minimal_delta_entries(&known.consumed, &self.consumed, join_by_max);
+        (!transferred.is_empty() || !consumed.is_empty()).then_some(BoundedCounter { transferred, consumed })
     }
 
-    /// Initial rights plus created rights minus used rights.
+    /// Initial rights, plus created rights, minus consumed rights.
     fn value(&self, config: &CrdtConfig) -> Value {
         let created = self.transferred.iter().filter(|((from, to), _)| from == to).map(|(_, amount)| i128::from(*amount));
-        let used = self.used.iter().map(|(_, amount)| i128::from(*amount));
-        Value::Number(saturate_to_i64(config.initial_sum() + created.sum::<i128>() - used.sum::<i128>()))
+        let consumed = self.consumed.iter().map(|(_, amount)| i128::from(*amount));
+        Value::Number(saturate_to_i64(config.initial_sum() + created.sum::<i128>() - consumed.sum::<i128>()))
     }
 }
 

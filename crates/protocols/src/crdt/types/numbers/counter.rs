@@ -1,9 +1,9 @@
-//! The G-Counter and the PN-Counter (Shapiro et al. 2011, specifications 6 and 7). For each origin, the state holds a *tally*:
-//! the sum of the origin's increments and the sum of its decrements. An origin is a replica's id, which changes when the replica
-//! loses its disk. A G-Counter is a PN-Counter without decrements.
+//! The G-Counter and the PN-Counter (Shapiro et al. 2011, specifications 6 and 7). An *origin* is a replica's id, which changes
+//! when the replica loses its disk. For each origin, the state holds a *tally*: the sum of the origin's increments and the sum of
+//! its decrements. A G-Counter is a PN-Counter without decrements.
 
 use super::super::{Crdt, CrdtConfig, Dot, Mistake, Origin, PrepareContext, PrepareResult, Request, Value};
-use super::{minimal_delta_entries, saturate_to_i64, signed_subtraction};
+use super::{minimal_delta_entries, prepare_subtraction, saturate_to_i64};
 use crate::sorted::Sorted;
 use quorate_derive::Wire;
 
@@ -12,7 +12,7 @@ pub struct PnCounter {
     tallies: Sorted<Origin, Tally>,
 }
 
-/// The running totals of one origin. Only the owning origin increases them. Both saturate at `u64::MAX`.
+/// The running totals of one origin's increments and decrements. Only that origin increases them. Both saturate at `u64::MAX`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct Tally {
     pub added: u64,
@@ -35,7 +35,7 @@ impl Tally {
         }
     }
 
-    pub fn value_clamped(&self) -> i64 {
+    pub fn saturating_value(&self) -> i64 {
         saturate_to_i64(self.value())
     }
 
@@ -45,7 +45,7 @@ impl Tally {
         Tally { added: self.added.max(other.added), removed: self.removed.max(other.removed) }
     }
 
-    /// The component-wise sum. Only [`Mistake::SumMerge`] merges this way, which is not idempotent.
+    /// The component-wise sum, which is not idempotent. Only the deliberate bug [`Mistake::SumMerge`] uses it for merging.
     fn sum_with(&self, other: &Tally) -> Tally {
         Tally { added: self.added.saturating_add(other.added), removed: self.removed.saturating_add(other.removed) }
     }
@@ -62,7 +62,7 @@ impl PnCounter {
         self.tallies.iter()
     }
 
-    /// The tally of an origin, which is zero if the origin has not counted anything.
+    /// The tally of an origin, or zero if the origin has made no updates.
     pub fn tally(&self, origin: Origin) -> Tally {
         self.tallies.get_or_default(origin)
     }
@@ -75,7 +75,7 @@ impl Crdt for PnCounter {
     fn prepare(&self, config: &CrdtConfig, request: &Request, _: &mut PrepareContext<'_>) -> PrepareResult<i64> {
         match *request {
             Request::Add { amount, .. } => Ok(amount),
-            Request::Remove { amount, .. } => signed_subtraction(config, amount, || self.sum()),
+            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.sum()),
             _ => Err("a counter supports only additions and subtractions"),
         }
     }

@@ -1,8 +1,8 @@
-//! An account stored as a grow-only set of events with unique ids; the balance is the sum of their amounts. Merging is
-//! idempotent, but the log grows without bound and the balance can go negative.
+//! An account stored as a grow-only set of events with unique ids; the balance is the sum of the events' amounts. Merging is
+//! idempotent, but the set grows without bound, and the balance can go negative.
 
 use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, PrepareResult, Request, Value};
-use super::{saturate_to_i64, signed_subtraction};
+use super::{prepare_subtraction, saturate_to_i64};
 
 pub type EventLog = LatticeMap<EventLogSemantics>;
 
@@ -23,7 +23,7 @@ impl MapSemantics for EventLogSemantics {
     fn prepare(log: &EventLog, config: &CrdtConfig, request: &Request, _wall_clock: i64) -> PrepareResult<i64> {
         match *request {
             Request::Add { amount, .. } => Ok(amount),
-            Request::Remove { amount, .. } => signed_subtraction(config, amount, || balance(log)),
+            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || balance(log)),
             _ => Err("an account supports only additions and subtractions"),
         }
     }

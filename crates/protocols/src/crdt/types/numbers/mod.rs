@@ -18,21 +18,22 @@ pub(super) fn saturate_to_i64(sum: i128) -> i64 {
     sum.clamp(i128::from(i64::MIN), i128::from(i64::MAX)) as i64
 }
 
-/// The signed amount to add for a subtraction. With [`CrdtConfig::refuses_overdraft`], refuses to make the local sum negative.
+/// Returns `-amount`. With [`CrdtConfig::refuses_overdraft`], refuses a subtraction that would make the local sum negative.
 /// The check is local, so concurrent subtractions at several replicas can still overdraw the total.
-fn signed_subtraction(config: &CrdtConfig, amount: i64, local_sum: impl FnOnce() -> i64) -> PrepareResult<i64> {
+fn prepare_subtraction(config: &CrdtConfig, amount: i64, local_sum: impl FnOnce() -> i64) -> PrepareResult<i64> {
     // `local_sum` is a closure because computing the sum can be slow, and only the overdraft check needs it.
     let would_overdraw = config.refuses_overdraft && local_sum().saturating_sub(amount) < 0;
     if would_overdraw { Err("the sum would go below 0") } else { Ok(-amount) }
 }
 
-/// Returns the entries of `ours` that `known` lacks, or that would change its version of the entry.
+/// Returns the entries of `ours` that `known` lacks, or that would change the corresponding entry in `known`.
 fn minimal_delta_entries<K: Ord + Copy, V: PartialEq + Clone>(
     known: &Sorted<K, V>,
     ours: &Sorted<K, V>,
     join: impl Fn(&V, &V) -> V,
 ) -> Sorted<K, V> {
-    let missing = ours.iter().filter(|(key, value)| known.get(*key).is_none_or(|known| join(known, value) != *known));
+    let missing =
+        ours.iter().filter(|(key, value)| known.get(*key).is_none_or(|known_value| join(known_value, value) != *known_value));
     missing.map(|(key, value)| (key, value.clone())).collect()
 }
 
@@ -48,7 +49,7 @@ mod tests {
     use quorate_engine::NodeId;
 
     #[test]
-    fn numbers_obey_the_crdt_laws_with_non_default_options() {
+    fn counters_obey_the_crdt_laws_with_non_default_options() {
         assert_crdt_laws::<EventLog>(&CrdtConfig { refuses_overdraft: true, ..CrdtConfig::default() }, &ADD_REMOVE);
         assert_crdt_laws::<ReadModifyWrite>(&CrdtConfig { clock: Clock::Wall, ..CrdtConfig::default() }, &ADD_REMOVE);
     }
@@ -76,7 +77,7 @@ mod tests {
             let [_, replica] = replicas_after::<ResettableCounter>(&config_with(mistake), steps);
             assert_eq!(replica.value(), Value::Number(expected), "{mistake:?}");
         };
-        // With the mistake, merging by maximum restores the initial addition of 5: max(0, 5 + 1) = 6 and max(2, 5) = 5.
+        // With `ResetToZero`, the merge takes the maximum and so restores the initial 5: max(0, 5 + 1) = 6 and max(2, 5) = 5.
         for (mistake, after_concurrent_addition, after_later_addition) in [(None, 1, 2), (Some(Mistake::ResetToZero), 6, 5)] {
             assert_final_value(mistake, vec![reset(1)], 0);
             assert_final_value(mistake, vec![reset(1), OnReplica(0, add(0, 1)), Exchange], after_concurrent_addition);
@@ -117,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn rights_are_used_and_transferred() {
+    fn a_bounded_counter_consumes_and_transfers_rights() {
         let config = CrdtConfig { initial_rights: 10, replica_count: 2, ..CrdtConfig::default() };
         let mut replicas = two_replicas::<BoundedCounter>(&config);
         let rights = |replicas: &[TestReplica<BoundedCounter>; 2]| {

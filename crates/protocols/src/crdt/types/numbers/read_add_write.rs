@@ -1,15 +1,15 @@
-//! A number in a last-writer-wins register that clients update by read-modify-write. Replicas converge, but one of two concurrent
-//! additions is lost. The type exists only as a contrast to real counters.
+//! A naive counter: a number in a last-writer-wins register, which clients update by read-modify-write. Replicas converge, but
+//! of two concurrent additions, one is lost. The type exists only as a contrast to real CRDT counters.
 
 use super::super::registers::Write;
 use super::super::{Crdt, CrdtConfig, Dot, PrepareContext, PrepareResult, Request, Value};
-use super::signed_subtraction;
+use super::prepare_subtraction;
 use quorate_derive::Wire;
 
 /// Holds the write with the latest timestamp. The number is zero before the first write.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Wire)]
 pub struct ReadModifyWrite {
-    latest: Option<Write<i64>>,
+    latest_write: Option<Write<i64>>,
 }
 
 /// Overwrites the number with `new_value`, unless a write with a later timestamp is known.
@@ -21,7 +21,7 @@ pub struct Operation {
 
 impl ReadModifyWrite {
     fn current_value(&self) -> i64 {
-        self.latest.map_or(0, |write| write.value)
+        self.latest_write.map_or(0, |write| write.value)
     }
 }
 
@@ -31,24 +31,24 @@ impl Crdt for ReadModifyWrite {
     fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Operation> {
         let amount = match *request {
             Request::Add { amount, .. } => amount,
-            Request::Remove { amount, .. } => signed_subtraction(config, amount, || self.current_value())?,
+            Request::Remove { amount, .. } => prepare_subtraction(config, amount, || self.current_value())?,
             _ => return Err("a number supports only additions and subtractions"),
         };
-        let latest_timestamp = self.latest.map_or(0, |write| write.timestamp);
+        let latest_timestamp = self.latest_write.map_or(0, |write| write.timestamp);
         let timestamp = config.clock.next_timestamp(context.wall_clock, latest_timestamp);
         Ok(Operation { timestamp, new_value: self.current_value().saturating_add(amount) })
     }
 
     fn delta(&self, _: &CrdtConfig, dot: Dot, operation: &Operation) -> ReadModifyWrite {
-        ReadModifyWrite { latest: Some(Write { timestamp: operation.timestamp, dot, value: operation.new_value }) }
+        ReadModifyWrite { latest_write: Some(Write { timestamp: operation.timestamp, dot, value: operation.new_value }) }
     }
 
     fn merge(&mut self, _: &CrdtConfig, other: &ReadModifyWrite) {
-        self.latest = self.latest.max(other.latest);
+        self.latest_write = self.latest_write.max(other.latest_write);
     }
 
     fn minimal_delta(&self, _: &CrdtConfig, known: &ReadModifyWrite) -> Option<ReadModifyWrite> {
-        (self.latest > known.latest).then(|| self.clone())
+        (self.latest_write > known.latest_write).then(|| self.clone())
     }
 
     fn value(&self, _: &CrdtConfig) -> Value {

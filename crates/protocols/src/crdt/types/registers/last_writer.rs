@@ -12,7 +12,7 @@ pub type LwwRegisters = LatticeMap<LwwSemantics>;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct LwwSemantics;
 
-/// Writes are ordered by timestamp, with the dot as tie-breaker. The derived `Ord` relies on the order of the fields.
+/// Writes are ordered by timestamp, with the dot (operation id) as tie-breaker. The derived `Ord` relies on the field order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct Write<V = u64> {
     pub timestamp: i64,
@@ -34,7 +34,7 @@ impl MapSemantics for LwwSemantics {
     type Operation = Operation;
 
     fn prepare(map: &LwwRegisters, config: &CrdtConfig, request: &Request, wall_clock: i64) -> PrepareResult<Operation> {
-        // Registers treat `Add` as a write.
+        // Registers treat the generic update `Request::Add` as a write.
         let Request::Add { key, value, .. } = *request else { return Err("a register supports only writes") };
         let latest_timestamp = map.entries.get(key).map_or(0, |write| write.timestamp);
         Ok(Operation { key, timestamp: config.clock.next_timestamp(wall_clock, latest_timestamp), value })
@@ -46,7 +46,7 @@ impl MapSemantics for LwwSemantics {
 
     fn join(config: &CrdtConfig, ours: &Write, theirs: &Write) -> Write {
         let ordering = match config.mistake {
-            // This mistake omits the tie-breaker, so on equal timestamps each replica keeps the write that arrived first.
+            // This deliberate bug omits the tie-breaker, so on equal timestamps each replica keeps the write that arrived first.
             Some(Mistake::NoTieBreak) => theirs.timestamp.cmp(&ours.timestamp),
             _ => theirs.cmp(ours),
         };

@@ -1,10 +1,11 @@
-//! Registers, one per key. [`LwwRegisters`] keeps one of several concurrent writes; [`MvRegisters`] keeps them all.
+//! Registers, one per key. Last-writer-wins registers ([`LwwRegisters`]) keep one of several concurrent writes. Multi-value
+//! registers ([`MvRegisters`]) keep them all.
 
 mod last_writer;
 mod multi_value;
 
-pub use last_writer::{LwwRegisters, LwwSemantics, Operation as LastWriterOperation, Write};
-pub use multi_value::{MultiValueSemantics, MvRegisters};
+pub use last_writer::{LwwRegisters, LwwSemantics, Operation as LwwOperation, Write};
+pub use multi_value::{MvRegisters, MvSemantics};
 
 #[cfg(test)]
 mod tests {

@@ -1,7 +1,7 @@
-//! Sets of integers. They differ in how they resolve a concurrent addition and removal of the same element. A *dot* is the unique
-//! id of an operation, and the *causal context* is the set of all dots that a replica has seen.
+//! Sets of integers, which differ in how they resolve a concurrent addition and removal of the same element. A *dot* is the
+//! unique id of an operation, and the *causal context* is the set of all dots that a replica has seen.
 //!
-//! | Set | Concurrent add and remove | Metadata kept for a removed element |
+//! | Set | Element after a concurrent add and remove | Metadata kept for a removed element |
 //! |---|---|---|
 //! | [`GrowSet`] | nothing is ever removed | |
 //! | [`TwoPhaseSet`] | removed permanently | one tombstone, forever |
@@ -43,7 +43,7 @@ mod tests {
         }
     }
 
-    /// The final value after both replicas add Alice, replica 0 adds Bob, and replica 1 observes that and removes Bob.
+    /// The final value after both replicas add Alice, replica 0 adds Bob, and replica 1 receives Bob and removes him.
     fn value_after_removing_bob<T: Crdt + Default>(mistake: Option<Mistake>) -> Value {
         let additions = [OnReplica(0, add(ALICE, 1)), OnReplica(1, add(ALICE, 1)), OnReplica(0, add(BOB, 1)), Exchange];
         let steps = additions.into_iter().chain([OnReplica(1, remove(BOB, 1)), Exchange]);
@@ -61,13 +61,13 @@ mod tests {
         assert_eq!(value_after_removing_bob::<TombstoneSet>(Some(Mistake::MissingTombstone)), both);
     }
 
-    /// Adds an element, removes it and adds it again. Returns whether the element is present if the second addition is
-    /// `[concurrent with the removal, after the removal]`.
+    /// Adds an element, removes it and adds it again. Returns whether the element ends up present in two cases: the second
+    /// addition is concurrent with the removal, or follows the removal.
     fn is_present_after_adding_again<T: Crdt + Default>() -> [bool; 2] {
-        let concurrently =
+        let concurrent_steps =
             vec![OnReplica(0, add(ALICE, 1)), Exchange, OnReplica(0, add(ALICE, 1)), OnReplica(1, remove(ALICE, 1)), Exchange];
-        let later = vec![OnReplica(0, add(ALICE, 1)), OnReplica(0, remove(ALICE, 1)), OnReplica(0, add(ALICE, 1))];
-        [concurrently, later]
+        let sequential_steps = vec![OnReplica(0, add(ALICE, 1)), OnReplica(0, remove(ALICE, 1)), OnReplica(0, add(ALICE, 1))];
+        [concurrent_steps, sequential_steps]
             .map(|steps| replicas_after::<T>(&CrdtConfig::default(), steps)[0].read(ALICE) == Value::IsPresent(true))
     }
 
@@ -86,6 +86,7 @@ mod tests {
             first.execute(add(ALICE, 1));
             outdated.merge(&first);
             first.execute(remove(ALICE, 1));
+            // Further operations make the buggy replica discard its tombstone.
             (10..14).for_each(|element| first.execute(add(element, 1)));
             first.merge(&outdated);
             assert_eq!(first.read(ALICE), Value::IsPresent(should_reappear), "{mistake:?}");

@@ -1,6 +1,7 @@
-//! Observed-remove sets without tombstones (Bieniusa et al. 2012; Almeida, Shoker and Baquero 2018, §7.3). An update replaces
-//! all dots (operation ids) that the replica has observed for its element, because only the latest concurrent updates decide
-//! membership. In the add-wins set, a removal leaves no entry: the causal context alone remembers the addition's dot.
+//! Observed-remove sets without tombstones (Bieniusa et al. 2012; Almeida, Shoker and Baquero 2018, §7.3). Each element stores
+//! the *dots* (operation ids) of its latest concurrent updates, which alone decide membership. A new update therefore replaces
+//! all dots that its replica has for the element. In the add-wins set, a removal leaves no entry: only the causal context (the
+//! set of all dots seen) remembers the addition's dot.
 
 use super::super::causal::{CausalSemantics, CausalStore, Change};
 use super::super::{CrdtConfig, Dot, PrepareResult, Request, Value};

@@ -1,5 +1,5 @@
 //! The observed-remove set with tombstones (Shapiro et al. 2011, specification 15). Every addition creates a unique tag, and a
-//! removal turns the tags that it observes into tombstones. A tombstone keeps its tag removed when an old state is merged again.
+//! removal turns the tags that it observes into tombstones. Tombstones prevent a merge with an old state from restoring the tags.
 
 use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, Mistake, PrepareResult, Request, Value};
 use quorate_derive::Wire;
@@ -7,7 +7,7 @@ use quorate_derive::Wire;
 /// A set in which an addition wins over concurrent removals.
 pub type TombstoneSet = LatticeMap<TombstoneSetSemantics>;
 
-/// Marker type for [`TombstoneSet`]. There is one map entry per `(element, tag)`, which records whether the tag was removed.
+/// Marker type for [`TombstoneSet`]. Each map entry records whether one `(element, tag)` pair was removed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct TombstoneSetSemantics;
 
@@ -19,7 +19,7 @@ pub enum Operation {
     Remove(u32, Vec<Dot>),
 }
 
-/// Under [`Mistake::EarlyTombstoneRemoval`], a replica discards its tombstones after this many further operations of its own.
+/// With the deliberate bug [`Mistake::EarlyTombstoneRemoval`], a replica discards a tombstone after issuing this many operations.
 const TOMBSTONE_LIFETIME: u32 = 4;
 
 fn live_tags(set: &TombstoneSet, element: u32) -> impl Iterator<Item = Dot> {
@@ -34,7 +34,7 @@ pub fn all_tags(set: &TombstoneSet) -> impl Iterator<Item = (u32, Option<Dot>)> 
 impl MapSemantics for TombstoneSetSemantics {
     /// `(element, tag)`.
     type Key = (u32, Dot);
-    /// `None` for a live tag, else the dot of the removal. Concurrent removals resolve to the greatest dot, so replicas converge.
+    /// `None` for a live tag, otherwise the dot of the removal. Among concurrent removals, the greatest dot wins.
     type Payload = Option<Dot>;
     type Operation = Operation;
 
@@ -60,7 +60,7 @@ impl MapSemantics for TombstoneSetSemantics {
 
     fn after_apply(set: &mut TombstoneSet, config: &CrdtConfig, dot: Dot, operation: &Operation) {
         match (config.mistake, operation) {
-            // This mistake deletes the tags and leaves no tombstones.
+            // This deliberate bug deletes the tags and leaves no tombstones.
             (Some(Mistake::MissingTombstone), Operation::Remove(element, tags)) => {
                 tags.iter().for_each(|tag| set.entries.remove((*element, *tag)));
             }

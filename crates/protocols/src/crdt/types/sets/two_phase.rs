@@ -1,4 +1,4 @@
-//! The grow-only set and the two-phase set (Shapiro et al. 2011, specifications 11 and 12).
+//! The grow-only set (G-Set) and the two-phase set (2P-Set) of Shapiro et al. 2011, specifications 11 and 12.
 
 use super::super::{CrdtConfig, Dot, LatticeMap, MapSemantics, PrepareResult, Request, Value};
 use quorate_derive::Wire;
@@ -60,7 +60,7 @@ impl MapSemantics for TwoPhaseSetSemantics {
     fn prepare(set: &TwoPhaseSet, _: &CrdtConfig, request: &Request, _wall_clock: i64) -> PrepareResult<Operation> {
         match *request {
             Request::Add { key, .. } => Ok(Operation { element: key, is_removal: false }),
-            // The paper's precondition: the element must be present. Otherwise the removal would prevent every later addition.
+            // The paper's precondition: the element must be present. Removing an absent element would block all later additions.
             Request::Remove { key, .. } if set.entries.get(key) == Some(&false) => {
                 Ok(Operation { element: key, is_removal: true })
             }

@@ -1,5 +1,5 @@
-//! The replicated state of a text: the inserted *runs* (strings) of characters and the deleted spans. This state is independent
-//! of the order in which operations arrive. `order.rs` derives the document order from it.
+//! The replicated state of a text: the inserted *runs* (strings of characters) and the deleted *spans* (ranges of character ids).
+//! This state does not depend on the order in which operations arrive. `order.rs` derives the document order from this state.
 
 use crate::crdt::types::dot::Dot;
 use quorate_derive::Wire;
@@ -8,7 +8,7 @@ use quorate_engine::{Sink, Wire};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// The id of a character: the operation that inserted it, and its offset among the characters of that operation.
+/// The id of a character: the id (*dot*) of the inserting operation, and the character's offset within that operation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Wire)]
 pub struct CharacterId {
     pub dot: Dot,
@@ -23,7 +23,7 @@ pub enum Side {
     Right,
 }
 
-/// Consecutive characters that one edit inserted. Each character is the right child of its predecessor.
+/// Consecutive characters that one edit inserted. Each character after the first is the right child of its predecessor.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Run {
     /// The parent of the run's first character. `None` stands for the beginning of the text.
@@ -38,7 +38,7 @@ pub struct Run {
 pub struct Insertion {
     /// A Lamport timestamp, greater than the timestamp of every insertion that the author had seen.
     pub timestamp: u64,
-    /// Character offsets are numbered consecutively across the runs. A run's parent may be in an earlier run of the insertion.
+    /// Character offsets continue from one run to the next. A run's parent may be in an earlier run of the same insertion.
     pub runs: Rc<[Run]>,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct Content {
 }
 
 impl CharacterId {
-    // The bounds of all ids, for range queries.
+    // The lowest and the highest possible id, for range queries.
     pub(super) const MIN: CharacterId = CharacterId { dot: Dot::MIN, offset: 0 };
     pub(super) const MAX: CharacterId = CharacterId { dot: Dot::MAX, offset: u32::MAX };
 
@@ -102,7 +102,7 @@ impl Insertion {
 }
 
 impl Span {
-    /// The sum of the characters' hashes, so that the total does not depend on how deletions are split into spans.
+    /// The sum of the characters' hashes. Using a sum makes the text's digest independent of how deletions are split into spans.
     pub(super) fn hash(self) -> u64 {
         (0..self.length).fold(0, |sum, offset| sum.wrapping_add(mix(1, self.first.offset_by(offset).hash())))
     }
@@ -126,16 +126,16 @@ impl Content {
 
     /// The sub-spans of `span` whose characters have not been deleted.
     pub(super) fn undeleted_parts(&self, span: Span) -> Vec<Span> {
-        let (mut first, end) = (span.first, span.first.offset_by(span.length));
+        let (mut cursor, end) = (span.first, span.first.offset_by(span.length));
         let mut parts = Vec::new();
-        for deleted in self.deleted_spans_of(first.dot) {
-            if first < deleted.first.min(end) {
-                parts.push(Span { first, length: deleted.first.min(end).offset - first.offset });
+        for deleted in self.deleted_spans_of(span.first.dot) {
+            if cursor < deleted.first.min(end) {
+                parts.push(Span { first: cursor, length: deleted.first.min(end).offset - cursor.offset });
             }
-            first = first.max(deleted.first.offset_by(deleted.length));
+            cursor = cursor.max(deleted.first.offset_by(deleted.length));
         }
-        if first < end {
-            parts.push(Span { first, length: end.offset - first.offset });
+        if cursor < end {
+            parts.push(Span { first: cursor, length: end.offset - cursor.offset });
         }
         parts
     }

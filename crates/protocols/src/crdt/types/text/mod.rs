@@ -1,9 +1,10 @@
 //! A replicated text (Attiya, Burckhardt, Gotsman, Morrison, Yang and Zawirski 2016). Every character has an id and a parent
-//! character, which together determine the document order. Two ordering algorithms are available: RGA, the replicated growable
-//! array (Roh et al. 2011), and Fugue (Weidner and Kleppmann 2023). If two users type backwards at the same position, RGA
-//! interleaves their text and Fugue does not. Deleted characters remain as tombstones, because they may be parents of others.
+//! character. The resulting tree determines the document order. Two ordering algorithms are available: RGA, the replicated
+//! growable array (Roh et al. 2011), and Fugue (Weidner and Kleppmann 2023). If two users type backwards at the same position,
+//! RGA interleaves their passages and Fugue does not. Deleted characters remain as tombstones, because they may be parents.
 //!
-//! A text, and in particular a delta, may contain characters whose parents have not arrived. They stay invisible until then.
+//! A text, and in particular a delta, may contain characters whose parents have not arrived. Such characters are *unplaced*: they
+//! are not in the document order, and so invisible, until their parents arrive.
 
 mod content;
 mod order;
@@ -27,8 +28,7 @@ pub struct Text {
     content: Content,
     #[wire(skip)]
     order: CharacterOrder,
-    /// `(timestamp, id)` of each insertion that is not in `order` yet because a parent is missing. Sorting by timestamp puts
-    /// parents before children.
+    /// `(timestamp, operation id)` of each unplaced insertion. Sorting by timestamp puts parents before children.
     #[wire(skip)]
     unplaced: BTreeSet<(u64, Dot)>,
     #[wire(skip)]
@@ -61,7 +61,7 @@ impl Text {
         is_inserted && change.deleted.iter().all(|span| self.content.undeleted_parts(*span).is_empty())
     }
 
-    /// Stores an insertion unless it is already known. Its characters stay invisible until `place_insertions` runs.
+    /// Stores an insertion unless it is already known. The characters stay unplaced until `place_insertions` runs.
     fn store_insertion(&mut self, dot: Dot, insertion: &Insertion) {
         if self.content.inserted.contains_key(&dot) {
             return;
@@ -72,7 +72,7 @@ impl Text {
         self.content.inserted.insert(dot, insertion.clone());
     }
 
-    /// Adds each unplaced insertion whose parents have all arrived to the document order.
+    /// Places each unplaced insertion whose parents have all arrived.
     fn place_insertions(&mut self, config: &CrdtConfig) {
         for (timestamp, dot) in std::mem::take(&mut self.unplaced) {
             let insertion = &self.content.inserted[&dot];
@@ -107,12 +107,12 @@ impl Crdt for Text {
 
     /// `Add` inserts a letter at a random position, `Remove` deletes a random character, and `Clear` deletes the whole text.
     fn prepare(&self, config: &CrdtConfig, request: &Request, context: &mut PrepareContext<'_>) -> PrepareResult<Change> {
-        let anywhere = |deleted, inserted| [TextEdit { place: None, deleted, inserted }];
+        let edit_at_random_position = |deleted, inserted| [TextEdit { place: None, deleted, inserted }];
         let edits: &[TextEdit] = match request {
             Request::Edit(edits) => edits,
-            Request::Add { value, .. } => &anywhere(0, char::from(b'a' + (value % 26) as u8).to_string()),
+            Request::Add { value, .. } => &edit_at_random_position(0, char::from(b'a' + (value % 26) as u8).to_string()),
             Request::Remove { .. } if self.length() == 0 => return Err("the text is empty"),
-            Request::Remove { .. } => &anywhere(1, String::new()),
+            Request::Remove { .. } => &edit_at_random_position(1, String::new()),
             Request::Clear { .. } => return Ok(Change { inserted: None, deleted: self.order.visible_spans(0, self.length()) }),
             _ => return Err("a text supports only edits"),
         };
@@ -156,7 +156,7 @@ impl Crdt for Text {
         self.content.hash_sum().wrapping_add(self.order.recompute_digest())
     }
 
-    /// The Merkle tree has one piece per operation.
+    /// Each piece (unit of comparison in a Merkle tree) holds the characters of one operation and their deletions.
     fn for_each_piece(&self, visit: &mut dyn FnMut(u64, u64)) {
         self.content.hashes_by_operation().into_iter().for_each(|(dot, hash)| visit(content::dot_hash(dot), hash));
     }

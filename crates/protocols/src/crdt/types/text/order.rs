@@ -1,11 +1,12 @@
 //! Computes the document order of a text's characters. The order depends only on the set of insertions, not on their order of
-//! arrival. A *run* is a string inserted by one edit. Later edits split runs into *fragments*, the unit of storage here.
+//! arrival. A *run* is a string inserted by one edit. Later edits split runs into *fragments*, the unit of storage here. A
+//! character is *placed* once it has a position in the order.
 //!
-//! Both algorithms arrange the characters in a tree by their parents, and traverse the tree in a fixed order:
+//! Each character has a parent character. Two algorithms traverse the resulting tree in a fixed order:
 //!
 //! - **RGA** (Roh et al. 2011; the timestamped insertion tree of Attiya et al. 2016) visits a character and then its children in
 //!   descending id order. Ids start with a Lamport timestamp, so descendants have greater ids than their ancestors. A new run
-//!   therefore belongs just before the first character to the right of its parent that has a smaller id.
+//!   therefore goes just before the first character that follows the run's parent and has a smaller id than the run.
 //! - **Fugue** (Weidner and Kleppmann 2023) visits the left children, the character, and then the right children. Siblings on the
 //!   same side are in ascending id order.
 
@@ -20,10 +21,10 @@ pub(super) struct CharacterOrder {
     sequence: Sequence,
     /// The index of each fragment in the sequence, by the id of its first character.
     fragment_by_first_id: BTreeMap<CharacterId, u32>,
-    /// Maps each run's `(parent, side, first character)` to its last character. Only Fugue uses this index.
+    /// Maps each run's `(parent, side, first character)` to the run's last character. Only Fugue uses this index.
     children: BTreeMap<(Option<CharacterId>, Side, CharacterId), CharacterId>,
-    /// The sum of the hashes of all pairs of adjacent characters, including deleted ones. Unlike a digest of the content, it
-    /// differs between replicas that order the same characters differently.
+    /// The sum of the hashes of all pairs of adjacent characters, including deleted characters. Unlike a digest of the content,
+    /// this digest differs between replicas that order the same characters differently.
     pub(super) digest: u64,
 }
 
@@ -69,8 +70,8 @@ impl CharacterOrder {
     /// Chooses the parent character, and the side of that parent, for a run that is inserted at the visible `position`.
     pub(super) fn parent_at(&self, config: &CrdtConfig, position: u32) -> (Option<CharacterId>, Side) {
         let first_of = |index: u32| self.sequence.fragment(index).first;
-        // `left` is the visible character before the position, and `run_continues` is false if `left` ends its run. `next` is the
-        // character that follows `left`, even if that character is deleted.
+        // `left`: the visible character before the position. `run_continues`: whether `left` has a successor in its run.
+        // `next`: the character after `left` in the document, visible or deleted.
         let (left, run_continues, next) = match position.checked_sub(1).map(|previous| self.sequence.find_visible(previous)) {
             None => (None, false, self.sequence.after(None).map(first_of)),
             Some((index, offset)) => {
@@ -91,13 +92,13 @@ impl CharacterOrder {
         }
     }
 
-    /// Places a run in the order. Its parent must be placed already.
+    /// Places a run whose first character has the id `first`. The run's parent must be placed already.
     pub(super) fn insert(&mut self, config: &CrdtConfig, timestamp: u64, first: CharacterId, run: &Run) {
         let previous_fragment = match (config.mistake, config.text_order) {
             (Some(Mistake::SortById), _) => self.fragment_by_first_id.range(..first).next_back().map(|(_, index)| *index),
             (Some(Mistake::IgnoreConcurrentInserts), TextOrder::Rga) => self.split_after(run.parent),
             (_, TextOrder::Rga) => self.find_rga_position(timestamp, first, run),
-            (_, TextOrder::Fugue) => self.find_fugue_position(first, run),
+            (_, TextOrder::Fugue) => self.register_and_find_fugue_position(first, run),
         };
         let next_fragment = self.sequence.after(previous_fragment);
         let index = self.sequence.insert(previous_fragment, first, timestamp, &run.text);
@@ -115,9 +116,9 @@ impl CharacterOrder {
         previous_fragment
     }
 
-    /// Returns the fragment after which Fugue inserts the run: normally the end of the subtree of the next smaller sibling. Also
-    /// registers the run in `children`.
-    fn find_fugue_position(&mut self, first: CharacterId, run: &Run) -> Option<u32> {
+    /// Returns the fragment after which Fugue inserts the run. If the run has a smaller sibling, that is the last fragment in the
+    /// subtree of the next smaller sibling. Also registers the run in `children`.
+    fn register_and_find_fugue_position(&mut self, first: CharacterId, run: &Run) -> Option<u32> {
         let key_of = |character| (run.parent, run.side, character);
         let smaller_sibling = self.children.range(key_of(CharacterId::MIN)..key_of(first)).next_back().map(|(_, last)| *last);
         let greater_sibling = self.children.range(key_of(first)..=key_of(CharacterId::MAX)).next().map(|((.., id), _)| *id);
@@ -132,7 +133,7 @@ impl CharacterOrder {
         previous_fragment
     }
 
-    /// The last character, in document order, of the subtree rooted at `last`, which must end a run.
+    /// The last character, in document order, of the subtree rooted at `last`. `last` must end a run.
     fn last_descendant(&self, mut last: CharacterId) -> CharacterId {
         while let Some([_, last_of_child]) = self.children_of(Some(last), Side::Right).next_back() {
             last = last_of_child;
@@ -205,7 +206,7 @@ impl CharacterOrder {
         self.fragment_by_first_id.insert(self.sequence.fragment(tail).first, tail);
     }
 
-    /// `None` if the character is not placed yet.
+    /// The index of the fragment that contains `character`, or `None` if the character is not placed yet.
     pub(super) fn find_fragment(&self, character: CharacterId) -> Option<u32> {
         let (_, index) = self.fragment_by_first_id.range(..=character).next_back()?;
         let fragment = self.sequence.fragment(*index);

@@ -1,11 +1,12 @@
-//! Turns edits into operations. Edits refer to visible positions, which concurrent edits shift; operations use character ids.
+//! Converts text edits to CRDT operations. An edit refers to positions in the visible text, which concurrent edits can shift. An
+//! operation refers to character ids, which never change.
 
 use super::content::{CharacterId, Insertion, Run, Span};
 use super::{Change, Text};
 use crate::crdt::types::{CrdtConfig, PrepareContext, PrepareResult, TextEdit};
 use std::borrow::Cow;
 
-/// Prepares several edits, each of which applies to the result of the previous one.
+/// Converts a sequence of edits to one operation. Each edit applies to the text that the previous edit produced.
 pub(super) fn prepare_edits(
     text: &Text,
     config: &CrdtConfig,
@@ -23,7 +24,7 @@ pub(super) fn prepare_edits(
             let (parent, side) = order.parent_at(config, position);
             Run { parent, side, text: edit.inserted.as_str().into() }
         });
-        // Later edits must see the effect of this edit. Skipping the update after the last edit avoids cloning the order.
+        // Later edits must see this edit, so apply it to a copy of the character order. The last edit needs no copy.
         if edit_index + 1 < edits.len() {
             let order = order.to_mut();
             deleted_spans.iter().for_each(|span| order.mark_deleted(*span));
@@ -37,8 +38,8 @@ pub(super) fn prepare_edits(
     Ok(Change { inserted, deleted })
 }
 
-/// Validates an edit against a text of `length` characters, and returns its position and the number of characters to delete. An
-/// edit without a position gets a random one, and its deletion is clamped to the length of the text.
+/// Validates an edit against a text of `length` characters, and returns `(position, number of characters to delete)`. If the edit
+/// has no position (`place`), picks one at random and clamps the deletion to the length of the text.
 fn resolve_edit_range(length: u32, edit: &TextEdit, context: &mut PrepareContext<'_>) -> PrepareResult<(u32, u32)> {
     match edit.place {
         Some(position) if position > length => Err("the position is beyond the end of the text"),

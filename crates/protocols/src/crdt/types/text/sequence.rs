@@ -1,9 +1,9 @@
 //! Stores a text's characters in document order, including deleted characters. Adjacent characters from the same inserted string
-//! (run) form a *fragment*. The fragments form a balanced tree, so finding a position or a neighbour takes logarithmic time. The
-//! caller decides where new fragments go.
+//! (*run*) form a *fragment*. The fragments are the nodes of a balanced tree, so finding a position or a neighbour takes
+//! logarithmic time. The caller decides where new fragments go.
 //!
-//! The tree is a treap (Seidel and Aragon 1996). Its priorities are hashes of the fragments' indices, so it needs no random
-//! numbers. Fragments are never removed: they are split, and marked invisible when deleted.
+//! The tree is a treap (Seidel and Aragon 1996). The priorities are hashes of the fragments' indices, so no random numbers are
+//! needed. Fragments are never removed: a deletion splits off the deleted characters and marks their fragment invisible.
 
 use super::content::CharacterId;
 use quorate_engine::random::mix;
@@ -27,7 +27,7 @@ pub(super) struct Fragment {
     pub(super) is_visible: bool,
     /// Whether the fragment contains the last character of its run.
     pub(super) ends_run: bool,
-    /// The index of the first character in [`Sequence::characters`].
+    /// The index in [`Sequence::characters`] at which the fragment's characters start.
     start: u32,
     // The links of the tree: indices of fragments, or `NO_FRAGMENT`.
     children: [u32; 2],
@@ -74,7 +74,7 @@ impl Sequence {
         &self.characters[fragment.start as usize..][..fragment.length as usize]
     }
 
-    /// The fragment that contains the visible character at a position, and the character's offset in the fragment.
+    /// Finds the visible character at `position`. Returns `(index of its fragment, offset within the fragment)`.
     pub(super) fn find_visible(&self, position: u32) -> (u32, u32) {
         assert!(position < self.visible_count(), "position {position} is outside a text of {} characters", self.visible_count());
         let (mut index, mut remaining) = (self.root, position);
@@ -96,7 +96,7 @@ impl Sequence {
     pub(super) fn after(&self, index: Option<u32>) -> Option<u32> {
         match index {
             Some(index) => self.neighbour(index, RIGHT),
-            None => (self.root != NO_FRAGMENT).then(|| self.outermost(self.root, LEFT)),
+            None => (self.root != NO_FRAGMENT).then(|| self.outermost_descendant(self.root, LEFT)),
         }
     }
 
@@ -108,7 +108,7 @@ impl Sequence {
     fn neighbour(&self, mut index: u32, side: usize) -> Option<u32> {
         let child = self.fragment(index).children[side];
         if child != NO_FRAGMENT {
-            return Some(self.outermost(child, 1 - side));
+            return Some(self.outermost_descendant(child, 1 - side));
         }
         loop {
             let parent = self.fragment(index).parent;
@@ -127,7 +127,7 @@ impl Sequence {
         std::iter::successors(self.after(None), |index| self.after(Some(*index)))
     }
 
-    /// Inserts visible characters after `previous_fragment`, or at the beginning if that is `None`. Returns the new fragment.
+    /// Inserts `text` after `previous_fragment`, or at the beginning for `None`. Returns the index of the new fragment.
     pub(super) fn insert(&mut self, previous_fragment: Option<u32>, first: CharacterId, timestamp: u64, text: &str) -> u32 {
         let start = self.characters.len() as u32;
         self.characters.extend(text.chars());
@@ -169,14 +169,14 @@ impl Sequence {
         self.update_visible_counts(index);
     }
 
-    /// Links `fragment` into the tree as a leaf after `previous_fragment`, then rotates it up to restore the heap order.
+    /// Links `fragment` into the tree as a leaf after `previous_fragment`, then rotates the leaf up to restore the heap order.
     fn insert_fragment(&mut self, previous_fragment: Option<u32>, fragment: Fragment) -> u32 {
         let index = self.fragments.len() as u32;
         self.fragments.push(fragment);
         match previous_fragment {
             Some(previous) if self.fragment(previous).children[RIGHT] == NO_FRAGMENT => self.link(previous, RIGHT, index),
             _ => match self.after(previous_fragment) {
-                // The next fragment has no left child, because that child would lie between the previous fragment and the next.
+                // The next fragment's left slot is free: a left child would lie between the previous fragment and the next.
                 Some(next) => self.link(next, LEFT, index),
                 None => self.root = index,
             },
@@ -238,7 +238,7 @@ impl Sequence {
     }
 
     /// The leftmost or rightmost fragment in the subtree rooted at `index`.
-    fn outermost(&self, mut index: u32, side: usize) -> u32 {
+    fn outermost_descendant(&self, mut index: u32, side: usize) -> u32 {
         while self.fragment(index).children[side] != NO_FRAGMENT {
             index = self.fragment(index).children[side];
         }

@@ -1,4 +1,5 @@
-//! Compares the text CRDT with a slow oracle that follows the papers' definitions, and tests known examples of interleaving.
+//! Compares the text CRDT with a slow oracle that follows the definitions in the RGA and Fugue papers, and tests known examples
+//! in which concurrently typed passages interleave.
 
 use super::*;
 use crate::crdt::types::laws::tests::{differing_pieces, random_choices};
@@ -79,12 +80,12 @@ struct EditingSession {
 }
 
 impl EditingSession {
-    fn new(config: CrdtConfig, replicas: usize) -> EditingSession {
-        let applied_counts = vec![vec![0; replicas]; replicas];
-        EditingSession { config, replicas: vec![Text::default(); replicas], log: Vec::new(), applied_counts }
+    fn new(config: CrdtConfig, replica_count: usize) -> EditingSession {
+        let applied_counts = vec![vec![0; replica_count]; replica_count];
+        EditingSession { config, replicas: vec![Text::default(); replica_count], log: Vec::new(), applied_counts }
     }
 
-    /// Prepares and applies edits at a replica, and logs them.
+    /// Prepares and applies edits at a replica, and logs the resulting operation.
     fn edit(&mut self, replica: usize, edits: Vec<TextEdit>) {
         let dot = Origin::initial(NodeId(replica as u32)).dot(self.applied_counts[replica][replica] + 1);
         let text = &mut self.replicas[replica];
@@ -96,7 +97,7 @@ impl EditingSession {
         self.log.push((dot, change, counts_before));
     }
 
-    /// Applies the next operation of `origin` at a replica, if the replica has all operations on which it depends.
+    /// Applies the next operation of `origin` at a replica, if the replica has all of that operation's causal dependencies.
     fn deliver(&mut self, replica: usize, origin: usize) {
         let number = self.applied_counts[replica][origin] + 1;
         let next = self.log.iter().find(|(dot, ..)| dot.origin.node.0 as usize == origin && dot.number == number);
@@ -108,9 +109,9 @@ impl EditingSession {
     }
 
     fn deliver_all(&mut self) {
-        let count = self.replicas.len();
+        let replica_count = self.replicas.len();
         for _ in 0..self.log.len() {
-            (0..count * count).for_each(|pair| self.deliver(pair / count, pair % count));
+            (0..replica_count * replica_count).for_each(|pair| self.deliver(pair / replica_count, pair % replica_count));
         }
     }
 
@@ -231,11 +232,11 @@ fn edits_outside_the_text_are_refused() {
     let mut session = EditingSession::new(CrdtConfig::default(), 1);
     session.edit(0, vec![edit(0, 0, "abc")]);
     let dot = Origin::initial(NodeId(0)).dot(2);
-    let mut bounds = Vec::new();
+    let mut random_bounds = Vec::new();
     let mut prepare = |place: Option<u32>, deleted| {
         let request = Request::Edit(vec![TextEdit { place, deleted, inserted: "x".to_string() }]);
         let mut choose = |bound| {
-            bounds.push(bound);
+            random_bounds.push(bound);
             bound - 1
         };
         let mut context = PrepareContext { dot, wall_clock: 0, draw_below: &mut choose };
@@ -244,12 +245,13 @@ fn edits_outside_the_text_are_refused() {
     assert_eq!(prepare(Some(4), 0), Err("the position is beyond the end of the text"));
     assert_eq!(prepare(Some(2), 2), Err("the deletion extends beyond the end of the text"));
     assert!(prepare(Some(3), 0).is_ok() && prepare(None, 1).is_ok() && prepare(None, 9).is_ok());
-    assert_eq!(bounds, [3, 1]);
+    // Deleting 1 of 3 characters leaves 3 possible positions; deleting all leaves 1.
+    assert_eq!(random_bounds, [3, 1]);
     session.edit(0, vec![TextEdit { place: None, deleted: 9, inserted: "x".to_string() }]);
     assert_eq!(visible_text(&session.replicas[0]), "x");
 }
 
-/// Two users concurrently insert at the same position, and a third replica receives their operations in the other order.
+/// Two users concurrently insert at the same position. A third replica receives the second user's operation first.
 fn session_with_mistake(mistake: Mistake) -> EditingSession {
     let mut session = EditingSession::new(CrdtConfig { mistake: Some(mistake), ..CrdtConfig::default() }, 3);
     session.edit(0, vec![edit(0, 0, "a")]);
@@ -273,7 +275,7 @@ fn ignoring_concurrent_inserts_makes_texts_differ() {
 fn sorting_by_id_converges_on_a_wrong_text() {
     let mut session = session_with_mistake(Mistake::SortById);
     session.replicas.iter().for_each(|text| assert_eq!(visible_text(text), "ab"));
-    // The second user inserts at the beginning, but the letter ends up after the first user's.
+    // The second user inserts "c" at the beginning, but sorting by id moves it to the end.
     session.edit(1, vec![edit(0, 0, "c")]);
     session.deliver_all();
     session.replicas.iter().for_each(|text| assert_eq!(visible_text(text), "abc"));
